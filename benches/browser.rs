@@ -1,11 +1,12 @@
-//! What browsers cost: an idle day of a subnet with more and more hosts, and the Monday morning.
+//! Benchmarks the browser service: an idle day on a subnet with increasing numbers of hosts, and
+//! the Monday morning scenario.
 //!
-//! Each host of an idle day announces itself every twelve minutes and the backups fetch the list, so time and
-//! wake-ups for each host must stay about the same. Figures are seconds on the processor, of the idle days
-//! the median of the turns.
+//! On an idle day, each host announces itself every twelve minutes and the backup browsers fetch
+//! the list, so time and wake-ups per host must stay about constant. Figures are CPU seconds; for
+//! the idle days, the median of the rounds.
 //!
-//! `cargo bench --bench browser` measures; `cargo test --bench browser` runs an hour of a small subnet twice,
-//! and compares digests.
+//! `cargo bench --bench browser` measures. `cargo test --bench browser` runs an hour of a small
+//! subnet twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
@@ -37,7 +38,8 @@ fn idle(hosts: u64, duration: &str) -> Arc<Plan> {
     )
 }
 
-/// A run, how often a broadcast woke a host in it, and its seconds.
+/// Runs `plan` and returns the result, the number of times a broadcast woke a host, and the CPU
+/// seconds.
 fn timed(plan: &Arc<Plan>) -> (RunResult, u64, f64) {
     let (begin, mut wake_ups) = (seconds(), 0);
     let mut count = |world: &World| wake_ups = world.wake_ups();

@@ -1,14 +1,20 @@
-//! What a simulated day of a cluster costs, and how much of it its resources at rest have a part in.
+//! Benchmarks a simulated day of a cluster, and the share of the cost that is due to idle
+//! resources.
 //!
-//! `quiet day` is `scenarios/cluster/quiet-day.toml`: four nodes, a hundred resources, nothing happens. `bare
-//! day` is the same cluster with its Cluster Group alone: heartbeats and quorum, which both days have. Polls
-//! and renewals that would find what the last one found cost nothing, so the ratio of both must be near one.
-//! `heap` is a binary heap of as many timers as the quiet day has events, one popped and one pushed an event:
-//! the least that any event loop pays. All take turns in one run; every figure is the median of the turns, in
-//! seconds on the processor. `bad luck` is one run of `swarm-two-nodes.toml`, the sweep's unit.
+//! - `quiet day` is `scenarios/cluster/quiet-day.toml`: four nodes, a hundred resources and no
+//!   activity.
+//! - `bare day` is the same cluster with only its Cluster Group, which leaves the heartbeats and
+//!   quorum that both days have. Polls and renewals whose result cannot have changed cost nothing,
+//!   so the ratio between the two days must be near one.
+//! - `heap` pops and pushes one timer on a binary heap for each event of the quiet day, which is
+//!   the minimum cost of any event loop.
+//! - `bad luck` is one run of `swarm-two-nodes.toml`, the unit of a sweep.
 //!
-//! `cargo bench --bench cluster` measures; `cargo test --bench cluster` runs twenty minutes of each, twice,
-//! and compares digests.
+//! The contenders alternate within one run. Every figure is the median of the rounds, in CPU
+//! seconds.
+//!
+//! `cargo bench --bench cluster` measures. `cargo test --bench cluster` runs twenty minutes of each
+//! twice and compares the digests.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
@@ -23,11 +29,11 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, load, load_file, parse_moment};
 
-/// Turns each contender gets.
+/// Number of rounds per contender.
 const TURNS: usize = 5;
-/// Timers that are pending at once in the heap: about as many as the cluster's.
+/// Number of pending timers in the heap, about the same as in the cluster.
 const PENDING: u64 = 64;
-/// Seeds of the swarm that one turn runs.
+/// Number of swarm seeds per round.
 const SEEDS: u64 = 20;
 
 const BARE: &str = r#"
@@ -68,7 +74,7 @@ fn day(plan: &Arc<Plan>, seed: u64, until: Option<&str>) -> RunResult {
     run("day", plan, options).expect("a world")
 }
 
-/// As many events as a day has, through a bare heap.
+/// Runs `events` events through a bare binary heap.
 fn heap(events: u64) {
     let mut heap: BinaryHeap<std::cmp::Reverse<(u64, u64)>> =
         (0..PENDING).map(|n| std::cmp::Reverse((n, n))).collect();

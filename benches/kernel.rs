@@ -1,15 +1,20 @@
-//! The whole event loop beside a bare `BinaryHeap` loop and two crates, on the same models in the same run.
+//! Compares the complete event loop with a bare `BinaryHeap` loop and two other crates, on the same
+//! models in the same run.
 //!
-//! PHOLD: every event moves to a uniformly chosen actor after an exponential delay of mean 1 s plus 0.1 s.
-//! Churn: a timer fires, is armed again, and another one is cancelled and armed again.
-//! Contenders take turns in short rounds over the same simulated spans, so that their hashes can be
-//! compared and a busy machine disturbs all of them alike; figures are medians of processor time.
+//! - PHOLD: every event moves to a uniformly chosen actor after an exponential delay with mean 1 s,
+//!   plus 0.1 s.
+//! - Churn: a timer fires and is rearmed, and another timer is cancelled and rearmed.
 //!
-//! `cargo bench --bench kernel` measures; without `--bench` (as `cargo test --benches` runs it) the sizes are
-//! small and only the hashes matter. `--no-criterion` leaves out criterion's own pass after each table.
+//! The contenders alternate in short rounds over the same simulated spans, so that their hashes can
+//! be compared and system load affects them equally. Figures are medians of CPU time.
 //!
-//! nexosim holds all actors in one model here (a slab), which costs it least: a million models with a
-//! million mailboxes would be slower and larger. simulacra cannot cancel: it gets tombstones, as the heap.
+//! `cargo bench --bench kernel` measures. Without `--bench` (as under `cargo test --benches`), the
+//! sizes are small and only the hashes are checked. `--no-criterion` skips criterion's own pass
+//! after each table.
+//!
+//! With nexosim, one model (a slab) holds all actors, which is its cheapest configuration: a
+//! million models with a million mailboxes would be slower and larger. simulacra cannot cancel
+//! events, so it uses tombstones, as the heap does.
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
@@ -32,7 +37,7 @@ use winstorm_sim::queue::Merged;
 const DELAY_MIN_NS: u64 = 100_000_000;
 const DELAY_MEAN_NS: f64 = 1e9;
 
-/// The state of an actor or a timer: a generator and a counter.
+/// The state of an actor or timer: a random number generator and a counter.
 #[derive(Copy, Clone)]
 struct Cell {
     rng: u64,
@@ -65,7 +70,7 @@ fn cells(count: usize) -> Vec<Cell> {
     (0..count).map(|i| Cell { rng: seed(i), count: 0 }).collect()
 }
 
-/// What was computed: how many events, and a hash of every generator and every counter.
+/// Returns the number of events and a hash of every generator and counter.
 fn outcome(cells: &[Cell]) -> (u64, u64) {
     let mut digest = Digest::default();
     for cell in cells {
@@ -75,7 +80,8 @@ fn outcome(cells: &[Cell]) -> (u64, u64) {
     (cells.iter().map(|cell| cell.count).sum(), digest.value())
 }
 
-/// What a timer does when it fires: its own delay, another timer, that one's delay.
+/// Draws the values for a firing timer: its own next delay, another timer to rearm, and that
+/// timer's delay.
 #[inline(always)]
 fn churn_draws(cells: &mut [Cell], at: u32) -> (u64, u32, u64) {
     let count = cells.len();
@@ -133,7 +139,8 @@ impl Contender for BareHold {
     }
 }
 
-/// One entry per arming; the generation says whether it still counts.
+/// The churn model on a bare heap. Each arming adds an entry, and the generation shows whether the
+/// entry is still valid.
 struct BareChurn {
     cells: Vec<Cell>,
     generations: Vec<u32>,
@@ -445,12 +452,12 @@ impl Contender for Nexosim {
 
 struct Plan {
     rounds: usize,
-    /// Events of a round.
+    /// Number of events per round.
     events: u64,
     criterion: bool,
 }
 
-/// Runs the contenders in turn, prints the table, and lets criterion have them afterwards.
+/// Runs the contenders alternately, prints the table, and then passes them to criterion.
 fn compare(title: &str, count: usize, plan: &Plan, mut contenders: Vec<Box<dyn Contender>>) {
     let per_event_ns = (DELAY_MEAN_NS as u64 + DELAY_MIN_NS) / count as u64;
     let mut end_ns = 2_200_000_000u64.max(per_event_ns * plan.events);
@@ -477,7 +484,8 @@ fn compare(title: &str, count: usize, plan: &Plan, mut contenders: Vec<Box<dyn C
         let same = contender.outcome() == (events, hash);
         assert!(same, "{} computed something else: {:?}", contender.name(), contender.outcome());
         let each = median(samples[at].iter().copied());
-        // The median of each round's own ratio: what slows a whole round cancels out.
+        // Take the median of the per-round ratios, so that anything that slows a whole round
+        // cancels out.
         let ratio = median(samples[at].iter().zip(&samples[ours]).map(|(a, b)| a / b));
         let (name, rate) = (contender.name(), 1e3 / each);
         println!("  {name:<20} {each:>8.1} ns/event {rate:>7.2} M/s   winstorm x {ratio:.2}");
@@ -503,7 +511,8 @@ fn print_memory(memory: &Memory) {
     println!("  {} B whatever the number", queue.fixed_bytes);
 }
 
-/// Wall times with criterion's statistics. Contenders follow each other here: trust the table above.
+/// Measures wall time with criterion's statistics. The contenders run one after another here, so
+/// the table printed by `compare` is more reliable.
 fn with_criterion(
     title: &str,
     count: usize,

@@ -1,12 +1,15 @@
-//! How many datagrams a second the simulated network delivers, codec and all, on one core.
+//! Measures how many datagrams per second the simulated network delivers on one core, including
+//! encoding and decoding.
 //!
-//! Hosts on ten subnets, a router each, routers joined by links. Each host asks another, chosen at random,
-//! for its name: the query is encoded, sent hop by hop, decoded, answered with an encoded response, which
-//! is decoded and checked; then the host asks the next one. Nine in ten datagrams cross two routers and
-//! cost three events. Every delivered byte is folded into the digest.
+//! The hosts are on ten subnets, each with a router, and the routers are joined by links. Each host
+//! queries a randomly chosen host for its name. The query is encoded, forwarded hop by hop and
+//! decoded; the response is encoded, decoded and checked; then the host sends its next query. Nine
+//! in ten datagrams cross two routers and cost three events. Every delivered byte is folded into
+//! the digest.
 //!
-//! `cargo bench --bench net` measures; `cargo test --bench net` runs it small, twice, and compares digests.
-//! `cargo bench --bench net -- --hosts 1000 --datagrams 20000000` chooses the size.
+//! `cargo bench --bench net` measures. `cargo test --bench net` runs a small configuration twice
+//! and compares the digests. `cargo bench --bench net -- --hosts 1000 --datagrams 20000000` sets
+//! the size.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures wall time")]
 
@@ -25,10 +28,10 @@ use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, PORT, 
 use winstorm_wire::{NetbiosName, ScopeId};
 
 const SUBNETS: usize = 10;
-/// Routers and subnets are the first actors.
+/// The first actor ID of a host. Routers and subnets have the lower IDs.
 const HOSTS_FROM: u32 = 2 * SUBNETS as u32;
 
-/// A host: enough to ask and to answer.
+/// A minimal host that can send and answer queries.
 struct Host {
     chance: u64,
     address: Ipv4Addr,
@@ -42,7 +45,7 @@ struct Bench {
     hosts: Vec<Host>,
     delivered: u64,
     answers: u64,
-    /// After so many deliveries nobody asks any more.
+    /// The number of deliveries after which hosts stop sending queries.
     enough: u64,
     bytes: Vec<u8>,
 }
@@ -111,7 +114,7 @@ impl Bench {
     fn ask(&mut self, index: u32, kernel: &mut Kernel) {
         let count = self.hosts.len() as u64;
         let host = &mut self.hosts[index as usize];
-        // SplitMix64, so that the model costs little.
+        // Use SplitMix64 to keep the model cheap.
         host.chance = host.chance.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = host.chance;
         z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
@@ -130,7 +133,7 @@ impl Bench {
     }
 }
 
-/// The name of a host: its number.
+/// Returns a host's name, which encodes its number.
 fn name_of(host: u32) -> NetbiosName {
     let mut name = *b"HOST00000000   \0";
     for (i, byte) in name[4..12].iter_mut().enumerate() {
@@ -139,7 +142,7 @@ fn name_of(host: u32) -> NetbiosName {
     NetbiosName::from_bytes(name)
 }
 
-/// The address of a host: subnets are /16, hosts are dealt out in blocks.
+/// Returns a host's address. Subnets are /16, and hosts are assigned to them in blocks.
 fn address_of(host: usize, count: usize) -> Ipv4Addr {
     let block = count.div_ceil(SUBNETS);
     let offset = 256 + host % block;
@@ -182,7 +185,7 @@ fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
         let interface = network.attach_host(subnet, address, actor).expect("a free address");
         let chance = (host as u64) << 32;
         all.push(Host { chance, address, interface, asked: 0, id: 0 });
-        // Starts are spread over 10 ms, without a common divisor with the delays.
+        // Spread the start times over 10 ms, with a modulus that shares no divisor with the delays.
         let start = SimTime((host as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) % 10_000_019);
         kernel.schedule(start, actor, 0);
     }
@@ -190,14 +193,14 @@ fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
     Bench { network, hosts: all, delivered: 0, answers: 0, enough, bytes: Vec::new() }
 }
 
-/// One run: digest and datagrams a second.
+/// Runs the benchmark once and returns the digest and the datagrams per second.
 fn run(hosts: usize, datagrams: u64, say: bool) -> (u64, f64) {
     let mut kernel = Kernel::new();
     let mut bench = build(hosts, datagrams, &mut kernel);
     let (begin, cpu_begin) = (Instant::now(), seconds());
     kernel.run_until(SimTime::MAX, &mut bench);
     let wall = begin.elapsed().as_secs_f64();
-    // On a shared machine only the time on the processor is ours.
+    // Use CPU time, because wall time on a shared machine includes other processes.
     let seconds = seconds() - cpu_begin;
     let sum = bench.network.totals();
     assert_eq!(bench.answers * 2, bench.delivered, "every query is answered");

@@ -1,12 +1,12 @@
-//! What a commit costs on a real file: one `redb` transaction, and one frame in the journal beside it.
+//! Measures the cost of a commit on a real file, as a `redb` transaction and as a journal frame.
 //!
-//! Groups of 1, 16, 64 and 256 changes to records anywhere in the alphabet, with 1,000, 100,000 and
-//! 1,000,000 records in the file. The two ways take turns in the same folder, so that a busy disk disturbs
-//! both; beside them stands a bare write and sync of as many bytes at the end of a file, which is what no
-//! store can beat. Checkpoints run on a thread of their own meanwhile, as in a server.
+//! Each commit changes 1, 16, 64 or 256 records spread over the key space, in a file of 1,000,
+//! 100,000 or 1,000,000 records. The two methods alternate in the same directory, so that disk load
+//! affects both. The baseline is a bare write and sync of the same number of bytes at the end of a
+//! file, which no store can beat. Checkpoints run on a separate thread, as in a server.
 //!
-//! `cargo bench --bench store [-- --folder DIR]` measures; without `--bench` (as `cargo test --benches` runs
-//! it) the file is small and only the content is checked.
+//! `cargo bench --bench store [-- --folder DIR]` measures. Without `--bench` (as under
+//! `cargo test --benches`), the file is small and only its contents are checked.
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
@@ -79,7 +79,7 @@ fn record(n: u64, version: u64) -> NameRecord {
     }
 }
 
-/// A store, with its checkpoint under way.
+/// A store and its running checkpoint, if any.
 struct Store {
     store: WinsStore,
     running: Option<JoinHandle<(StoreCheckpoint, Result<(), StoreError>)>>,
@@ -152,7 +152,7 @@ impl Store {
     }
 }
 
-/// One line of the table.
+/// Prints one row of the table.
 fn line(what: &str, group: u64, mut times: Vec<Duration>, syncs: f64, bytes: f64) {
     times.sort_unstable();
     let total: Duration = times.iter().sum();
@@ -181,7 +181,7 @@ fn measure(what: &str, store: &mut Store, group: u64, records: u64, commits: usi
     line(what, group, times, per_commit, bytes as f64 / (commits as u64 * group) as f64);
 }
 
-/// Writes and syncs as many bytes as a group of records has, again and again over the same file.
+/// Measures the baseline: repeatedly writes and syncs the size of a group of records in one file.
 fn bare(folder: &Path, group: u64, commits: usize) {
     let file = StoreFile::open(&folder.join("bare")).expect("the bench's own file");
     let bytes = vec![1; (28 + group as usize * 65).next_multiple_of(512)];
@@ -201,7 +201,7 @@ fn compare(folder: &Path, records: u64, commits: usize) {
     let mut filled = Store::open(&path, true);
     let begin = Instant::now();
     for n in 0..records {
-        // Names in no order, each once.
+        // Insert each name once, in scrambled order.
         filled.put(n.wrapping_mul(0x9E37_79B1) % records.next_power_of_two());
         if n % 10_000 == 9_999 {
             filled.commit();
@@ -229,7 +229,7 @@ fn compare(folder: &Path, records: u64, commits: usize) {
         measure("redb", &mut plain, group, records, commits);
         measure("journal", &mut journaled, group, records, commits);
     }
-    // Long enough that checkpoints run beside it.
+    // Run long enough for checkpoints to overlap the commits.
     let many = commits * 20;
     measure("journal", &mut journaled, 64, records, many);
     println!("  ({} checkpoints under way meanwhile)", journaled.checkpoints);

@@ -1,17 +1,19 @@
-//! What a WINS server costs: processor time of a request, memory of a record.
+//! Measures a WINS server's CPU time per request and memory per record.
 //!
-//! `storm` registers names through the whole simulation: composed by a client, carried over a subnet, two
-//! routers and a link, queued for the server's processor, decoded, decided, entered in the table, gathered
-//! for the store, answered, and the answer carried back. Commits (redb on the simulated disk) are counted too
-//! and shown apart. `machine` feeds the sans-IO server with datagrams and takes the answers from its outbox:
-//! what
-//! `winstorm serve` pays besides its sockets. `bare` is what the least conceivable program would pay for a
-//! registration: a `BTreeMap` of names to addresses, and the two datagrams copied. All three take turns in
-//! one run, and every figure is the median of the turns, in nanoseconds on the processor; the ratios are the
-//! ones to trust.
+//! - `storm` registers names through the whole simulation. A request is encoded by a client;
+//!   carried over a subnet, two routers and a link; queued for the server's CPU; decoded, decided,
+//!   entered in the table and batched for the store; and the response is carried back. Commits
+//!   (redb on the simulated disk) are measured and reported separately.
+//! - `machine` feeds datagrams to the sans-IO server and takes the responses from its outbox. This
+//!   is the cost of `winstorm serve` without its sockets.
+//! - `bare` is the lower bound for a registration: a `BTreeMap` from names to addresses, and a copy
+//!   of the two datagrams.
 //!
-//! `cargo bench --bench wins` measures 1,000, 100,000 and 1,000,000 records; `-- --records N` one size.
-//! `cargo test --bench wins` runs all of it small.
+//! The three alternate within one run. Every figure is the median of the rounds, in CPU
+//! nanoseconds; the ratios are more reliable than the absolute values.
+//!
+//! `cargo bench --bench wins` measures 1,000, 100,000 and 1,000,000 records; `-- --records N`
+//! selects one size. `cargo test --bench wins` runs everything at a small size.
 
 #![allow(clippy::disallowed_types, reason = "a benchmark measures time")]
 
@@ -36,11 +38,11 @@ use winstorm_wire::ScopeId;
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;
 
-/// Turns each contender gets.
+/// Number of rounds per contender.
 const TURNS: usize = 5;
-/// Requests of a turn.
+/// Number of requests per round.
 const TURN: u32 = 6_000;
-/// What the simulated client and the machine's client are called.
+/// The client address in both `storm` and `machine`.
 const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 5), 137);
 
 /// Nanoseconds of processor time per request, and allocations per request.
@@ -60,7 +62,7 @@ fn cost_of(requests: u32, work: impl FnOnce()) -> Cost {
     }
 }
 
-/// The WINS machine without a world: every store operation is durable at once.
+/// The WINS state machine without a simulated world. Every store operation is durable immediately.
 struct Alone {
     server: WinsServer,
     out: Outbox<WinsOutput>,
@@ -85,7 +87,7 @@ impl Alone {
         alone
     }
 
-    /// Takes the outputs as a world would.
+    /// Consumes the server's outputs, as a world would.
     fn settle(&mut self) {
         let before = self.stored;
         for item in &self.out.items {
@@ -130,7 +132,7 @@ impl Alone {
     }
 }
 
-/// The least: a map, and two datagrams copied.
+/// The baseline: a map, and a copy of two datagrams.
 #[derive(Default)]
 struct Bare {
     names: BTreeMap<[u8; 16], [u8; 24]>,
@@ -162,7 +164,7 @@ fn median(mut costs: Vec<Cost>) -> Cost {
     costs[costs.len() / 2]
 }
 
-/// Measures all contenders with so many records in the table. `say` prints.
+/// Measures all contenders with `records` records in the table. Prints the results if `say` is set.
 fn measure(records: u32, say: bool) {
     let turn = TURN.min(records);
     let live = counting::live();
@@ -188,7 +190,8 @@ fn measure(records: u32, say: bool) {
         note("machine query", cost_of(turn, || alone.ask(Ask::Query, 0, turn)));
         note("machine release", cost_of(turn, || alone.ask(Ask::Release, from, to)));
         alone.delete(from, to);
-        // The first commit of a turn comes half a second later in the simulation, when all has been sent.
+        // A round's first commit occurs half a simulated second later, after all requests have been
+        // sent.
         note("storm registration", cost_of(turn, || storm.send(Ask::Register, from, to)));
         note("storm commit", cost_of(turn, || storm.rest()));
         note("storm query", cost_of(turn, || storm.send(Ask::Query, 0, turn)));

@@ -1,13 +1,13 @@
-//! The time that benchmarks measure, and the middle of what they measured.
+//! The CPU clock and the median function shared by the benchmarks.
 
 #![allow(dead_code, reason = "each benchmark uses its part")]
 
 use std::sync::OnceLock;
 use std::time::Instant;
 
-/// Nanoseconds this thread has run on a processor, where the system tells; wall time elsewhere.
+/// Returns this thread's CPU time in nanoseconds, or wall time if the OS does not report CPU time.
 pub fn nanos() -> u64 {
-    // The system's account is brought up to date when the thread offers its place.
+    // The kernel updates its accounting when the thread yields.
     std::thread::yield_now();
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
     let told = text.and_then(|text| text.split(' ').next()?.parse().ok());
@@ -17,12 +17,11 @@ pub fn nanos() -> u64 {
     })
 }
 
-/// The same in seconds.
+/// Returns the value of `nanos` in seconds.
 pub fn seconds() -> f64 {
     nanos() as f64 / 1e9
 }
 
-/// The value in the middle.
 pub fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);

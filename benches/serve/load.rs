@@ -1,9 +1,10 @@
-//! A closed loop of name service requests: so many are outstanding at all times, and each answer brings the
-//! next request.
+//! A closed-loop load generator for the name service. A fixed number of requests is outstanding,
+//! and each response triggers the next request.
 //!
-//! One thread, one socket. A request without an answer is repeated after `RETRY`, as clients do, and given up
-//! after `TRIES`. Each name has at most one request under way, so that every answer can be held against
-//! what the server said before: a wrong one is a failure of the server, not of the measurement.
+//! The generator uses one thread and one socket. Like a real client, it retransmits an unanswered
+//! request after `RETRY` and gives up after `TRIES` attempts. Each name has at most one outstanding
+//! request, so every response can be checked against the server's earlier responses: a wrong one is
+//! the server's fault, not the benchmark's.
 
 use hdrhistogram::Histogram;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
@@ -16,38 +17,42 @@ use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, Opcode, Rcode, compose, peek};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Silence after which a request is repeated.
+/// Timeout after which a request is retransmitted.
 const RETRY: Duration = Duration::from_millis(1500);
-/// Sendings of one request.
+/// Maximum number of transmissions of one request.
 const TRIES: u8 = 3;
-/// Slots that a transaction id can name; its other bits tell one use of a slot from the next.
+/// Number of slots that a transaction ID can address. The ID's remaining bits distinguish
+/// successive uses of a slot.
 const SLOTS_MAX: usize = 1 << SLOT_BITS;
 const SLOT_BITS: u32 = 12;
-/// Answers between two looks at the clock for repetitions.
+/// Number of responses between checks for overdue requests.
 const CHECK_EVERY: u32 = 1024;
-/// The server's renewal interval is days; a time to live below this was given in a burst, unstored.
+/// Threshold for detecting burst responses, in seconds. The renewal interval is days, so a lower
+/// time to live means that the name was acknowledged but not stored.
 const BURST_TTL_S: u32 = 2400;
-/// How long the names of a set may take to be there; a slow server is asked for those that are.
+/// Time limit for registering the name set. A slow server is tested with the names registered by
+/// then.
 const FILL_MAX: Duration = Duration::from_secs(5);
-/// Room for the answers to everything outstanding.
+/// Receive buffer size, enough for the responses to all outstanding requests.
 const BUFFER_BYTES: usize = 8 << 20;
-/// Where the pieces of a request without scope are, so that one is made by patching bytes.
+/// Offset of the encoded name in a request without a scope, so that requests can be built by
+/// patching bytes.
 const LETTERS_AT: usize = 13;
 const BASE_LETTERS: usize = 16;
 
-/// What is asked.
+/// The kinds of requests to send.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Mix {
     /// Registrations, refreshes, releases and queries of a set of names.
     Mixed,
-    /// Queries for names that are there.
+    /// Queries for registered names.
     Queries,
-    /// Registrations, each of a name never seen before.
+    /// Registrations, each of a new name.
     Registrations,
 }
 
 impl Mix {
-    /// The mix with this name.
+    /// Parses the name of a mix.
     pub fn named(text: &str) -> Option<Mix> {
         match text {
             "mixed" => Some(Mix::Mixed),
@@ -58,56 +63,55 @@ impl Mix {
     }
 }
 
-/// What to do.
+/// The parameters of one measurement.
 #[derive(Copy, Clone, Debug)]
 pub struct Plan {
-    /// Whom to ask.
+    /// The server under test.
     pub server: SocketAddrV4,
-    /// The address that registers; names are released from it.
+    /// The address for which names are registered and from which they are released.
     pub from: Ipv4Addr,
-    /// Requests under way at a time.
+    /// The number of concurrently outstanding requests.
     pub outstanding: usize,
-    /// What is asked.
     pub mix: Mix,
-    /// Names of the mixes that use a set of them.
+    /// The size of the name set, for mixes that use one.
     pub names: usize,
-    /// The first name's number, so that runs do not meet.
+    /// The number of the first name, so that successive runs use different names.
     pub first: u64,
-    /// How long; the names of a set are registered before.
+    /// The duration of the measurement, excluding registration of the name set.
     pub lasts: Duration,
-    /// The end, whatever the time: for tests.
+    /// The number of operations after which the run ends early; used by tests.
     pub operations_max: u64,
 }
 
-/// What came of it.
+/// The result of one measurement.
 #[derive(Debug)]
 pub struct Outcome {
-    /// Answered requests.
+    /// The number of answered requests.
     pub operations: u64,
-    /// How long they took.
+    /// The elapsed time.
     pub took: Duration,
-    /// From the first sending to the answer, nanoseconds.
+    /// The time from first transmission to response, in nanoseconds.
     pub latency: Histogram<u64>,
-    /// Requests repeated.
+    /// The number of retransmissions.
     pub retries: u64,
-    /// Requests given up.
+    /// The number of requests that timed out.
     pub failures: u64,
-    /// Answers that contradict what was answered before, or refuse what must not be refused.
+    /// The number of responses that contradict earlier ones or reject a request that must succeed.
     pub wrong: u64,
-    /// Claims acknowledged for a short time: the server was in burst mode.
+    /// The number of registrations acknowledged with a short time to live by burst handling.
     pub bursts: u64,
 }
 
-/// A request under way.
+/// An outstanding request.
 #[derive(Copy, Clone, Debug)]
 struct Slot {
     name: u64,
     what: What,
     sent: Instant,
-    /// When it is repeated.
+    /// The time of the next retransmission.
     due: Instant,
     tries: u8,
-    /// Tells an answer to an earlier use of the slot.
+    /// Identifies late responses to an earlier use of the slot.
     turn: u8,
     busy: bool,
 }
@@ -120,35 +124,41 @@ enum What {
     Query,
 }
 
-/// A name of the set.
+/// The state of a name in the set.
 #[derive(Copy, Clone, Default, Debug)]
 struct Name {
     held: bool,
     busy: bool,
-    /// An answer is not to be trusted: an earlier request was given up, or acknowledged unstored.
+    /// Whether the name's state is unknown, because a request timed out or was acknowledged without
+    /// being stored.
     unsure: bool,
 }
 
-/// The generator at work.
+/// The load generator.
 pub struct Load {
     plan: Plan,
     socket: UdpSocket,
-    /// One message of each kind, to be patched.
+    /// A template for each kind of request, patched before sending.
     templates: [Vec<u8>; 4],
     slots: Vec<Slot>,
     names: Vec<Name>,
     chance: Stream,
     next_fresh: u64,
-    /// Names of the set that are registered when the measurement begins.
+    /// The number of names in the set that are registered when the measurement begins.
     filled: usize,
     outcome: Outcome,
 }
 
 impl Load {
-    /// Opens the socket.
+    /// Creates a generator and opens its socket.
     ///
     /// # Errors
-    /// The system refuses.
+    ///
+    /// Returns an error if the socket cannot be opened.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless `plan.outstanding` is between 1 and `SLOTS_MAX` and less than `plan.names`.
     pub fn new(plan: Plan) -> io::Result<Load> {
         assert!((1..=SLOTS_MAX).contains(&plan.outstanding), "1 to {SLOTS_MAX} outstanding");
         assert!(plan.names > plan.outstanding, "more names than requests under way");
@@ -158,7 +168,8 @@ impl Load {
         socket.bind(&SockAddr::from(SocketAddrV4::new(plan.from, 0)))?;
         socket.connect(&SockAddr::from(plan.server))?;
         let socket: UdpSocket = socket.into();
-        // Long enough not to matter, short enough that lost requests are repeated in time.
+        // The timeout is long enough not to affect the measurement, and short enough to retransmit
+        // on time.
         socket.set_read_timeout(Some(Duration::from_millis(20)))?;
         let now = Instant::now();
         let idle = Slot {
@@ -183,10 +194,11 @@ impl Load {
         })
     }
 
-    /// Registers the set of names, then measures.
+    /// Registers the name set, then runs the measurement.
     ///
     /// # Errors
-    /// The system refuses to send or receive: as a rule, nobody listens.
+    ///
+    /// Returns an error if sending or receiving fails, usually because no server is listening.
     pub fn run(mut self) -> io::Result<Outcome> {
         if self.plan.mix != Mix::Registrations {
             self.fill()?;
@@ -220,7 +232,7 @@ impl Load {
         Ok(self.outcome)
     }
 
-    /// Registers every name of the set once, or as many as there is time for.
+    /// Registers every name of the set once, or as many as `FILL_MAX` allows.
     fn fill(&mut self) -> io::Result<()> {
         let end = Instant::now() + FILL_MAX;
         let mut todo = 0..self.plan.names;
@@ -247,16 +259,16 @@ impl Load {
         }
     }
 
-    /// Begins the next request in this slot.
+    /// Sends the next request in `slot`.
     fn start(&mut self, slot: usize) -> io::Result<()> {
         if self.plan.mix == Mix::Registrations {
             let name = self.next_fresh;
             self.next_fresh += 1;
             return self.send_new(slot, name, What::Register);
         }
-        // More names than requests: a name that is free comes soon.
+        // There are more names than outstanding requests, so an idle name is found quickly.
         let wanted = |name: &Name| match self.plan.mix {
-            // Queries change nothing: a name may be asked for twice at a time.
+            // Queries change nothing, so several may be outstanding for one name.
             Mix::Queries => name.held || self.filled == 0,
             _ => !name.busy,
         };
@@ -295,7 +307,7 @@ impl Load {
         template[..2].copy_from_slice(&transaction(index, slot.turn).to_be_bytes());
         write_name(slot.name, &mut template[LETTERS_AT..LETTERS_AT + BASE_LETTERS]);
         match self.socket.send(template) {
-            // A full queue is a loss like any other.
+            // Treat a full send buffer as ordinary packet loss.
             Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),
             _ => Ok(()),
         }
@@ -306,7 +318,7 @@ impl Load {
         self.names.get_mut(index as usize)
     }
 
-    /// Takes one datagram; the slot it sets free. `None` when nothing came in a while.
+    /// Receives a response and returns the slot that it frees, or `None` on timeout.
     fn receive(&mut self) -> io::Result<Option<usize>> {
         let mut buffer = [0; 1024];
         loop {
@@ -324,7 +336,8 @@ impl Load {
         }
     }
 
-    /// Holds an answer against its request. `None` for one that is late, or asks to wait.
+    /// Checks a response against its request and returns the slot. Returns `None` for a late
+    /// response or a WACK.
     fn answered(&mut self, bytes: &[u8]) -> Option<usize> {
         let (id, flags) = peek(bytes)?;
         let index = usize::from(id) & (SLOTS_MAX - 1);
@@ -358,7 +371,8 @@ impl Load {
         Some(index)
     }
 
-    /// Sends again what is overdue, gives up what was sent often enough; the slots that are free now.
+    /// Retransmits overdue requests and abandons those that have used all attempts. Returns the
+    /// freed slots.
     fn repeat(&mut self, now: Instant) -> io::Result<Vec<usize>> {
         let mut free = Vec::new();
         for index in 0..self.slots.len() {
@@ -399,23 +413,23 @@ impl Outcome {
         }
     }
 
-    /// Answered requests a second.
+    /// Returns the answered requests per second.
     pub fn rate(&self) -> f64 {
         self.operations as f64 / self.took.as_secs_f64().max(1e-9)
     }
 
-    /// Microseconds that this share of answers took at most.
+    /// Returns the latency at `quantile`, in microseconds.
     pub fn micros(&self, quantile: f64) -> f64 {
         self.latency.value_at_quantile(quantile) as f64 / 1e3
     }
 }
 
-/// The id of this use of a slot.
+/// Returns the transaction ID for this use of a slot.
 fn transaction(slot: usize, turn: u8) -> u16 {
     slot as u16 | u16::from(turn) << SLOT_BITS
 }
 
-/// One message of each kind, in the order of [`What`].
+/// Returns a template for each kind of request, in the order of [`What`].
 fn templates(from: Ipv4Addr) -> [Vec<u8>; 4] {
     let name = NetbiosName::from_bytes(*b"LOAD           \x20");
     let scope = ScopeId::none();
@@ -436,8 +450,10 @@ fn templates(from: Ipv4Addr) -> [Vec<u8>; 4] {
     out
 }
 
-/// The first eight bytes of a name, as sixteen letters A to P: its number in base 16, as letters A to P
-/// themselves. Encoded, each of those is an E or an F and a letter (RFC 1001 14.1).
+/// Writes the first eight bytes of a name in encoded form, as sixteen letters.
+///
+/// The bytes are the hexadecimal digits of `number`, written as the letters A to P. Each encodes as
+/// an E or F followed by another letter (RFC 1001 14.1).
 fn write_name(mut number: u64, letters: &mut [u8]) {
     for pair in letters.as_chunks_mut::<2>().0.iter_mut().rev() {
         let byte = b'A' + (number & 15) as u8;

@@ -1,12 +1,14 @@
-//! Throughput of a WINS server on real sockets: requests a second, latency, and whether the answers are
-//! right.
+//! Measures a WINS server on real sockets: requests per second, latency, and correctness of the
+//! responses.
 //!
-//! `cargo bench --bench serve` starts `winstorm serve wins` itself, strict and lazy, and measures every mix
-//! with 64 and 1,000 requests outstanding. `cargo bench --bench serve -- --server IP[:PORT] --mix mixed
-//! --outstanding 64 --seconds 3` measures any server that is running already, and prints one line. Without
-//! `--bench` (as `cargo test --bench serve` runs it) a few thousand requests must be answered rightly.
+//! - `cargo bench --bench serve` starts `winstorm serve wins` in strict and lazy mode, and measures
+//!   every mix with 64 and 1,000 outstanding requests.
+//! - `cargo bench --bench serve -- --server IP[:PORT] --mix mixed --outstanding 64 --seconds 3`
+//!   measures any running server and prints one line.
+//! - Without `--bench` (as under `cargo test --bench serve`), a few thousand requests must be
+//!   answered correctly.
 //!
-//! Compare only what was measured one right after the other on the same machine.
+//! Only compare measurements taken back to back on the same machine.
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time
 
@@ -99,7 +101,8 @@ fn line(label: &str, outcome: &Outcome) -> String {
     )
 }
 
-/// Every mix with every number outstanding, one line each; whether all was answered rightly.
+/// Measures every mix at every concurrency level, printing one line each. Returns `true` if all
+/// responses were correct.
 fn measure(options: &Options, server: SocketAddrV4, label: &str, operations_max: u64) -> bool {
     let mut good = true;
     let mut first = options.first;
@@ -115,7 +118,7 @@ fn measure(options: &Options, server: SocketAddrV4, label: &str, operations_max:
                 lasts: Duration::from_secs_f64(options.seconds),
                 operations_max,
             };
-            // Names of the next measurement are not those of this one.
+            // Use different names for the next measurement.
             first += 50_000_000;
             let what = format!("{label} {} {outstanding}", format!("{mix:?}").to_lowercase());
             match Load::new(plan).and_then(Load::run) {
@@ -133,7 +136,7 @@ fn measure(options: &Options, server: SocketAddrV4, label: &str, operations_max:
     good
 }
 
-/// The program, serving; ends with the value.
+/// A running server process, which is stopped on drop.
 struct Server(Child);
 
 impl Server {
@@ -152,7 +155,7 @@ impl Server {
         Server(child)
     }
 
-    /// Asks for a name until there is an answer.
+    /// Sends queries until the server responds.
     fn wait_until_up(&self, at: SocketAddrV4) {
         let probe = UdpSocket::bind((*at.ip(), 0)).expect("a port");
         probe.connect(at).expect("connected");
@@ -166,7 +169,8 @@ impl Server {
             if probe.send(&query).is_ok() && probe.recv(&mut [0; 1024]).is_ok() {
                 return;
             }
-            // A refusal comes at once: the socket is not bound yet.
+            // The query is refused immediately while the socket is not yet bound, so pause before
+            // retrying.
             std::thread::sleep(Duration::from_millis(10));
         }
         panic!("the server does not answer");
@@ -199,7 +203,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let Some(options) = options(&arguments) else { return usage("what is that?") };
     let good = match options.server {
-        // One line a measurement, for scripts.
+        // Print one line per measurement, for scripts.
         Some(server) => measure(&options, server, &options.label, u64::MAX),
         None => {
             println!("{HEAD}");

@@ -1,17 +1,17 @@
-//! Reading bytes one field after the other, as every format of this program does.
+//! A cursor that reads a byte slice field by field, shared by all binary formats.
 
 use std::marker::PhantomData;
 use std::net::Ipv4Addr;
 
-/// What a format says when its bytes end too early; it tells their order too.
+/// The error type of a binary format, which also specifies the format's byte order.
 pub trait Misread {
-    /// Whether the highest byte of a number comes first.
+    /// Whether integers are stored with the most significant byte first.
     const HIGHEST_FIRST: bool;
-    /// The bytes, `len` in all, end within a field.
+    /// Creates the error for an input of `len` bytes in total that ends inside a field.
     fn truncated(len: usize) -> Self;
 }
 
-/// The error of formats that have no more to say than that their bytes end too early.
+/// A minimal error for formats that only need to report that the input ended too early.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CutShort<const HIGHEST_FIRST: bool>;
 
@@ -28,13 +28,15 @@ impl<const HIGHEST_FIRST: bool> From<CutShort<HIGHEST_FIRST>> for &'static str {
     }
 }
 
-/// Reads such a format whose numbers begin with their highest byte.
+/// A big-endian reader whose only error is [`CutShort`].
 pub type BigEndian<'a> = ByteReader<'a, CutShort<true>>;
 
-/// Reads one whose numbers begin with their lowest.
+/// A little-endian reader whose only error is [`CutShort`].
 pub type LittleEndian<'a> = ByteReader<'a, CutShort<false>>;
 
-/// Bytes that are read from front to back. `E` is the error of their format.
+/// A cursor that reads a byte slice from front to back.
+///
+/// `E` is the format's error type and determines the byte order. A failed read consumes nothing.
 #[derive(Debug)]
 pub struct ByteReader<'a, E> {
     left: &'a [u8],
@@ -43,28 +45,32 @@ pub struct ByteReader<'a, E> {
 }
 
 impl<'a, E: Misread> ByteReader<'a, E> {
-    /// Nothing is read yet.
+    /// Creates a reader positioned at the start of `bytes`.
     #[inline]
     pub fn new(bytes: &'a [u8]) -> ByteReader<'a, E> {
         ByteReader { left: bytes, len: bytes.len(), format: PhantomData }
     }
 
-    /// How many bytes are read.
+    /// Returns the number of bytes consumed so far.
     pub fn at(&self) -> usize {
         self.len - self.left.len()
     }
 
-    /// How many are not.
+    /// Returns the number of unread bytes.
     pub fn left(&self) -> usize {
         self.left.len()
     }
 
-    /// What is not read yet, and stays so.
+    /// Returns the unread bytes without consuming them.
     pub fn ahead(&self) -> &'a [u8] {
         self.left
     }
 
-    /// So many bytes.
+    /// Reads the next `count` bytes.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than `count` bytes remain.
     #[inline]
     pub fn take(&mut self, count: usize) -> Result<&'a [u8], E> {
         let (taken, left) =
@@ -73,7 +79,11 @@ impl<'a, E: Misread> ByteReader<'a, E> {
         Ok(taken)
     }
 
-    /// As many bytes as the array has.
+    /// Reads the next `N` bytes as an array.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than `N` bytes remain.
     #[inline]
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], E> {
         let (taken, left) = self.left.split_first_chunk().ok_or_else(|| E::truncated(self.len))?;
@@ -81,37 +91,57 @@ impl<'a, E: Misread> ByteReader<'a, E> {
         Ok(*taken)
     }
 
-    /// A byte.
+    /// Reads one byte.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if no bytes remain.
     #[inline]
     pub fn u8(&mut self) -> Result<u8, E> {
         self.array().map(|[byte]| byte)
     }
 
-    /// A number of two bytes.
+    /// Reads a `u16` in the format's byte order.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than 2 bytes remain.
     #[inline]
     pub fn u16(&mut self) -> Result<u16, E> {
         self.array().map(if E::HIGHEST_FIRST { u16::from_be_bytes } else { u16::from_le_bytes })
     }
 
-    /// A number of four bytes.
+    /// Reads a `u32` in the format's byte order.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than 4 bytes remain.
     #[inline]
     pub fn u32(&mut self) -> Result<u32, E> {
         self.array().map(if E::HIGHEST_FIRST { u32::from_be_bytes } else { u32::from_le_bytes })
     }
 
-    /// A number of eight bytes.
+    /// Reads a `u64` in the format's byte order.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than 8 bytes remain.
     #[inline]
     pub fn u64(&mut self) -> Result<u64, E> {
         self.array().map(if E::HIGHEST_FIRST { u64::from_be_bytes } else { u64::from_le_bytes })
     }
 
-    /// An address, in the order in which it is written.
+    /// Reads an IPv4 address in network byte order, regardless of the format's byte order.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Misread::truncated`] if fewer than 4 bytes remain.
     #[inline]
     pub fn ipv4(&mut self) -> Result<Ipv4Addr, E> {
         self.array::<4>().map(Ipv4Addr::from)
     }
 
-    /// All that is left.
+    /// Consumes and returns all remaining bytes.
     pub fn rest(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.left)
     }

@@ -1,6 +1,6 @@
-//! Tables as comma-separated values (RFC 4180).
+//! Writes tables as comma-separated values (RFC 4180).
 
-/// Adds a row.
+/// Appends a row to `out`, quoting cells where necessary.
 pub fn csv_row(out: &mut String, cells: impl IntoIterator<Item = impl AsRef<str>>) {
     for (i, cell) in cells.into_iter().enumerate() {
         if i > 0 {

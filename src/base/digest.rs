@@ -1,10 +1,11 @@
-//! Running digests and pinned hashes.
+//! Running digests and stable hash functions.
 //!
-//! A digest folds 64-bit words in order: equal digests mean equal histories (up to a 2^-64 accident).
-//! It is no cryptographic hash. Both functions are pinned by test vectors: changing either one changes
-//! every digest and every random stream ever published.
+//! A digest folds in 64-bit words in order, so equal digests imply equal histories (barring a
+//! collision, with probability 2^-64). The hashes are not cryptographic. Both hash functions are
+//! pinned by test vectors, because changing either one changes every digest and every random stream
+//! ever published.
 
-/// A running digest: order matters, every word counts.
+/// A running, order-sensitive hash of a sequence of 64-bit words.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Digest(u64);
 
@@ -17,28 +18,30 @@ impl Default for Digest {
 }
 
 impl Digest {
-    /// Folds one word in: multiply and add the high half of the 128-bit product, so that every input
-    /// bit reaches every output bit within two folds.
+    /// Folds one word into the digest.
+    ///
+    /// Mixes both halves of a 128-bit product, so that every input bit affects every output bit
+    /// within two folds.
     #[inline(always)]
     pub fn fold(&mut self, word: u64) {
         let product = u128::from(self.0 ^ word) * u128::from(MULTIPLIER);
         self.0 = (product as u64).rotate_left(23) ^ (product >> 64) as u64 ^ word;
     }
 
-    /// Folds the bytes in, with their length.
+    /// Folds `bytes` and their length into the digest.
     #[inline]
     pub fn fold_bytes(&mut self, bytes: &[u8]) {
         self.fold(hash_bytes(bytes));
     }
 
-    /// The digest so far.
+    /// Returns the digest of everything folded in so far.
     #[inline(always)]
     pub fn value(self) -> u64 {
         self.0
     }
 }
 
-/// A pinned hash of bytes, eight at a time.
+/// Hashes `bytes`, eight at a time. The result is stable across versions.
 #[inline]
 pub fn hash_bytes(bytes: &[u8]) -> u64 {
     let mut digest = Digest(bytes.len() as u64 ^ MULTIPLIER);
@@ -55,7 +58,8 @@ pub fn hash_bytes(bytes: &[u8]) -> u64 {
     digest.value()
 }
 
-/// The pinned hash that turns a stream's path into its number: 64-bit FNV-1a.
+/// Hashes the path of a random stream to its stream number with 64-bit FNV-1a. The result is stable
+/// across versions.
 pub fn hash_path(path: &str) -> u64 {
     path.bytes().fold(0xCBF2_9CE4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01B3)

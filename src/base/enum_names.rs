@@ -1,19 +1,19 @@
 //! Names of enum variants as scenario files and logs write them.
 
-/// A type whose values are written as words.
+/// An enum whose values are written as keywords.
 pub trait Worded: Copy + PartialEq + 'static {
-    /// The words.
+    /// The keywords, in the same order as the values.
     const WORDS: &'static [&'static str];
-    /// What each of them stands for.
+    /// The value that each keyword denotes.
     const VALUES: &'static [Self];
 }
 
-/// The word for a value.
+/// Returns the keyword for `value`, or `?` if it has none.
 pub fn word_of<T: Worded>(value: T) -> &'static str {
     T::VALUES.iter().position(|known| *known == value).map_or("?", |place| T::WORDS[place])
 }
 
-/// Lets an enum be written as words, each of which stands for a variant.
+/// Implements [`Worded`] for an enum from a list of keywords and their variants.
 #[macro_export]
 macro_rules! enum_names {
     ($type:ident { $($word:literal => $variant:ident),* $(,)? }) => {

@@ -1,9 +1,10 @@
-//! Figures as a person reads them: durations with the unit that fits, counts with separators.
+//! Human-readable formatting of numbers: durations in a suitable unit, and counts with thousands
+//! separators.
 //!
-//! Measures carry their unit as a word; those that [`seconds_per`] knows are durations, which are shown in
-//! the unit that fits their size whatever unit they came in.
+//! Metrics carry their unit as a string. Units known to [`seconds_per`] are durations, which are
+//! displayed in the unit that suits their size.
 
-/// How many seconds one of this unit is, if it is a unit of time.
+/// Returns the length of `unit` in seconds, or `None` if it is not a unit of time.
 pub fn seconds_per(unit: &str) -> Option<f64> {
     match unit {
         "ns" => Some(1e-9),
@@ -17,7 +18,8 @@ pub fn seconds_per(unit: &str) -> Option<f64> {
     }
 }
 
-/// A value with its unit: `4.5 s`, `99.98 %`, `12,345 names`, `3`; `-` for what was never measured.
+/// Formats a value with its unit, as in `4.5 s`, `99.98 %`, `12,345 names` or `3`. A non-finite
+/// value, meaning not measured, becomes `-`.
 pub fn value(v: f64, unit: &str) -> String {
     if !v.is_finite() {
         return "-".to_string();
@@ -28,13 +30,13 @@ pub fn value(v: f64, unit: &str) -> String {
     match unit {
         "%" => format!("{} %", percent(v)),
         "1" | "" => number(v),
-        // Units are plurals: `look-ups`, `packets`.
+        // Units such as `packets` are stored in the plural.
         _ if v == 1.0 => format!("1 {}", unit.trim_end_matches('s')),
         _ => format!("{} {unit}", number(v)),
     }
 }
 
-/// `1 run`, `12,345 runs`, `2 addresses`.
+/// Formats a count with a singular or plural noun, as in `1 run`, `12,345 runs` or `2 addresses`.
 pub fn so_many(n: u64, thing: &str) -> String {
     let ending = match n {
         1 => "",
@@ -44,7 +46,7 @@ pub fn so_many(n: u64, thing: &str) -> String {
     format!("{} {thing}{ending}", grouped(n))
 }
 
-/// The first few of a list, and how many more there are.
+/// Joins the first four items with commas, followed by the number of remaining items, if any.
 pub fn some_of(all: impl IntoIterator<Item = impl ToString>) -> String {
     let mut all = all.into_iter();
     let first: Vec<String> = all.by_ref().take(4).map(|one| one.to_string()).collect();
@@ -54,7 +56,8 @@ pub fn some_of(all: impl IntoIterator<Item = impl ToString>) -> String {
     }
 }
 
-/// Seconds as `750 ms`, `4.5 s`, `31 min`, `1 h 15 min`, `3 d 4 h`: the two largest units that matter.
+/// Formats a duration in seconds using at most two units, as in `750 ms`, `4.5 s`, `31 min`,
+/// `1 h 15 min` or `3 d 4 h`.
 pub fn duration(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_string();
@@ -98,7 +101,8 @@ fn two(large: u64, large_unit: &str, small: u64, small_unit: &str) -> String {
     }
 }
 
-/// Three significant digits without trailing zeros: `4.5`, `12.3`, `750`.
+/// Formats a number with three significant digits and no trailing zeros, as in `4.5`, `12.3` or
+/// `750`.
 fn significant(v: f64) -> String {
     let text = match v {
         v if v >= 99.95 => format!("{v:.0}"),
@@ -108,7 +112,8 @@ fn significant(v: f64) -> String {
     trim_zeros(&text).to_string()
 }
 
-/// A percentage that never rounds up to 100: `99.98` must not read as a success of everything.
+/// Formats a percentage without ever rounding up to 100, so that `99.98` is not mistaken for
+/// complete success.
 fn percent(v: f64) -> String {
     let shown = if v < 100.0 { ((v * 100.0).floor() / 100.0).max(0.0) } else { v };
     if v > 0.0 && shown == 0.0 {
@@ -117,7 +122,8 @@ fn percent(v: f64) -> String {
     trim_zeros(&format!("{shown:.2}")).to_string()
 }
 
-/// A plain number with thousands separated; decimals only below a thousand, at most three digits that matter.
+/// Formats a number with thousands separators. Only values below a thousand have decimals, with at
+/// most three significant digits.
 pub fn number(v: f64) -> String {
     if !v.is_finite() {
         return "-".to_string();
@@ -138,7 +144,7 @@ fn decimals(v: f64) -> String {
     if v < 1.0 { trim_zeros(&format!("{v:.3}")).to_string() } else { significant(v) }
 }
 
-/// `12,345,678`.
+/// Formats an integer with thousands separators, as in `12,345,678`.
 pub fn grouped(n: u64) -> String {
     let digits = n.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);

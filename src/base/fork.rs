@@ -1,34 +1,38 @@
-//! Fresh chance from a moment on: a run is what it was until then, and another one afterwards.
+//! Forking a run: the run is unchanged up to a given time and uses different random numbers
+//! afterwards.
 //!
-//! Streams lie in every machine and cannot be collected, so the fork is a property of the thread that runs,
-//! which each draw looks at. It is set only while a [`FreshChance`] lives.
+//! Random streams are scattered over all state machines and cannot be enumerated, so the fork is
+//! stored in a thread-local that every draw consults. The thread-local is set only while a
+//! [`FreshChance`] is alive.
 
 use super::time::SimTime;
 use std::cell::Cell;
 
-/// A time that was drawn ahead is drawn anew so often at most, until it lies behind the fork.
+/// Maximum number of attempts to redraw a pre-drawn time so that it falls after the fork.
 const REDRAWS_MAX: usize = 1000;
 
 thread_local! {
     static SALT: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Where a run leaves the way of its seed, and for which other.
+/// The time at which a run diverges from its seed, and the alternative random sequence that it then
+/// follows.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Fork {
-    /// What happens after this moment is drawn anew.
+    /// The time of the fork. Random choices after this time are drawn afresh.
     pub at: SimTime,
     salt: u64,
 }
 
-/// Nowhere.
+/// The default fork is never reached.
 impl Default for Fork {
     fn default() -> Fork {
         Fork { at: SimTime::MAX, salt: 0 }
     }
 }
 
-/// While it lives, every stream of this thread gives other numbers.
+/// A guard that makes every random stream on this thread yield different numbers until it is
+/// dropped.
 #[derive(Debug)]
 pub struct FreshChance(u64);
 
@@ -39,28 +43,35 @@ impl Drop for FreshChance {
 }
 
 impl Fork {
-    /// The `n`-th way on from a moment.
+    /// Creates the `n`-th alternative continuation from time `at`.
     pub fn new(at: SimTime, n: u64) -> Fork {
         Fork { at, salt: mixed(n.wrapping_add(1)) }
     }
 
-    /// Takes the other way, if it has begun at `now`.
+    /// Activates the fork on this thread until the guard is dropped. Returns `None` if `now` is
+    /// before the fork.
     pub fn take(self, now: SimTime) -> Option<FreshChance> {
         (now >= self.at).then(|| FreshChance(SALT.replace(self.salt)))
     }
 
-    /// Draws a time ahead. One that has not come at the fork is drawn anew, among those that have not.
+    /// Draws a future time in advance, taking the fork into account.
+    ///
+    /// A time after the fork is redrawn with the fork's random numbers until the result is also
+    /// after the fork. If no attempt succeeds, the original time is kept.
     pub fn ahead<S: Clone>(self, stream: &mut S, draw: impl Fn(&mut S) -> SimTime) -> SimTime {
         let drawn = draw(stream);
         if drawn <= self.at {
             return drawn;
         }
+        // Redraw from a clone, so that the original stream advances exactly as it would without the
+        // fork.
         let (_fresh, mut stream) = (self.take(drawn), stream.clone());
         (0..REDRAWS_MAX).map(|_| draw(&mut stream)).find(|&at| at > self.at).unwrap_or(drawn)
     }
 }
 
-/// Random bits as they are on the way that this thread takes.
+/// Scrambles `bits` with the salt of this thread's active fork, or returns them unchanged if no
+/// fork is active.
 #[inline]
 pub(super) fn forked(bits: u64) -> u64 {
     match SALT.get() {
@@ -69,7 +80,8 @@ pub(super) fn forked(bits: u64) -> u64 {
     }
 }
 
-/// The finaliser of SplitMix64: one to one, and every bit depends on every other.
+/// Applies the SplitMix64 finaliser, a bijection in which every output bit depends on every input
+/// bit.
 fn mixed(bits: u64) -> u64 {
     let bits = (bits ^ bits >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let bits = (bits ^ bits >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);

@@ -1,17 +1,18 @@
-//! From a name's hash to its slot: open addressing, eight bytes an entry.
+//! A hash index from names to slot numbers, using open addressing with eight bytes per entry.
 //!
-//! An entry is 32 bits of the hash and the slot's number plus one; zero is an empty place. Entries of one
-//! home stand behind it without a gap, so a search ends at the first empty place and a removal closes its
-//! gap: no tombstones. The hash is keyed, so that whoever chooses names cannot choose collisions.
+//! An entry holds 32 bits of the hash and the slot number plus one; zero marks an empty bucket.
+//! Collisions are resolved by linear probing: a search ends at the first empty bucket, and a
+//! removal shifts later entries back instead of leaving a tombstone. The hash is keyed, so an
+//! attacker who chooses names cannot force collisions.
 //!
-//! Promised: nothing here depends on the key but time. The order of entries is never shown.
+//! The key affects only performance. The order of entries never appears in any output.
 
 use super::{prefetch, reserve_in_large_pages};
 
-/// Entries of the smallest table.
+/// Number of buckets in the smallest table.
 const PLACES_MIN: usize = 8;
 
-/// The table.
+/// A hash table from name hashes to slot numbers. The caller stores the names and compares them.
 #[derive(Clone, Debug, Default)]
 pub struct HashIndex {
     places: Vec<u64>,
@@ -19,7 +20,7 @@ pub struct HashIndex {
     key: u64,
 }
 
-/// A name's hash; equal names have equal ones.
+/// The hash of a name, as computed by [`HashIndex::hash`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NameHash(u32);
 
@@ -32,25 +33,27 @@ fn fold(a: u64, b: u64) -> u64 {
 }
 
 impl HashIndex {
-    /// An empty table with this key.
+    /// Creates an empty table whose hash function is keyed with `key`.
     pub fn keyed(key: u64) -> HashIndex {
         HashIndex { key, ..HashIndex::default() }
     }
 
-    /// How many entries.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there is none.
+    /// Returns `true` if the table has no entries.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// The hash of a name and of what goes with it, which is mostly nothing.
+    /// Hashes `name` together with `more`, any further bytes that identify it (usually none).
     #[inline]
     pub fn hash(&self, name: &[u8; 16], more: &[u8]) -> NameHash {
-        let [low, high] = *name.as_chunks::<8>().0 else { return NameHash(0) };
+        let [low, high] = *name.as_chunks::<8>().0 else {
+            unreachable!("16 bytes are two chunks of 8")
+        };
         let mixed = fold(u64::from_le_bytes(low) ^ self.key, u64::from_le_bytes(high) ^ MULTIPLIER);
         let mut mixed = fold(mixed ^ self.key.rotate_left(32), MULTIPLIER);
         for &byte in more {
@@ -59,14 +62,14 @@ impl HashIndex {
         NameHash((mixed >> 32) as u32)
     }
 
-    /// Where an entry of this hash would like to be.
+    /// Returns the bucket at which probing for `hash` starts.
     #[inline]
     fn home(&self, hash: u32) -> usize {
-        // The high bits: `places.len()` is a power of two up to 2^32.
+        // Use the high bits of the hash; `places.len()` is a power of two up to 2^32.
         ((u64::from(hash) * self.places.len() as u64) >> 32) as usize
     }
 
-    /// The place of the entry with this hash for whose slot `is_it` says so.
+    /// Returns the bucket of the entry that has this hash and whose slot satisfies `is_it`.
     fn place(&self, hash: NameHash, mut is_it: impl FnMut(u32) -> bool) -> Option<usize> {
         if self.places.is_empty() {
             return None;
@@ -85,20 +88,20 @@ impl HashIndex {
         }
     }
 
-    /// The slot with this hash for which `is_it` says so.
+    /// Returns the slot that has this hash and satisfies `is_it`, if any.
     pub fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         self.place(hash, is_it).map(|at| self.places[at] as u32 - 1)
     }
 
-    /// A hint that this hash will be looked for soon.
+    /// Prefetches the bucket for `hash` into the CPU cache ahead of a lookup.
     #[inline]
     pub fn prefetch(&self, hash: NameHash) {
         self.places.get(self.home(hash.0)).into_iter().for_each(prefetch);
     }
 
-    /// Adds a slot that is not there yet.
+    /// Inserts `slot`, which must not already be in the table.
     pub fn insert(&mut self, hash: NameHash, slot: u32) {
-        // At most three quarters full: searches stay within a cache line or two.
+        // Keep the load factor at most 3/4, so that searches stay within a cache line or two.
         if (self.len + 1) * 4 > self.places.len() * 3 {
             self.grow();
         }
@@ -106,7 +109,7 @@ impl HashIndex {
         self.settle(u64::from(hash.0) << 32 | (u64::from(slot) + 1));
     }
 
-    /// Puts an entry at the first empty place from its home on.
+    /// Stores `entry` in the first empty bucket at or after its home bucket.
     fn settle(&mut self, entry: u64) {
         let mask = self.places.len() - 1;
         let mut at = self.home((entry >> 32) as u32);
@@ -124,7 +127,7 @@ impl HashIndex {
         old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.settle(entry));
     }
 
-    /// Takes a slot out and returns it.
+    /// Removes and returns the slot that has this hash and satisfies `is_it`, if any.
     pub fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
         let mut gap = self.place(hash, is_it)?;
         let slot = self.places[gap] as u32 - 1;
@@ -137,7 +140,8 @@ impl HashIndex {
             if entry == 0 {
                 break;
             }
-            // An entry moves into the gap if the gap lies between its home and its place.
+            // Move an entry into the gap if the gap lies between its home bucket and its current
+            // bucket.
             let home = self.home((entry >> 32) as u32);
             if (at.wrapping_sub(home) & mask) >= (at.wrapping_sub(gap) & mask) {
                 self.places[gap] = entry;
@@ -148,13 +152,14 @@ impl HashIndex {
         Some(slot)
     }
 
-    /// All slots, in no order.
+    /// Returns all slots in arbitrary order.
     pub fn slots(&self) -> impl Iterator<Item = u32> + '_ {
         self.places.iter().filter(|&&entry| entry != 0).map(|&entry| entry as u32 - 1)
     }
 }
 
-/// Names, numbered from 0 as they come: what is known of each can stand in a dense list. None is forgotten.
+/// An interner that numbers names from 0 in order of first use, so that per-name data can be kept
+/// in a `Vec`. Names are never removed.
 #[derive(Clone, Debug, Default)]
 pub struct NameNumbers {
     index: HashIndex,
@@ -162,14 +167,14 @@ pub struct NameNumbers {
 }
 
 impl NameNumbers {
-    /// The number of a name that has come.
+    /// Returns the number of `name`, or `None` if it has not been interned.
     #[inline]
     pub fn find(&self, name: &[u8; 16]) -> Option<usize> {
         let is_it = |number: u32| self.names[number as usize] == *name;
         self.index.find(self.index.hash(name, &[]), is_it).map(|number| number as usize)
     }
 
-    /// The number of a name, the next one if it is new.
+    /// Returns the number of `name`, assigning the next free number if the name is new.
     #[inline]
     pub fn number(&mut self, name: &[u8; 16]) -> usize {
         self.find(name).unwrap_or_else(|| {
@@ -179,7 +184,7 @@ impl NameNumbers {
         })
     }
 
-    /// All of them, by number.
+    /// Returns all interned names, indexed by number.
     pub fn names(&self) -> &[[u8; 16]] {
         &self.names
     }
@@ -192,7 +197,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     proptest! {
-        /// Few hashes for many slots: long runs of one home, and runs around the table's end.
+        /// Uses few hashes for many slots, to cause long probe sequences and wrap-around at the end
+        /// of the table.
         #[test]
         fn behaves_as_a_map(steps in prop::collection::vec((any::<bool>(), 0..60u32), 1..400)) {
             let mut index = HashIndex::default();

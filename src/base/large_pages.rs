@@ -1,15 +1,18 @@
-//! Large pages for the few arrays that grow with the hosts and are read all over.
+//! Large pages for the few arrays that grow with the number of hosts and are accessed randomly.
 //!
-//! A processor remembers where some thousand pages lie, about 10 MB of small ones. Beyond that a miss of the
-//! cache is also a walk through the page tables, twice as deep in a virtual machine. Linux mostly gives large
-//! pages only to those who ask; `results/kernel-2026-12-25` has what asking gains. Elsewhere nothing is
-//! asked.
+//! A processor's TLB holds a few thousand pages, about 10 MB of small ones. Beyond that, a cache
+//! miss also costs a page table walk, which is twice as deep in a virtual machine. Linux usually
+//! provides large pages only on request; `results/kernel-2026-12-25` records the measured gain. No
+//! request is made on other systems.
 
-/// Smaller arrays hold at most one whole large page of 2 MB, and small runs shall stay small.
+/// Minimum allocation size for requesting large pages. Smaller arrays contain at most one whole 2
+/// MB page, and small runs should use little memory.
 const BYTES_MIN: usize = 4 << 20;
 
-/// Makes room for exactly `more` further items, in large pages if the list is large and the system has them.
-/// Has no effect on what the program computes.
+/// Reserves capacity for exactly `more` additional items, backed by large pages if the allocation
+/// is large and the system supports them.
+///
+/// Affects only performance.
 #[cold]
 pub fn reserve_in_large_pages<T>(list: &mut Vec<T>, more: usize) {
     list.reserve_exact(more);
@@ -27,17 +30,18 @@ fn advise(begin: *mut std::ffi::c_void, bytes: usize) {
         fn madvise(begin: *mut c_void, bytes: usize, advice: c_int) -> c_int;
     }
     const PAGE: usize = 4096;
-    /// For what is touched from now on.
+    /// Uses large pages for memory that is touched from now on.
     const MADV_HUGEPAGE: c_int = 14;
-    /// For what is there already, or was moved by growing; since Linux 6.1.
+    /// Converts memory that is already populated or was moved by reallocation. Requires Linux 6.1.
     const MADV_COLLAPSE: c_int = 25;
-    // Whole pages, outwards: advice on a part would split the allocator's mapping, which then cannot grow
-    // without being copied.
+    // Round outwards to whole pages. Advising only a part would split the allocator's mapping,
+    // which then could not grow without being copied.
     let before = begin.addr() % PAGE;
     for advice in [MADV_HUGEPAGE, MADV_COLLAPSE] {
-        // SAFETY: both kinds of advice change how memory is backed, never what it holds or whether it is
-        // mapped, so they cannot harm a neighbour in the first or last page either. A refusal (an old kernel,
-        // pages of another size, none free) leaves all as it was, and is ignored.
+        // SAFETY: both kinds of advice change only how memory is backed, not its contents or
+        // whether it is mapped, so they cannot harm neighbouring data in the first or last page. A
+        // failure (old kernel, different page size, no free large pages) changes nothing and is
+        // ignored.
         unsafe { madvise(begin.wrapping_byte_sub(before), before + bytes, advice) };
     }
 }

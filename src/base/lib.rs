@@ -1,6 +1,7 @@
-//! What every other module stands on: time, chance, digests, identities and the shape of a machine.
+//! Foundations for every other module: time, random numbers, digests, identifiers and the state
+//! machine interface.
 //!
-//! Nothing here knows a protocol, a socket or the simulator.
+//! This module knows nothing about protocols, sockets or the simulator.
 
 mod bytes;
 mod csv;
@@ -41,7 +42,7 @@ pub use seeds::seeds;
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 pub use visible::{VisibleWriter, visible, visible_json};
 
-/// A type of its own for places in one list.
+/// Defines a `u32` newtype for indices into one particular list.
 #[macro_export]
 macro_rules! index_type {
     ($(#[$doc:meta])* $name:ident) => {
@@ -50,7 +51,7 @@ macro_rules! index_type {
         pub struct $name(pub u32);
 
         impl $name {
-            /// The index as a `usize`, for slices.
+            /// Returns the index as a `usize`, for indexing slices.
             pub const fn index(self) -> usize {
                 self.0 as usize
             }

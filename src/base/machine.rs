@@ -1,48 +1,50 @@
-//! The shape of a protocol machine: input and time in, outputs as data out, named deadlines.
+//! The interface of a protocol state machine: it takes inputs and the current time, produces
+//! outputs as data, and reports its deadlines.
 
 use super::time::{SimTime, WallTime};
 use std::ops::Range;
 
-/// What a machine is told about time.
+/// The current time, as passed to a state machine.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Now {
-    /// Monotonic time: retries, intervals and deadlines are reckoned in it.
+    /// Monotonic time, used for retries, intervals and deadlines.
     pub time: SimTime,
-    /// What the host's clock says: stamps that outlive a restart are reckoned in it.
+    /// The host's wall clock, used for timestamps that must survive a restart.
     pub wall: WallTime,
 }
 
 /// A sans-IO state machine.
 ///
-/// The world calls `handle` for each input and `on_deadline` when `next_deadline` has come. Outputs are
-/// pushed in order. A machine holds no clock, socket, thread, file or global generator.
+/// The driver calls `handle` for each input, and `on_deadline` once `next_deadline` is reached.
+/// Outputs are pushed in order. A state machine owns no clock, socket, thread, file or global
+/// random number generator.
 pub trait Machine {
-    /// What can happen to it.
+    /// An event that the state machine reacts to.
     type Input<'a>;
-    /// What it asks of the world.
+    /// An action that the state machine asks its driver to perform.
     type Output;
 
-    /// Takes one input.
+    /// Processes one input and appends the resulting outputs to `out`.
     fn handle(&mut self, input: Self::Input<'_>, now: Now, out: &mut Outbox<Self::Output>);
-    /// Acts on every deadline that has come by `now`. Calling it early is harmless.
+    /// Processes every deadline that is due at `now`. Calling this method early is harmless.
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<Self::Output>);
-    /// The earliest deadline, if any.
+    /// Returns the earliest pending deadline, if any.
     fn next_deadline(&self) -> Option<SimTime>;
 }
 
-/// Bytes inside an [`Outbox`].
+/// A handle to bytes stored in an [`Outbox`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ByteRange {
     start: u32,
     end: u32,
 }
 
-/// Where a machine leaves its outputs: a list, and one arena for the bytes they name.
+/// A buffer for a state machine's outputs, with an arena for the bytes that they refer to.
 ///
-/// The caller clears and reuses it, so that steady running allocates nothing.
+/// The caller clears and reuses the buffer, so that nothing is allocated in the steady state.
 #[derive(Clone, Debug)]
 pub struct Outbox<T> {
-    /// The outputs in order.
+    /// The outputs, in the order in which they were pushed.
     pub items: Vec<T>,
     bytes: Vec<u8>,
 }
@@ -54,13 +56,13 @@ impl<T> Default for Outbox<T> {
 }
 
 impl<T> Outbox<T> {
-    /// Adds an output.
+    /// Appends an output.
     #[inline]
     pub fn push(&mut self, item: T) {
         self.items.push(item);
     }
 
-    /// Lets `write` append bytes to the arena and names what it appended.
+    /// Calls `write` to append bytes to the arena and returns the range of the appended bytes.
     #[inline]
     pub fn write(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> ByteRange {
         let start = self.bytes.len();
@@ -68,13 +70,17 @@ impl<T> Outbox<T> {
         ByteRange { start: start as u32, end: self.bytes.len() as u32 }
     }
 
-    /// The bytes that `write` named.
+    /// Returns the bytes of a range obtained from [`Outbox::write`].
+    ///
+    /// # Panics
+    ///
+    /// May panic if `range` comes from another outbox or from before the last [`Outbox::clear`].
     #[inline]
     pub fn bytes(&self, range: ByteRange) -> &[u8] {
         &self.bytes[Range { start: range.start as usize, end: range.end as usize }]
     }
 
-    /// Forgets outputs and bytes, keeps the memory.
+    /// Removes all outputs and bytes but keeps the allocated memory.
     #[inline]
     pub fn clear(&mut self) {
         self.items.clear();
@@ -82,8 +88,9 @@ impl<T> Outbox<T> {
     }
 }
 
-/// An empty outbox between two uses. It is taken out while its owner acts on the outputs; that moves a
-/// pointer and no more.
+/// Storage for an empty [`Outbox`] between uses.
+///
+/// The owner takes the outbox out while it processes the outputs, which only moves a pointer.
 #[derive(Debug)]
 pub struct SpareOutbox<T>(Option<Box<Outbox<T>>>);
 
@@ -94,13 +101,13 @@ impl<T> Default for SpareOutbox<T> {
 }
 
 impl<T> SpareOutbox<T> {
-    /// The outbox; a new one while it is in use.
+    /// Takes the stored outbox, or allocates a new one if none is stored.
     #[inline]
     pub fn take(&mut self) -> Box<Outbox<T>> {
         self.0.take().unwrap_or_default()
     }
 
-    /// Empties an outbox and keeps it.
+    /// Clears `out` and stores it for reuse.
     #[inline]
     pub fn put_back(&mut self, mut out: Box<Outbox<T>>) {
         out.clear();
@@ -108,8 +115,10 @@ impl<T> SpareOutbox<T> {
     }
 }
 
-/// The earliest of these deadlines. It is asked after every packet, where a chain of iterators would cost as
-/// much as the packet.
+/// Returns the earliest of `deadlines`, or `None` if none is set.
+///
+/// Written as a plain loop because it runs after every packet, where an iterator chain would cost
+/// as much as the packet itself.
 #[inline(always)]
 pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
     let mut first = SimTime::MAX;
@@ -119,16 +128,16 @@ pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
     (first != SimTime::MAX).then_some(first)
 }
 
-/// What a piece of work is, as far as its cost goes.
+/// A category of work that determines its CPU cost.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum CpuWork {
-    /// Registration or refresh.
+    /// A name registration or refresh.
     Registration,
-    /// Release, challenge answer and whatever else changes names.
+    /// A name release, a challenge response or any other operation that changes names.
     Release,
-    /// Name query or node status.
+    /// A name query or node status request.
     Query,
-    /// A piece of a replication stream.
+    /// A chunk of a replication stream.
     Replication,
 }

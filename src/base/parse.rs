@@ -2,12 +2,12 @@
 
 use crate::time::SimDuration;
 
-/// Why a text is not the value wanted.
+/// The error returned when text cannot be parsed as the requested kind of value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unfit {
-    /// What is wrong, if more than "not that".
+    /// The reason, if there is more to say than that the value is of the wrong kind.
     pub why: String,
-    /// What was probably meant.
+    /// A suggested correction, if one is evident.
     pub meant: Option<String>,
 }
 
@@ -20,7 +20,7 @@ pub fn unfit<T>(why: impl Into<String>) -> Parsed<T> {
 /// The longest duration a scenario may name: 100 years, far below the end of `SimTime`.
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
 
-/// The units of durations, and what people write for them.
+/// The duration units: symbol, length in nanoseconds, and common misspellings.
 const UNITS: [(&str, u64, &[&str]); 7] = [
     ("d", 86_400_000_000_000, &["day", "days"]),
     ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
@@ -31,7 +31,8 @@ const UNITS: [(&str, u64, &[&str]); 7] = [
     ("ns", 1, &[]),
 ];
 
-/// A decimal number as a mantissa and a power of ten to divide by. At most nine decimals.
+/// Parses a decimal number with at most nine decimals into a mantissa and the power of ten to
+/// divide it by.
 pub fn decimal(text: &str) -> Option<(u128, u128)> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |s: &str| s.bytes().all(|b| b.is_ascii_digit());
@@ -50,7 +51,12 @@ pub fn split_unit(text: &str) -> (&str, &str) {
     (&text[..at], text[at..].trim())
 }
 
-/// `30min`, `1h 5min`, `1h5min`, `1.5s`.
+/// Parses a duration such as `30min`, `1h 5min`, `1h5min` or `1.5s`.
+///
+/// # Errors
+///
+/// Returns an error if `text` is empty, a number or unit is missing or invalid, or the duration
+/// exceeds 100 years.
 pub fn duration(text: &str) -> Parsed<SimDuration> {
     let mut total: u128 = 0;
     // A unit ends where the next number begins.
@@ -93,10 +99,12 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
     Ok(SimDuration(total as u64))
 }
 
-/// A duration as scenario files write it: `30min`, `1h 5min`, `1.5s`.
+/// Parses a duration in scenario syntax, such as `30min`, `1h 5min` or `1.5s`.
 ///
 /// # Errors
-/// What is wrong with it, in a few words, with what was probably meant.
+///
+/// Returns a short message, with a suggested correction if possible, if `text` is not a valid
+/// duration.
 pub fn parse_duration(text: &str) -> Result<SimDuration, String> {
     duration(text).map_err(|unfit| match unfit.meant {
         Some(meant) => format!("{} (did you mean `{meant}`?)", unfit.why),

@@ -1,17 +1,17 @@
-//! A hint to the cache, one of the two places of the program that need `unsafe`.
+//! Cache prefetch hints, one of the two places in the program that need `unsafe`.
 //!
-//! With a hundred thousand hosts an event waits for its target, its packet and its lane longer than it runs.
-//! Reading them ahead (`black_box`) makes those waits overlap, but a read has to complete before the
-//! instructions behind it can; a hint does not. `benches/net.rs` with 100,000 hosts runs about half as fast
-//! again with it (`results/net-2026-11-22`).
+//! With 100,000 hosts, an event spends more time waiting for its target, packet and lane to be
+//! loaded than executing. Reading them early (`black_box`) overlaps those waits, but a read must
+//! complete before later instructions can, whereas a hint need not. With hints, `benches/net.rs`
+//! runs about 1.5 times as fast with 100,000 hosts (`results/net-2026-11-22`).
 
-/// Asks for the cache line in which `value` begins. Has no effect on what the program computes.
+/// Prefetches the cache line that holds the start of `value`. Affects only performance.
 #[inline(always)]
 pub fn prefetch<T: ?Sized>(value: &T) {
     prefetch_at(std::ptr::from_ref(value).cast());
 }
 
-/// The same for any address, which need not be valid.
+/// Prefetches the cache line at an arbitrary address, which need not be valid.
 #[inline(always)]
 #[allow(unsafe_code, reason = "measured; see above and the proof below")]
 #[allow(clippy::not_unsafe_ptr_arg_deref, reason = "nothing is read")]

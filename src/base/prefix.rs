@@ -6,14 +6,15 @@ use std::net::Ipv4Addr;
 /// An IPv4 network and its prefix length.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Prefix {
-    /// The network's address, all host bits zero.
+    /// The network address, with all host bits zero.
     network: u32,
-    /// Bits of the network part, 8 to 30.
+    /// The prefix length, from 8 to 30.
     bits: u8,
 }
 
 impl Prefix {
-    /// The network `address` lies in, if `bits` is 8 to 30.
+    /// Returns the network with prefix length `bits` that contains `address`, or `None` unless
+    /// `bits` is from 8 to 30.
     #[inline]
     pub fn new(address: Ipv4Addr, bits: u8) -> Option<Prefix> {
         if !(8..=30).contains(&bits) {
@@ -23,43 +24,44 @@ impl Prefix {
         Some(Prefix { network: u32::from(address) & prefix.mask(), bits })
     }
 
-    /// The network's address.
+    /// Returns the network address, with all host bits zero.
     #[inline]
     pub fn network(self) -> Ipv4Addr {
         Ipv4Addr::from(self.network)
     }
 
-    /// The address that reaches every host of the subnet.
+    /// Returns the subnet's directed broadcast address.
     #[inline]
     pub fn broadcast(self) -> Ipv4Addr {
         Ipv4Addr::from(self.network | !self.mask())
     }
 
-    /// How many bits the network part has.
+    /// Returns the prefix length in bits.
     #[inline]
     pub fn bits(self) -> u8 {
         self.bits
     }
 
-    /// Its mask.
+    /// Returns the subnet mask, such as 255.255.255.0.
     #[inline]
     pub fn netmask(self) -> Ipv4Addr {
         Ipv4Addr::from(self.mask())
     }
 
-    /// Whether the address lies in it.
+    /// Returns `true` if `address` is within this network.
     #[inline]
     pub fn contains(self, address: Ipv4Addr) -> bool {
         u32::from(address) & self.mask() == self.network
     }
 
-    /// Whether the two share an address.
+    /// Returns `true` if the two networks have any address in common.
     #[inline]
     pub fn overlaps(self, other: Prefix) -> bool {
         self.contains(other.network()) || other.contains(self.network())
     }
 
-    /// Whether a host may have the address: inside, and neither the network's own nor its broadcast.
+    /// Returns `true` if `address` is a valid host address here: within the network, and neither
+    /// the network nor the broadcast address.
     #[inline]
     pub fn has_host(self, address: Ipv4Addr) -> bool {
         self.contains(address) && address != self.network() && address != self.broadcast()

@@ -1,7 +1,9 @@
-//! What differs between the versions of a product, each field with its value in every version.
+//! A macro for declaring profiles: the settings that differ between versions of a product, each
+//! with its value in every version.
 
-/// Makes a struct and its `new` from one list. The values may use the arguments of `new`, and what its body
-/// defines.
+/// Defines a struct and its `new` function from a single field list.
+///
+/// Field values may use the arguments of `new` and any variables defined in its body.
 #[macro_export]
 macro_rules! profile {
     (

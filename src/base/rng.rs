@@ -1,8 +1,9 @@
-//! Chance: one ChaCha stream per path.
+//! Random numbers: one ChaCha stream per path.
 //!
-//! The generator's key comes from the run's seed and its stream number from a pinned hash of the path
-//! (`host/wins-2/challenge`), so adding a host, a fault or a probe leaves every other stream as it was.
-//! Every draw has an address: (path, ordinal). Decisions use integers and ratios, never floats.
+//! The generator's key comes from the run's seed, and its stream number from a stable hash of the
+//! path (such as `host/wins-2/challenge`). Adding a host, fault or probe therefore leaves all other
+//! streams unchanged. Every draw is identified by (path, ordinal). Decisions use integers and
+//! ratios, never floats.
 
 use super::digest::hash_path;
 use super::fork::forked;
@@ -10,22 +11,22 @@ use super::time::SimDuration;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// The streams of one run.
+/// A factory for the random streams of one run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Streams {
     seed: u64,
 }
 
-/// A probability as a ratio of integers.
+/// A probability expressed as a ratio of integers.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Odds {
-    /// How often it happens...
+    /// The number of successes per `denominator` trials.
     pub numerator: u32,
-    /// ...out of how many times. Zero means never.
+    /// The number of trials. Zero means that the event never occurs.
     pub denominator: u32,
 }
 
-/// A generator of its own, named by its path.
+/// An independent random number generator, identified by its path.
 #[derive(Clone, Debug)]
 pub struct Stream {
     path_hash: u64,
@@ -33,7 +34,7 @@ pub struct Stream {
     rng: ChaCha8Rng,
 }
 
-/// A stream that is seldom drawn from, kept as its address: 16 bytes instead of a generator's 300.
+/// A rarely used random stream stored as just its position: 16 bytes instead of a generator's 300.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RestingStream {
     path_hash: u64,
@@ -41,13 +42,16 @@ pub struct RestingStream {
 }
 
 impl RestingStream {
-    /// The stream named `path`, from its beginning.
+    /// Creates the stream named `path`, positioned at its start.
     pub fn new(path: &str) -> RestingStream {
         RestingStream { path_hash: hash_path(path), ordinal: 0 }
     }
 }
 
-/// Streams by number. Waking one costs thirty draws, so the first ones stay awake, and only the others rest.
+/// An indexed collection of random streams.
+///
+/// Resuming a suspended stream costs as much as 30 draws, so the first streams stay active and only
+/// the remainder are suspended.
 #[derive(Debug)]
 pub struct ManyStreams {
     streams: Streams,
@@ -56,10 +60,15 @@ pub struct ManyStreams {
 }
 
 impl ManyStreams {
-    /// So many fit a processor's cache beside the rest of a run.
+    /// Maximum number of active streams, chosen to fit in the CPU cache alongside the rest of a
+    /// run.
     const AWAKE_MAX: usize = 256;
 
-    /// Draws from one of them.
+    /// Calls `draw` with the stream at index `number`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `number` is out of range.
     #[inline]
     pub fn draw<T>(&mut self, number: usize, draw: impl FnOnce(&mut Stream) -> T) -> T {
         match number.checked_sub(self.awake.len()) {
@@ -70,17 +79,17 @@ impl ManyStreams {
 }
 
 impl Streams {
-    /// The streams of the run with this seed.
+    /// Creates the factory for the run with this seed.
     pub fn new(seed: u64) -> Streams {
         Streams { seed }
     }
 
-    /// The stream named `path`, from its beginning.
+    /// Returns the stream named `path`, positioned at its start.
     pub fn stream(&self, path: &str) -> Stream {
         self.at(hash_path(path), 0)
     }
 
-    /// The streams of all these paths.
+    /// Returns a pool with one stream for each of `paths`, indexed in the same order.
     pub fn many(self, mut paths: impl Iterator<Item = String>) -> ManyStreams {
         let awake = paths.by_ref().take(ManyStreams::AWAKE_MAX).map(|p| self.stream(&p)).collect();
         ManyStreams {
@@ -90,13 +99,13 @@ impl Streams {
         }
     }
 
-    /// Goes on with a stream that was put to rest.
+    /// Resumes a suspended stream at its saved position.
     #[inline]
     pub fn resume(&self, resting: RestingStream) -> Stream {
         self.at(resting.path_hash, resting.ordinal)
     }
 
-    /// Draws from a stream at rest, which then rests behind these draws.
+    /// Resumes a suspended stream, calls `draw` with it, and saves its new position.
     pub fn draw<T>(&self, resting: &mut RestingStream, draw: impl FnOnce(&mut Stream) -> T) -> T {
         let mut stream = self.resume(*resting);
         let drawn = draw(&mut stream);
@@ -111,35 +120,36 @@ impl Streams {
         key[8..16].copy_from_slice(b"winstorm");
         let mut rng = ChaCha8Rng::from_seed(key);
         rng.set_stream(path_hash);
+        // ChaCha counts 32-bit words, and each draw consumes two.
         rng.set_word_pos(u128::from(ordinal) * 2);
         Stream { path_hash, ordinal, rng }
     }
 }
 
 impl Odds {
-    /// Never.
+    /// A probability of zero.
     pub const NEVER: Odds = Odds { numerator: 0, denominator: 1 };
 
-    /// Whether so many, of so many in all, are at least this share.
+    /// Returns `true` if the fraction `part / all` is at least this ratio.
     pub fn is_reached(self, part: u64, all: u64) -> bool {
         u128::from(part) * u128::from(self.denominator)
             >= u128::from(all) * u128::from(self.numerator)
     }
 
-    /// Whether it can happen at all.
+    /// Returns `true` if the probability is zero.
     pub const fn is_never(self) -> bool {
         self.numerator == 0 || self.denominator == 0
     }
 }
 
 impl Stream {
-    /// The next 64 random bits.
+    /// Returns the next 64 random bits.
     pub fn next_u64(&mut self) -> u64 {
         self.ordinal += 1;
         forked(self.rng.next_u64())
     }
 
-    /// A number below `bound` (zero when `bound` is zero), without bias.
+    /// Returns a uniformly distributed number less than `bound`, or zero if `bound` is zero.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound <= 1 {
             return 0;
@@ -147,14 +157,15 @@ impl Stream {
         // Lemire's method: reject the few values that would favour small results.
         loop {
             let product = u128::from(self.next_u64()) * u128::from(bound);
-            // All of those are below the bound, which nearly always spares the division.
+            // All rejected values are less than `bound`, so the first test nearly always avoids the
+            // division.
             if product as u64 >= bound || product as u64 >= bound.wrapping_neg() % bound {
                 return (product >> 64) as u64;
             }
         }
     }
 
-    /// A number from `low` to `high`, both included.
+    /// Returns a uniformly distributed number in `low..=high`, or `low` if the range is empty.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         match high.checked_sub(low) {
             None | Some(0) => low,
@@ -163,21 +174,22 @@ impl Stream {
         }
     }
 
-    /// A duration from `low` to `high`, both included.
+    /// Returns a uniformly distributed duration in `low..=high`, or `low` if the range is empty.
     pub fn duration(&mut self, low: SimDuration, high: SimDuration) -> SimDuration {
         SimDuration(self.between(low.0, high.0))
     }
 
-    /// Whether something with these odds happens this time. Odds of zero draw nothing.
+    /// Returns `true` with probability `odds`. Zero odds consume no random numbers.
     #[inline]
     pub fn chance(&mut self, odds: Odds) -> bool {
         !odds.is_never() && self.below(u64::from(odds.denominator)) < u64::from(odds.numerator)
     }
 
-    /// An exponentially distributed duration with the given mean.
+    /// Returns an exponentially distributed duration with the given mean.
     ///
-    /// By integers only, so that every platform draws the same: -ln(u) = (z + 1 - log2 m) ln 2 for
-    /// u = m 2^-(z+1) with 1 <= m < 2, and log2 m by repeated squaring.
+    /// Uses only integer arithmetic, so that results are identical on every platform:
+    /// `-ln(u) = (z + 1 - log2 m) ln 2` for `u = m 2^-(z+1)` with `1 <= m < 2`, where `log2 m` is
+    /// computed by repeated squaring.
     pub fn exponential(&mut self, mean: SimDuration) -> SimDuration {
         let bits = self.next_u64() | 1;
         let zeros = bits.leading_zeros();
@@ -194,19 +206,20 @@ impl Stream {
         SimDuration(((u128::from(mean.0) * u128::from(minus_log2) * LN2) >> 64) as u64)
     }
 
-    /// Shuffles the slice (Fisher and Yates).
+    /// Shuffles `slice` with the Fisher-Yates algorithm.
     pub fn shuffle<T>(&mut self, slice: &mut [T]) {
         for i in (1..slice.len()).rev() {
             slice.swap(i, self.below(i as u64 + 1) as usize);
         }
     }
 
-    /// Puts the stream to rest: [`Streams::resume`] goes on with the next draw.
+    /// Returns the stream's position in compact form. [`Streams::resume`] continues with the next
+    /// draw.
     pub fn rest(&self) -> RestingStream {
         RestingStream { path_hash: self.path_hash, ordinal: self.ordinal }
     }
 
-    /// The address of the next draw: hash of the path, and how many were drawn before.
+    /// Returns the position of the next draw as (hash of the path, number of previous draws).
     pub fn address(&self) -> (u64, u64) {
         (self.path_hash, self.ordinal)
     }

@@ -1,79 +1,84 @@
-//! Events and how they are asked for: the seam between the event loop and everything it runs.
+//! Events and scheduling: the interface between the event loop and the actors that it runs.
 //!
-//! Events are ordered by `(time, lane, sequence)`: the lane is the actor that caused the event, the
-//! sequence that lane's own counter. No global counter takes part, so a run split over threads could keep
-//! the same order. The cause of an event follows from its id: the dispatch on actor `lane` during which
-//! `sequence` was handed out.
+//! Events are ordered by `(time, lane, sequence)`. The lane is the actor that caused the event, and
+//! the sequence is that lane's own counter. No global counter is involved, so a run split across
+//! threads could keep the same order. An event's id also identifies its cause: the dispatch on
+//! actor `lane` during which `sequence` was assigned.
 
 use super::time::{SimDuration, SimTime};
 use std::fmt;
 
-/// An actor: an index, nothing more. What stands behind it is the world's business.
+/// The index of an actor. The world defines what each index represents.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct ActorId(pub u32);
 
-/// Who caused an event, and as their how-manyeth. Unique within a run.
+/// An event identifier, unique within a run: the actor that caused the event and that actor's
+/// sequence number.
 ///
-/// Packed as lane (24 bits) and sequence (40 bits), so that comparing ids compares lane, then sequence.
+/// Packed as lane (24 bits) and sequence (40 bits), so that ids compare by lane first, then by
+/// sequence.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EventId(pub u64);
 
-/// An event on its way to an actor. What the payload means is agreed between sender and actor.
+/// An event scheduled for delivery to an actor. The sender and the actor agree on the meaning of
+/// the payload.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Event {
-    /// When it happens.
+    /// The time at which the event is due.
     pub time: SimTime,
-    /// Its place in the total order, and its cause.
+    /// The identifier, which orders simultaneous events and identifies the event's cause.
     pub id: EventId,
-    /// To whom it happens.
+    /// The actor that receives the event.
     pub target: ActorId,
-    /// A kind and an index, by the world's own convention.
+    /// A kind and an index, in an encoding defined by the world.
     pub payload: u32,
 }
 
-/// A timer slot: at most one deadline is pending on it. Arming it again moves the deadline.
+/// A timer with at most one pending deadline. Arming the timer again moves the deadline.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TimerId(pub u32);
 
-/// A first-in first-out lane for one constant delay (a link's, a subnet's): its events come due in the
-/// order in which they were scheduled, so they need no sorting.
+/// A FIFO event queue with a constant delay, such as that of a link or subnet.
+///
+/// Events in a channel become due in the order in which they were scheduled, so they need no
+/// sorting.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ChannelId(pub u32);
 
-/// What an actor may ask of the event loop while it is being run.
+/// The operations that the event loop offers to the currently running actor.
 pub trait Scheduler {
-    /// The time of the event being dispatched.
+    /// Returns the time of the event being dispatched.
     fn now(&self) -> SimTime;
-    /// Schedules an event caused by the actor being run; `at` before now means now.
+    /// Schedules an event caused by the running actor. If `at` is in the past, the event is due
+    /// now.
     fn schedule(&mut self, at: SimTime, target: ActorId, payload: u32) -> EventId;
-    /// Schedules an event through a channel, `delay` from now. The delay of a channel is fixed when
-    /// it is made.
+    /// Schedules an event on `channel`, due after the delay with which the channel was created.
     fn schedule_on(&mut self, channel: ChannelId, target: ActorId, payload: u32) -> EventId;
-    /// Makes a channel with this delay.
+    /// Creates a channel with a constant `delay`.
     fn new_channel(&mut self, delay: SimDuration) -> ChannelId;
-    /// Makes a timer that will deliver `payload` to `target`.
+    /// Creates a timer that delivers `payload` to `target` when it fires.
     fn new_timer(&mut self, target: ActorId, payload: u32) -> TimerId;
-    /// Sets the timer's deadline, replacing an earlier one.
+    /// Sets the timer's deadline, replacing any previous one.
     fn arm(&mut self, timer: TimerId, at: SimTime);
-    /// Takes the timer's deadline back, if it has one.
+    /// Cancels the timer's deadline, if it has one.
     fn cancel(&mut self, timer: TimerId);
-    /// Folds a word of content into the digest of the actor being run and of the whole run.
+    /// Folds `word` into the digests of the running actor and of the whole run.
     fn fold(&mut self, word: u64);
 }
 
 impl EventId {
-    /// Actors are numbered below this.
+    /// The exclusive upper bound on actor numbers.
     pub const LANE_MAX: u32 = 1 << 24;
 
-    /// The id with this lane and sequence.
+    /// Creates an id from a lane and a sequence number, which is truncated to 40 bits.
     pub const fn new(lane: ActorId, sequence: u64) -> EventId {
         EventId(((lane.0 as u64) << 40) | (sequence & ((1 << 40) - 1)))
     }
-    /// The actor that caused the event.
+    /// Returns the actor that caused the event.
     pub const fn lane(self) -> ActorId {
         ActorId((self.0 >> 40) as u32)
     }
-    /// The lane's own count.
+    /// Returns the event's sequence number within its lane.
     pub const fn sequence(self) -> u64 {
         self.0 & ((1 << 40) - 1)
     }

@@ -1,11 +1,13 @@
-//! How many seeds a sweep within the unit tests tries.
+//! The number of seeds that sweeps in unit tests use.
 
 use std::ops::Range;
 
-/// Few enough to be quick in a build without optimisation, where they take ten times as long.
+/// Lower bound for the reduced seed count; small enough for unoptimised builds, which run ten times
+/// slower.
 const LEAST: u64 = 10;
 
-/// The seeds of a sweep: all in an optimised build, as in `.ci/run`, an eighth of them in others.
+/// Returns the seeds for a sweep: `0..all` in an optimised build (as in `.ci/run`), otherwise an
+/// eighth of them.
 pub fn seeds(all: u64) -> Range<u64> {
     if cfg!(debug_assertions) { 0..(all / 8).max(LEAST).min(all) } else { 0..all }
 }

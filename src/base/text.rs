@@ -1,6 +1,7 @@
 //! Line wrapping of text for terminals.
 
-/// A name from a scenario may hold anything; on the terminal it is one line without control characters.
+/// Collapses `text` to one line without control characters. Names from a scenario can contain
+/// anything.
 pub fn one_line(text: &str) -> String {
     let clean: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     clean.split_whitespace().collect::<Vec<_>>().join(" ")
@@ -10,13 +11,15 @@ pub fn columns(text: &str) -> usize {
     text.chars().count()
 }
 
-/// Any text as it stands from column `indent` on: broken at spaces, its further lines indented.
+/// Wraps `text` at spaces for output that starts at column `indent`, and indents the continuation
+/// lines.
 pub fn hanging(text: &str, indent: usize, width: usize) -> String {
     wrap(one_line(text).split(' '), " ", width.saturating_sub(indent))
         .join(&format!("\n{:indent$}", ""))
 }
 
-/// Joins items, breaking lines only between them: one longer than the width stays whole, so it can be copied.
+/// Joins items into lines, breaking only between items. An item longer than `width` is not split,
+/// so that it can be copied.
 pub fn wrap<'a>(items: impl Iterator<Item = &'a str>, by: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {

@@ -1,8 +1,8 @@
-//! Time as integers: `SimTime` and `SimDuration` count nanoseconds in a u64, `WallTime` is what a host's
-//! own clock says.
+//! Integer time types. `SimTime` and `SimDuration` count nanoseconds in a `u64`; `WallTime` is a
+//! reading of a host's own clock.
 //!
-//! A run starts at `SimTime::ZERO`, which scenario files call 00:00 of the first day. 2^64 nanoseconds
-//! are 584 years; sums saturate at that far end instead of wrapping.
+//! A run starts at `SimTime::ZERO`, which scenario files call 00:00 on the first day. 2^64
+//! nanoseconds are 584 years; addition saturates at that limit instead of wrapping.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -16,97 +16,99 @@ pub struct SimTime(pub u64);
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 pub struct SimDuration(pub u64);
 
-/// What a host's own clock says: nanoseconds since 1970 (UTC), with the host's skew in it.
+/// A reading of a host's wall clock: nanoseconds since 1970 (UTC), including the host's clock skew.
 ///
-/// Stamps in a WINS database are wall times, so a clock step moves every expiry (Q246568); intervals
-/// between retries are measured in [`SimTime`].
+/// Timestamps in a WINS database are wall times, so a clock step moves every expiry (Q246568).
+/// Retry intervals are measured in [`SimTime`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct WallTime(pub u64);
 
 impl SimTime {
     /// The start of the run.
     pub const ZERO: SimTime = SimTime(0);
-    /// Later than every event.
+    /// A time later than every event.
     pub const MAX: SimTime = SimTime(u64::MAX);
 
-    /// Nanoseconds since the start of the run.
+    /// Returns the number of nanoseconds since the start of the run.
     pub const fn nanos(self) -> u64 {
         self.0
     }
 
-    /// The time from `earlier` to `self`, zero if `earlier` is later.
+    /// Returns the time elapsed from `earlier` to `self`, or zero if `earlier` is later.
     pub const fn since(self, earlier: SimTime) -> SimDuration {
         SimDuration(self.0.saturating_sub(earlier.0))
     }
 
-    /// Seconds since the start of the run, for charts and texts; never for decisions.
+    /// Returns the seconds since the start of the run. Use only for charts and text, never for
+    /// simulation decisions.
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / 1e9
     }
 }
 
 impl SimDuration {
-    /// No time at all.
+    /// A duration of zero.
     pub const ZERO: SimDuration = SimDuration(0);
-    /// Longer than any run.
+    /// A duration longer than any run.
     pub const MAX: SimDuration = SimDuration(u64::MAX);
 
-    /// A duration of whole nanoseconds.
+    /// Creates a duration of `n` nanoseconds.
     pub const fn from_nanos(n: u64) -> SimDuration {
         SimDuration(n)
     }
-    /// A duration of whole microseconds.
+    /// Creates a duration of `n` microseconds, saturating on overflow.
     pub const fn from_micros(n: u64) -> SimDuration {
         SimDuration(n.saturating_mul(1_000))
     }
-    /// A duration of whole milliseconds.
+    /// Creates a duration of `n` milliseconds, saturating on overflow.
     pub const fn from_millis(n: u64) -> SimDuration {
         SimDuration(n.saturating_mul(1_000_000))
     }
-    /// A duration of whole seconds.
+    /// Creates a duration of `n` seconds, saturating on overflow.
     pub const fn from_secs(n: u64) -> SimDuration {
         SimDuration(n.saturating_mul(1_000_000_000))
     }
-    /// A duration of whole minutes.
+    /// Creates a duration of `n` minutes, saturating on overflow.
     pub const fn from_mins(n: u64) -> SimDuration {
         SimDuration::from_secs(n.saturating_mul(60))
     }
-    /// A duration of whole hours.
+    /// Creates a duration of `n` hours, saturating on overflow.
     pub const fn from_hours(n: u64) -> SimDuration {
         SimDuration::from_secs(n.saturating_mul(3600))
     }
-    /// A duration of whole days.
+    /// Creates a duration of `n` days, saturating on overflow.
     pub const fn from_days(n: u64) -> SimDuration {
         SimDuration::from_hours(n.saturating_mul(24))
     }
-    /// Nanoseconds.
+    /// Returns the total number of nanoseconds.
     pub const fn nanos(self) -> u64 {
         self.0
     }
-    /// Whole seconds, rounded down.
+    /// Returns the number of whole seconds, rounded down.
     pub const fn secs(self) -> u64 {
         self.0 / 1_000_000_000
     }
-    /// Seconds, for charts and texts; never for decisions.
+    /// Returns the duration in seconds. Use only for charts and text, never for simulation
+    /// decisions.
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / 1e9
     }
-    /// Whether this is no time at all.
+    /// Returns `true` if the duration is zero.
     pub const fn is_zero(self) -> bool {
         self.0 == 0
     }
-    /// The difference, zero if `other` is longer.
+    /// Returns `self - other`, or zero if `other` is longer.
     pub const fn saturating_sub(self, other: SimDuration) -> SimDuration {
         SimDuration(self.0.saturating_sub(other.0))
     }
 }
 
 impl WallTime {
-    /// Whole seconds since 1970.
+    /// Returns the number of whole seconds since 1970.
     pub const fn secs(self) -> u64 {
         self.0 / 1_000_000_000
     }
-    /// A stamp that never passes (static records).
+    /// A timestamp that never expires, used for static records.
     pub const NEVER: WallTime = WallTime(u64::MAX);
 }
 
@@ -158,8 +160,10 @@ impl Div<u64> for SimDuration {
 }
 
 impl SimDuration {
-    /// All of it, to the last nanosecond, as scenarios and options take it: `1h 5min 30.25s`. What
-    /// [`Display`](fmt::Display) says is shorter, and may leave something out.
+    /// Formats the duration with full precision in the syntax of scenarios and options, such as
+    /// `1h 5min 30.25s`.
+    ///
+    /// The [`Display`](fmt::Display) output is shorter and may lose precision.
     pub fn exactly(self) -> String {
         const WHOLE: [(u64, &str); 3] =
             [(86_400_000_000_000, "d"), (3_600_000_000_000, "h"), (60_000_000_000, "min")];
@@ -187,7 +191,8 @@ impl SimDuration {
 }
 
 impl fmt::Display for SimTime {
-    /// `09:00:41.220`, or `2d 09:00:41.220` from the second day on.
+    /// Formats the time as `09:00:41.220`, or with a day count (`2d 09:00:41.220`) from the second
+    /// day on.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = self.0 / 1_000_000;
         let (days, millis) = (millis / 86_400_000, millis % 86_400_000);
@@ -201,7 +206,7 @@ impl fmt::Display for SimTime {
 }
 
 impl fmt::Display for SimDuration {
-    /// The two largest units that matter: `30min`, `4.5s`, `2h 15min`, `750ms`, `20us`.
+    /// Formats the two most significant units: `30min`, `4.5s`, `2h 15min`, `750ms`, `20us`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         const UNITS: [(u64, &str); 4] = [
             (86_400_000_000_000, "d"),
@@ -252,21 +257,22 @@ impl fmt::Debug for WallTime {
     }
 }
 
-/// A duration drawn anew each time, from `low` to `high`, both included; equal for a fixed one.
+/// An inclusive range from which a random duration is drawn on each use. Equal bounds give a fixed
+/// duration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DurationRange {
-    /// The shortest.
+    /// The inclusive lower bound.
     pub low: SimDuration,
-    /// The longest.
+    /// The inclusive upper bound.
     pub high: SimDuration,
 }
 
 impl DurationRange {
-    /// A fixed duration.
+    /// Creates a range that contains only `d`.
     pub const fn fixed(d: SimDuration) -> DurationRange {
         DurationRange { low: d, high: d }
     }
-    /// The shortest and the longest.
+    /// Returns `(low, high)`.
     pub const fn ends(self) -> (SimDuration, SimDuration) {
         (self.low, self.high)
     }

@@ -1,16 +1,17 @@
-//! Text for terminals and logs that may have come from anywhere.
+//! Escaping of untrusted text for terminals and logs.
 
 use std::borrow::Cow;
 use std::io;
 use std::io::Write;
 
-/// The text with control characters written out (`\\x1b`), except for ends of lines and tabs: what a file, a
-/// packet or an option holds must not move the cursor or hide a line.
+/// Escapes control characters other than newline and tab (as in `\x1b`), so that text from a file,
+/// packet or option cannot move the cursor or hide a line.
 pub fn visible(text: &str) -> Cow<'_, str> {
     written_out(text, |c| format!("\\x{:02x}", u32::from(c)))
 }
 
-/// The same for JSON, which lets some of them stand in its strings: it goes on saying the same.
+/// Escapes the control characters that JSON permits in strings, without changing the meaning of the
+/// document.
 pub fn visible_json(json: &str) -> Cow<'_, str> {
     written_out(json, |c| format!("\\u{:04x}", u32::from(c)))
 }
@@ -23,7 +24,9 @@ fn written_out(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if hidden(c) { escape(c) } else { c.to_string() }).collect())
 }
 
-/// Passes text on as [`visible`] or [`visible_json`] makes it. A letter must not be cut in two by a write.
+/// A writer that passes text through an escaping function, [`visible`] or [`visible_json`].
+///
+/// A UTF-8 character must not be split across writes.
 #[derive(Debug)]
 pub struct VisibleWriter<W>(pub W, pub fn(&str) -> Cow<'_, str>);
 

@@ -73,7 +73,8 @@ pub fn turn_in_words(turn: ElectionTurn, domain: &str) -> String {
     }
 }
 
-/// Makes the entry of each event, and the list of all, of one list that cannot forget any.
+/// Defines `log_entry` and `events` from one list, so that the compiler rejects a list that omits
+/// an event.
 macro_rules! events {
     ($($event:ident => $text:literal,)*) => {
         impl BrowserEvent {

@@ -1,5 +1,7 @@
-//! A host as the network sees it behind ports 138 and 139: a browser for each adapter, and the sessions by
-//! which lists travel. One object for the simulator and for real sockets.
+//! Everything a host does on ports 138 and 139: one browser per adapter, and the sessions that
+//! transfer browse lists.
+//!
+//! The same type serves the simulator and real sockets.
 
 use super::datagram::{DatagramProfile, DatagramRoute, DatagramService};
 use super::endpoint::{BrowserTimer, BrowserTurn, Computer, Endpoint, Errand};
@@ -21,7 +23,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 type BrowserOutbox = Outbox<BrowserOutput>;
 
-/// The browser service of a host, from one start to its end.
+/// The browser service of a host, for one run from startup to shutdown.
 #[derive(Debug)]
 pub struct BrowserHost {
     computer: Computer,
@@ -30,7 +32,8 @@ pub struct BrowserHost {
 }
 
 impl BrowserHost {
-    /// A service that waits for [`BrowserInput::Boot`]. It serves the first 256 addresses.
+    /// Creates a service that waits for [`BrowserInput::Boot`]. Only the first 256 of `addresses`
+    /// are served.
     pub fn new(
         config: Arc<BrowserConfig>,
         computer: NetbiosName,
@@ -65,33 +68,33 @@ impl BrowserHost {
         }
     }
 
-    /// How it is set up.
+    /// Returns the current configuration.
     pub fn config(&self) -> &Arc<BrowserConfig> {
         &self.computer.config
     }
 
-    /// The scope, as NetBT has told it.
+    /// Returns the NetBIOS scope that NetBT last reported.
     pub fn scope(&self) -> &ScopeId {
         &self.sessions.scope
     }
 
-    /// What it is on the subnet of an adapter.
+    /// Returns the browser's role on the subnet of `adapter`.
     pub fn role(&self, adapter: u8) -> BrowserRole {
         self.endpoints.get(usize::from(adapter)).map(|own| own.role).unwrap_or_default()
     }
 
-    /// Whether it is the browser of the primary controller.
+    /// Returns `true` if this host is the primary domain controller and runs a browser.
     pub fn is_domain_master(&self) -> bool {
         self.computer.role == DomainRole::PrimaryController
             && self.role(0) != BrowserRole::NonBrowser
     }
 
-    /// A list of an adapter's browser; `None` if there is no such adapter.
+    /// Returns a browse list of `adapter`, or `None` if there is no such adapter.
     pub fn list(&self, adapter: u8, kind: ListKind) -> Option<&BrowseList> {
         self.endpoints.get(usize::from(adapter)).map(|own| own.shown(kind))
     }
 
-    /// What it [listens](BrowserOutput::Listen) for at an adapter.
+    /// Returns the topics that the browser [listens](BrowserOutput::Listen) for on `adapter`.
     pub fn topics(&self, adapter: u8) -> impl Iterator<Item = NetbiosName> {
         self.endpoints
             .get(usize::from(adapter))
@@ -99,7 +102,7 @@ impl BrowserHost {
             .flat_map(|own| own.topics(&self.computer))
     }
 
-    /// Lets the browser of an adapter act.
+    /// Runs `act` on the browser of `adapter`, then reports changes to its subscriptions.
     fn at(
         &mut self,
         adapter: u8,
@@ -134,7 +137,8 @@ impl BrowserHost {
         }
     }
 
-    /// An administrator acts, which wakes an nmbd like a packet.
+    /// Runs an administrator's action on every started browser. The action wakes nmbd as a packet
+    /// would.
     fn operate(&mut self, now: Now, out: &mut BrowserOutbox, act: impl Fn(&mut BrowserTurn<'_>)) {
         self.at_all(now, out, |turn| {
             if turn.own.is_started {
@@ -144,7 +148,8 @@ impl BrowserHost {
         });
     }
 
-    /// Carries out what the sessions have done, and begins the fetches that browsers have ordered.
+    /// Processes the outputs of the sessions and starts the fetches that the browsers have queued,
+    /// until neither is left.
     fn settle(&mut self, mut done: Outbox<SessionOutput>, now: Now, out: &mut BrowserOutbox) {
         while !done.items.is_empty() || !self.computer.orders.is_empty() {
             for order in std::mem::take(&mut self.computer.orders) {
@@ -283,8 +288,8 @@ impl Machine for BrowserHost {
     }
 }
 
-/// What a host answers to NetServerEnum2: the lists of the adapter that was called (MS-BRWS 3.3.5.6,
-/// Q133241).
+/// The source of a host's NetServerEnum2 responses: the lists of the adapter that was called
+/// (MS-BRWS 3.3.5.6, Q133241).
 struct OwnLists<'a>(&'a Computer, &'a [Endpoint]);
 
 impl ListSource for OwnLists<'_> {
@@ -294,7 +299,7 @@ impl ListSource for OwnLists<'_> {
         ListQuestion { types, domain }: ListQuestion,
         first: &[u8],
     ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16> {
-        // Samba answers in any role, with itself and its master (measured).
+        // Samba answers in any role, listing itself and its master (measured).
         let answers = |own: &&Endpoint| own.role >= BrowserRole::Backup || own.nmbd.is_some();
         let own = self.1.get(usize::from(adapter)).filter(answers).ok_or(NOT_ACCEPTED)?;
         let types = if types == ServerType::ALL { ServerType::NONE } else { types };
@@ -320,7 +325,8 @@ impl ListSource for OwnLists<'_> {
             return Err(INTERNAL_ERROR);
         }
         Ok(match types {
-            // Of these it is known how many there are, which every part of a long answer says.
+            // Without a filter the iterator knows its length, which every part of a long response
+            // must state.
             ServerType::NONE => Box::new(all.map(BrowseEntry::said)),
             _ => Box::new(entries.map(BrowseEntry::said)),
         })

@@ -1,4 +1,4 @@
-//! What goes into the browser service of a host and what comes out of it.
+//! Inputs and outputs of a host's browser service.
 
 use super::fetch::{FetchFailure, FetchedList, SessionEvent};
 use super::profile::BrowserConfig;
@@ -10,200 +10,208 @@ use winstorm_base::{ByteRange, SimDuration};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{NameCall, NameReply};
 
-/// What can happen to the service. An `adapter` is a place among the host's addresses.
+/// An input to the browser service. An `adapter` is an index into the host's addresses.
 #[derive(Clone, Debug)]
 pub enum BrowserInput<'a> {
-    /// The host has started its NetBT.
+    /// NetBT has started on the host.
     Boot,
-    /// The host shuts down in order. Everything is said at once.
+    /// The host shuts down gracefully. All final messages are sent immediately.
     ShutDown,
-    /// Something arrived on UDP port 138.
+    /// A datagram arrived on UDP port 138.
     Datagram {
-        /// Where.
+        /// The receiving adapter.
         adapter: u8,
-        /// Whether it went to the whole subnet.
+        /// Whether the datagram was a subnet broadcast.
         broadcast: bool,
-        /// The payload.
+        /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// Some broadcast to port 137 or 138 passed this adapter: see [`BrowserOutput::Overhear`].
+    /// A broadcast to port 137 or 138 reached this adapter; see [`BrowserOutput::Overhear`].
     Woken(u8),
-    /// Something happened to the stream of this number.
+    /// An event occurred on the stream with this ID.
     Stream(u32, SessionEvent<'a>),
-    /// NetBT says something. What was not asked for is passed over.
+    /// A reply from NetBT. Replies that match no request are ignored.
     Name(&'a NameReply),
-    /// The first adapter has another address: its browser begins anew, its announcements keep their period.
+    /// The first adapter has a new address. The adapter's browser restarts but keeps its
+    /// announcement period.
     Moved(Ipv4Addr),
-    /// The browser is started (true) or stopped. The server goes on announcing itself (MS-BRWS 3.3.7).
+    /// The browser is started (`true`) or stopped (`false`). The server keeps announcing itself
+    /// (MS-BRWS 3.3.7).
     Runs(bool),
-    /// The host becomes the primary domain controller (true), or a backup controller.
+    /// The host becomes the primary domain controller (`true`) or a backup domain controller
+    /// (`false`).
     PrimaryController(bool),
-    /// Other settings, for what is decided from now on. Domain and sessions stay as they were.
+    /// Replaces the settings for future decisions. The domain and the sessions are unchanged.
     Configure(Arc<BrowserConfig>),
-    /// `browstat elect`, `smbcontrol nmbd force-election`.
+    /// Forces an election, as `browstat elect` and `smbcontrol nmbd force-election` do.
     ForceElection,
-    /// `browstat tickle`: a ResetState frame with these bits, to a computer or to all browsers of the subnet.
+    /// Sends a ResetState frame with these option bits, as `browstat tickle` does, to one computer
+    /// or (`None`) to all browsers on the subnet.
     Reset(Option<NetbiosName>, u8),
-    /// A user opens a domain or workgroup: [`BrowserOutput::Browsed`] follows, once.
+    /// A user opens a domain or workgroup. Exactly one [`BrowserOutput::Browsed`] follows.
     Browse {
-        /// The caller's number.
+        /// A request ID chosen by the caller.
         request: u32,
-        /// Which one, with suffix 00.
+        /// The domain or workgroup, with suffix `<00>`.
         domain: NetbiosName,
     },
 }
 
-/// What the service asks of the world, or tells it.
+/// An action or event that the browser service passes to its host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "fields are told of at their variant")]
 pub enum BrowserOutput {
-    /// A datagram leaves from UDP port 138 of an adapter: to an address, or else to its subnet.
+    /// Sends a datagram from UDP port 138 of `adapter`. If `to` is `None`, it is broadcast on the
+    /// subnet.
     Send { adapter: u8, to: Option<SocketAddrV4>, bytes: ByteRange },
-    /// A stream is to be opened from an adapter.
+    /// Opens a stream from `adapter`.
     Connect { stream: u32, adapter: u8, to: SocketAddrV4 },
-    /// Bytes go out on a stream.
+    /// Sends bytes on a stream.
     StreamSend { stream: u32, bytes: ByteRange },
-    /// A stream is closed.
+    /// Closes a stream.
     StreamClose { stream: u32 },
-    /// NetBT is asked.
+    /// Makes a request to NetBT.
     Call(NameCall),
-    /// Broadcasts of this [topic](super::topic_of) matter, or no longer. It does no harm to hand in all.
+    /// Subscribes to or unsubscribes from broadcasts with this [topic](super::topic_of). Delivering
+    /// all broadcasts regardless is harmless.
     Listen { adapter: u8, topic: NetbiosName, on: bool },
-    /// [`BrowserInput::Woken`] matters, or no longer.
+    /// Enables or disables the delivery of [`BrowserInput::Woken`].
     Overhear { adapter: u8, on: bool },
-    /// What the user sees.
+    /// The result of a user's browse request.
     Browsed { request: u32, servers: Result<FetchedList, BrowseFailure> },
-    /// Something worth counting happened at the browser of an adapter.
+    /// Reports an event of the browser on the given adapter, for metrics and traces.
     Observed(u8, BrowserObservation),
 }
 
-/// What happened at a browser. Names have suffix 00.
+/// An event reported by a browser. Names have suffix `<00>`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BrowserObservation {
-    /// It has started, or has another role.
+    /// The browser started or changed its role.
     Role(BrowserRole),
-    /// It calls for an election.
+    /// The browser called an election.
     Election(ElectionCause),
-    /// It calls for one in this other domain, whose master does not answer a user.
+    /// The browser called an election in another domain, whose master did not answer a user's
+    /// request.
     ForeignElection(NetbiosName),
-    /// An election takes a turn for it.
+    /// The browser's position in an election changed.
     Contest(ElectionTurn),
-    /// These names are new in a list (true), or gone.
+    /// Names were added to (`true`) or removed from (`false`) a list.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
-    /// As a master it has taken this server's announcement, with this period; that of a farewell is 0.
+    /// The master accepted a server's announcement with the given period. The period is zero if the
+    /// server is leaving.
     Announced(NetbiosName, SimDuration),
-    /// It has fetched the lists of this browser, or has failed to.
+    /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
-    /// As a master it has looked for the domain master in vain; in a workgroup there is none.
+    /// The master did not find the domain master. A workgroup has none.
     NoDomainMaster,
-    /// It has sent a frame in a datagram of so many bytes.
+    /// The browser sent a frame in a datagram of the given size in bytes.
     Sent(FrameKind, usize),
-    /// An entry in the event log, and the computer that it names.
+    /// The browser wrote an event log entry, which may name a computer.
     Event(BrowserEvent, Option<NetbiosName>),
 }
 
-/// What a host is to its group on one subnet (Q102878).
+/// The role of a host in its domain or workgroup on one subnet (Q102878).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum BrowserRole {
-    /// It only announces itself.
+    /// The host only announces itself.
     #[default]
     NonBrowser,
-    /// It takes part in elections.
+    /// The host takes part in elections.
     Potential,
-    /// It keeps a copy of the master's lists.
+    /// The host keeps a copy of the master's lists.
     Backup,
-    /// It holds the 1D name and collects announcements.
+    /// The host holds the `<1D>` name and collects announcements.
     Master,
 }
 
-/// The two lists of a browser.
+/// Identifies one of a browser's two lists.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ListKind {
-    /// The servers of its group.
+    /// The servers in the browser's domain or workgroup.
     Servers,
     /// All domains and workgroups, each with its master as the comment.
     Domains,
 }
 
-/// Why somebody calls for an election.
+/// The reason for calling an election.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ElectionCause {
-    /// A domain controller, a preferred master or a host that always keeps a list has started.
+    /// A domain controller, a preferred master or a host that always maintains a list started.
     PreferredStarts,
-    /// A host has looked for the master and found none.
+    /// A host searched for the master and found none.
     NoMaster,
-    /// A client got no list of backups.
+    /// A client received no backup list.
     ClientUnanswered,
-    /// A backup could not fetch the list twice in a row.
+    /// A backup browser failed to fetch the list twice in a row.
     FetchFailed,
-    /// The master stops in order.
+    /// The master is shutting down gracefully.
     MasterLeaves,
-    /// A master has heard another.
+    /// A master detected another master.
     TwoMasters,
     /// A domain controller was promoted or demoted.
     ControllerChanged,
-    /// An administrator asked for it.
+    /// An administrator forced the election.
     Forced,
 }
 
-/// Entries of the event log; the value is the id.
+/// An event log entry. The discriminant is the event ID.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u16)]
 pub enum BrowserEvent {
     /// Another computer believes that it is the master (Q143153).
     OtherMaster = 8003,
-    /// The master was told to become a backup.
+    /// The master was asked to become a backup browser.
     DraftedAsMaster = 8004,
-    /// A frame could not be read (Q124654).
+    /// A frame could not be decoded (Q124654).
     IllegalDatagram = 8006,
-    /// It has won and could not get the 1D name (Q143153).
+    /// The browser won an election but could not register the `<1D>` name (Q143153).
     PromotionFailed = 8009,
-    /// It forces an election because it has started (Q160969).
+    /// The browser forced an election at startup (Q160969).
     ElectionAtStart = 8015,
-    /// Promotions go on failing, and are logged no more (Q143153).
+    /// Promotions keep failing, and further failures are not logged (Q143153).
     PromotionsFail = 8019,
     /// The master's list could not be fetched (Q135404).
     FetchFailed = 8021,
-    /// That happened too often: the backup stops (Q135404).
+    /// The backup browser is stopping because too many fetches failed (Q135404).
     BackupStops = 8032,
 }
 
-/// Why a user sees no list.
+/// The reason that a user's browse request failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum BrowseFailure {
     /// No master answered.
     #[error("no master browser answered (error 6118)")]
     NoMaster,
-    /// The last of the browsers that were tried, and how it failed.
+    /// The last browser that was tried, and how the fetch from it failed.
     #[error("{}: {}", .0.text(), .1)]
     Browser(NetbiosName, FetchFailure),
-    /// The host starts, stops or moves, or has too many requests in hand.
+    /// The host is starting, stopping or moving, or has too many pending requests.
     #[error("the host's network is not ready")]
     NotReady,
 }
 
-/// What an election brings for one browser.
+/// A step in an election, from the viewpoint of one browser.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ElectionTurn {
-    /// It takes itself for better than this rival, by this, and stands.
+    /// The browser ranks itself above this rival on the given ground and stays in the election.
     Outranks(NetbiosName, ElectionGround),
-    /// It takes the rival for better, and is out.
+    /// The browser ranks this rival higher and withdraws.
     Outranked(NetbiosName, ElectionGround),
-    /// It has sent all the frames that it may, and a rival goes on.
+    /// The browser has sent the maximum number of election frames while a rival continues.
     GivesUp,
-    /// Nobody has outvoted it. It is master once it has the names.
+    /// No rival outranked the browser. It becomes master once it has registered the master names.
     Won,
-    /// The host at this address refuses it a master's name.
+    /// The host at this address refused the registration of a master name.
     Refused(Ipv4Addr),
 }
 
-/// The first thing in which two candidates differ (MS-BRWS 3.3.5.8).
+/// The first attribute in which two candidates differ (MS-BRWS 3.3.5.8).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ElectionGround {
-    /// Its own criteria, and the rival's.
+    /// The election criteria of the browser and of the rival.
     Criteria(u32, u32),
-    /// Milliseconds since its own start, and since the rival's.
+    /// The uptimes of the browser and of the rival, in milliseconds.
     Uptime(u32, u32),
-    /// The name.
+    /// The computer names.
     Name,
 }

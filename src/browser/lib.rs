@@ -1,17 +1,20 @@
-//! The Computer Browser service (MS-BRWS), and the datagrams to names that it speaks through.
+//! The Computer Browser service (MS-BRWS) and the NetBIOS datagram service that it uses.
 //!
-//! | part | does |
+//! | part | purpose |
 //! | --- | --- |
-//! | [`BrowserHost`] | all of one host behind ports 138 and 139, for scenarios and real sockets alike |
-//! | `endpoint` | the browser of one adapter: announcements, elections, roles, exchanges, a user's requests |
-//! | [`BrowserProfile`] | what differs between versions, and what can be set |
-//! | [`datagram`] | messages to mailslots, by name |
-//! | [`fetch`] | lists over SMB1, as client and as server |
+//! | [`BrowserHost`] | everything one host does on ports 138 and 139, in scenarios and on real sockets |
+//! | `endpoint` | the browser of one adapter: announcements, elections, roles, list exchanges and user requests |
+//! | [`BrowserProfile`] | differences between versions, and configurable settings |
+//! | [`datagram`] | mailslot messages addressed by NetBIOS name |
+//! | [`fetch`] | the SMB1 client and server that transfer browse lists |
 //!
-//! Names are NetBT's, which is asked for them by outputs. Promised: no bytes make it panic; what others can
-//! fill is bounded; a user's request is answered once; a host that is no browser wakes only to announce
-//! itself. Not done: other transports than TCP/IP, and a browser that fetches a foreign domain's list for its
-//! client.
+//! NetBT owns the names; the browser requests name operations through its outputs.
+//!
+//! Guarantees: no input causes a panic; every table that peers can fill is bounded; each user
+//! request is answered once; a host that is not a browser wakes only to announce itself.
+//!
+//! Not modelled: transports other than TCP/IP, and a browser that fetches another domain's list for
+//! its client.
 
 pub mod datagram;
 mod describe;

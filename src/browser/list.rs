@@ -1,5 +1,4 @@
-//! A browse list: servers or domains in the order of their names, each with where it is known from and until
-//! when.
+//! A browse list: servers or domains sorted by name, each with its source and expiry time.
 
 use super::fetch::ServerEntry;
 use crate::wire::browse::{ServerType, name_of};
@@ -7,35 +6,36 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Names that are new (true), or gone.
+/// Names that were added (`true`) or removed (`false`).
 pub(super) type ListChanges = Vec<(NetbiosName, bool)>;
 
-/// Where an entry is known from.
+/// The source of a browse list entry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum KnownFrom {
     /// Announcements on this subnet.
     Subnet,
-    /// The list of the master, or for a master that of the domain master.
+    /// The master's list or, on a master, the domain master's list.
     Above,
-    /// For the domain master, the list of this local master.
+    /// The list of the local master at this address. Used only on the domain master.
     LocalMaster(Ipv4Addr),
-    /// The 1B names of WINS.
+    /// The `<1B>` names registered in WINS.
     Wins,
 }
 
-/// A server or a domain.
+/// A server or domain in a browse list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrowseEntry {
-    /// With suffix 00.
+    /// The server or domain name, with suffix `<00>`.
     pub name: NetbiosName,
-    /// What it serves.
+    /// The services that the server offers.
     pub server_type: ServerType,
-    /// Where it is known from.
+    /// The source of the entry.
     pub from: KnownFrom,
-    /// When it is dropped.
+    /// The time at which the entry is removed.
     pub expires: SimTime,
     os_version: [u8; 2],
-    /// Behind a thin pointer: most have none, and a run has millions of entries.
+    /// The comment, boxed twice to keep the pointer thin: most entries have none, and a run has
+    /// millions of entries.
     comment: Option<Box<Box<[u8]>>>,
 }
 
@@ -52,7 +52,7 @@ impl BrowseEntry {
         }
     }
 
-    /// As it is handed out.
+    /// Returns the entry in the form that is sent to clients.
     #[inline]
     pub fn said(&self) -> ServerEntry<'_> {
         ServerEntry {
@@ -63,28 +63,32 @@ impl BrowseEntry {
         }
     }
 
-    /// Whether it was heard on this subnet.
+    /// Returns `true` if the entry came from an announcement on this subnet.
     pub fn is_local(&self) -> bool {
         self.from == KnownFrom::Subnet
     }
 }
 
-/// A list. One sorted run, because whole lists are merged and handed out far more often than names come.
+/// A list of servers or domains.
+///
+/// The entries are kept in one sorted vector, because whole lists are merged and served far more
+/// often than single names are added.
 #[derive(Clone, Debug, Default)]
 pub struct BrowseList {
     entries: Vec<BrowseEntry>,
     local: u32,
-    /// Nothing expires before this. Refreshes do not move it: a sweep that finds nothing does.
+    /// A lower bound on the earliest expiry time. Refreshing an entry does not advance it; the next
+    /// sweep does.
     sweep_at: Option<SimTime>,
 }
 
 impl BrowseList {
-    /// In the order of their names.
+    /// Returns the entries, sorted by name.
     pub fn entries(&self) -> &[BrowseEntry] {
         &self.entries
     }
 
-    /// The entry of a name, whatever its suffix.
+    /// Returns the entry for `name`, ignoring the suffix.
     pub fn get(&self, name: NetbiosName) -> Option<&BrowseEntry> {
         self.place(name).ok().map(|place| &self.entries[place])
     }
@@ -94,13 +98,13 @@ impl BrowseList {
         self.entries.binary_search_by(|entry| entry.name.cmp(&name))
     }
 
-    /// Those from this name on; all, for no name.
+    /// Returns the entries from the name `first` onwards, or all entries if `first` is empty.
     pub(super) fn beginning_at(&self, first: &[u8]) -> &[BrowseEntry] {
         let (Ok(place) | Err(place)) = self.place(name_of(first, Suffix::WORKSTATION));
         &self.entries[if first.is_empty() { 0 } else { place }..]
     }
 
-    /// How many were heard on this subnet.
+    /// Returns the number of entries that were announced on this subnet.
     pub(super) fn local(&self) -> u32 {
         self.local
     }
@@ -109,7 +113,7 @@ impl BrowseList {
         self.sweep_at
     }
 
-    /// Takes an announcement, unless it would be one more than `most`.
+    /// Inserts or replaces `entry`. A new name is dropped if the list already has `most` entries.
     pub(super) fn put(&mut self, entry: BrowseEntry, most: u32) -> ListChanges {
         let (name, place) = (entry.name, self.place(entry.name));
         if place.is_err() && self.entries.len() >= most as usize {
@@ -135,7 +139,7 @@ impl BrowseList {
         vec![(name, false)]
     }
 
-    /// Keeps those of which `keeps` says so, as it leaves them.
+    /// Retains the entries for which `keeps` returns `true`. The closure may modify them.
     pub(super) fn retain(
         &mut self,
         mut keeps: impl FnMut(&mut BrowseEntry) -> bool,
@@ -146,8 +150,10 @@ impl BrowseList {
         changes
     }
 
-    /// Takes a fetched list. What was heard on the subnet stays as it is; what was known from `replaces` and
-    /// is not in the new list goes.
+    /// Merges a fetched list into this one.
+    ///
+    /// Entries announced on this subnet are not overwritten. Entries whose source is `replaces` are
+    /// removed if the fetched list lacks them.
     pub(super) fn merge(
         &mut self,
         mut fetched: Vec<BrowseEntry>,
@@ -181,7 +187,7 @@ impl BrowseList {
         changes
     }
 
-    /// Becomes a copy of another.
+    /// Replaces the contents with a copy of `of` and returns the changes.
     pub(super) fn copy(&mut self, of: &BrowseList) -> ListChanges {
         let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
             Vec::from_iter(

@@ -1,16 +1,17 @@
-//! Mistakes that a scenario can plant into a browser, to see the rules catch them: `docs/planted.md`.
+//! Bugs that a scenario can inject into a browser to show that the invariants catch them. See
+//! `docs/planted.md`.
 
-/// A mistake that no profile has by itself.
+/// An injected browser bug. No profile has one by default.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum BrowserMistake {
-    /// Its election frames give the uptime in seconds, while it compares milliseconds.
+    /// Election frames carry the uptime in seconds, but the browser compares milliseconds.
     UptimeInSeconds,
-    /// A master goes on as if it had not heard another.
+    /// A master ignores the announcements of other masters.
     IgnoresOtherMasters,
-    /// A master that steps down does not release the 1D name.
+    /// A master that steps down does not release the `<1D>` name.
     LoserKeepsName,
     /// The period of an announcement is read as seconds, not milliseconds.
     PeriodInSeconds,
-    /// An entry of a list lives for one period, not three.
+    /// A list entry expires after one announcement period instead of three.
     ExpiresAfterOnePeriod,
 }

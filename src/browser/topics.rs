@@ -1,15 +1,18 @@
-//! Whom a broadcast frame concerns.
+//! Maps broadcast frames to the topics that browsers subscribe to.
 //!
-//! Every host of a subnet receives every broadcast, and most drop most of them. A browser says what it would
-//! not drop, so that a simulator need not wake a thousand hosts for each frame of each of them.
+//! Every host on a subnet receives every broadcast and discards most of them. A browser declares
+//! the topics it acts on, so that the simulator does not have to wake a thousand hosts for every
+//! frame.
 
 use crate::wire::browse::{BrowseFrame, name_of};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Stands for a group's local master announcements: their opcode, which is the suffix of no name.
+/// The pseudo-suffix for a group's local master announcements. The value is their opcode, which no
+/// real name uses as a suffix.
 pub(super) const MASTER_NEWS: Suffix = Suffix(0x0F);
 
-/// The topic of a frame that was broadcast to a name: the name of those who act on it.
+/// Returns the topic of a frame broadcast to `to`: the name that identifies the hosts that act on
+/// it.
 pub fn topic_of(to: NetbiosName, frame: &BrowseFrame<'_>) -> NetbiosName {
     use BrowseFrame::*;
     match frame {

@@ -1,4 +1,5 @@
-//! What the commands that ask a real server have in common: where, from where, how long, and how to answer.
+//! Options and output shared by the commands that send requests to a real server: destination,
+//! source address, timeout and format.
 
 use super::exit::{Exit, fault, print, print_json};
 use clap::builder::{OsStringValueParser, TypedValueParser};
@@ -11,7 +12,7 @@ use winstorm_serve::ask::{AskError, Asking, Reply, Request, ask, node_letter, rc
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 
-/// What the argument for a name says of itself.
+/// Help text for the name argument.
 pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suffix in hexadecimal: CORP#1C \
      or 'CORP<1C>'; a byte as \\x9a";
 
@@ -42,7 +43,7 @@ pub(super) struct AskArguments {
     pub(super) format: ReplyFormat,
 }
 
-/// What is asked about.
+/// The NetBIOS name and scope that a request refers to.
 #[derive(Clone, Debug)]
 pub(super) struct AskedName {
     pub(super) name: NetbiosName,
@@ -59,7 +60,7 @@ pub(super) enum ReplyFormat {
 }
 
 impl ReplyFormat {
-    /// Prints the lines, or the object.
+    /// Prints `text` or the JSON `object`, depending on the format.
     pub(super) fn print(self, text: &str, object: &Value) -> Result<(), Exit> {
         match self {
             ReplyFormat::Text => print(text),
@@ -68,10 +69,10 @@ impl ReplyFormat {
     }
 }
 
-/// Says why a server gave nothing.
+/// Prints why a request got no answer and returns the exit code.
 pub(super) fn unanswered(error: AskError) -> Exit {
     match error {
-        // A local address that is none of ours is a mistake in what was typed.
+        // A local address that does not belong to this host is a usage error.
         AskError::Local(why) => mistake!("{why}"),
         AskError::NotThere(what) => {
             eprintln!("{what}");
@@ -81,12 +82,13 @@ pub(super) fn unanswered(error: AskError) -> Exit {
     }
 }
 
-/// Reads a name as it was typed: a terminal may give bytes of the code page instead of UTF-8.
+/// Returns a parser for names that also accepts code page bytes, which a terminal may send instead
+/// of UTF-8.
 pub(super) fn typed_name() -> impl TypedValueParser<Value = String> {
     OsStringValueParser::new().map(|typed| with_bytes_written(typed.as_encoded_bytes()))
 }
 
-/// The text with each byte that is no UTF-8 written as names have it, `\x9a`.
+/// Converts `typed` to a string, escaping each invalid UTF-8 byte in name syntax, such as `\x9a`.
 fn with_bytes_written(typed: &[u8]) -> String {
     let mut text = String::new();
     for chunk in typed.utf8_chunks() {
@@ -96,7 +98,7 @@ fn with_bytes_written(typed: &[u8]) -> String {
     text
 }
 
-/// An address, or an address and a port.
+/// Parses an IPv4 address with an optional port.
 pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, String> {
     let address = text.parse::<Ipv4Addr>().map(|address| SocketAddrV4::new(address, 0));
     address.or_else(|_| text.parse::<SocketAddrV4>()).map_err(|_| {
@@ -104,13 +106,13 @@ pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, String> {
     })
 }
 
-/// The local end: any address and port unless given.
+/// Returns the local socket address: `from` if given, otherwise any address and port.
 pub(super) fn local_end(from: Option<SocketAddrV4>) -> SocketAddrV4 {
     from.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
 }
 
 impl AskArguments {
-    /// Reads a name, and the scope that goes with it, in the code page wanted.
+    /// Selects the requested code page, then parses `name` and the scope.
     pub(super) fn subject(&self, name: &str) -> Result<AskedName, Exit> {
         self.code_page.make_current();
         let mistake = |error: NameError| mistake!("{error}");
@@ -118,7 +120,7 @@ impl AskArguments {
         Ok(AskedName { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
     }
 
-    /// Asks, and says so on standard error when there is no answer.
+    /// Sends the request and returns the reply. Reports a missing answer on standard error.
     pub(super) fn ask(
         &self,
         server: Ipv4Addr,
@@ -134,20 +136,21 @@ impl AskArguments {
         ask(&asking, request, &subject.name, &subject.scope).map_err(unanswered)
     }
 
-    /// Prints the lines, or the object, and gives the exit code that the answer stands for.
+    /// Prints the answer and returns the exit code for a positive or negative response.
     pub(super) fn show(&self, positive: bool, text: &str, object: &Value) -> Result<Exit, Exit> {
         self.format.print(text, object)?;
         Ok(if positive { Exit::Success } else { Exit::Failed })
     }
 }
 
-/// `ACT_ERR (6): another node owns the name`.
+/// Describes a response code, for example `ACT_ERR (6): another node owns the name`.
 pub(super) fn in_words(rcode: Rcode) -> String {
     let (name, meaning) = rcode_words(rcode);
     format!("{name} ({}): {meaning}", rcode.code())
 }
 
-/// ` after a wait of 9 s`, when the server asked to wait.
+/// Describes the WACK responses that preceded the reply. Returns an empty string if there were
+/// none.
 pub(super) fn waits(reply: &Reply) -> String {
     let waits: Vec<String> = reply.wacks.iter().map(|seconds| format!("{seconds} s")).collect();
     if waits.is_empty() {
@@ -156,24 +159,25 @@ pub(super) fn waits(reply: &Reply) -> String {
     format!(", after it asked for time (WACK, {})", waits.join(", "))
 }
 
-/// The node type of a name's holder, if the answer tells: Microsoft's servers leave the bits at zero, which
-/// would stand for B, whoever holds the name (Q189101).
+/// Returns the node type of a name's owner, or `None` if the answer does not reveal it.
+///
+/// Microsoft's servers leave the bits at zero, which means B-node, for every owner (Q189101).
 pub(super) fn said_node(flags: NbFlags) -> Option<char> {
     Some(flags.node_type()).filter(|&node| node != NodeType::B).map(node_letter)
 }
 
-/// Whether an entry stands for a group whose members are not listed: Microsoft's servers give 255.255.255.255
-/// (RFC 1002 4.2.13), Samba's 0.0.0.0.
+/// Returns whether an entry denotes a group whose members are not listed. Microsoft's servers
+/// return 255.255.255.255 for such a group (RFC 1002 4.2.13), and Samba returns 0.0.0.0.
 pub(super) fn is_unlisted(entry: &NbEntry) -> bool {
     entry.flags.is_group() && (entry.address.is_broadcast() || entry.address.is_unspecified())
 }
 
-/// The addresses of an answer.
+/// Returns the addresses in a reply as strings.
 pub(super) fn addresses(reply: &Reply) -> Vec<String> {
     reply.entries.iter().map(|entry| entry.address.to_string()).collect()
 }
 
-/// A reply as JSON, with `about` in front of what every reply has.
+/// Converts a reply to a JSON object that also names the queried name and the server.
 pub(super) fn object(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
     let entry = |entry: &NbEntry| {
         let mut object = json!({ "address": entry.address, "group": entry.flags.is_group() });

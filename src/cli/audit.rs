@@ -1,4 +1,4 @@
-//! `winstorm audit`: who still depends on WINS.
+//! `winstorm audit`: reports which clients still depend on WINS.
 
 use super::exit::{Exit, print_styled, style};
 use std::path::PathBuf;
@@ -6,7 +6,7 @@ use winstorm_base::{visible, visible_json};
 use winstorm_import::audit::WinsAudit;
 use winstorm_wire::CodePage;
 
-/// So much output is written at once.
+/// Output is flushed when this many bytes are buffered.
 const BUFFER_BYTES: usize = 1 << 16;
 
 #[derive(clap::Args, Debug)]

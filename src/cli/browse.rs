@@ -1,4 +1,5 @@
-//! `winstorm browse`: the browsers of a real network, who is in their lists, and who is missing.
+//! `winstorm browse`: lists the browsers of a real network, the servers in their browse lists, and
+//! the servers missing from them.
 
 use super::asking::{ReplyFormat, typed_name, unanswered};
 use super::exit::Exit;
@@ -81,7 +82,8 @@ fn order(arguments: &BrowseArguments) -> Result<SurveyOrder, NameError> {
     })
 }
 
-/// Any address of the subnet will do, as `ip address` prints it.
+/// Parses a subnet in CIDR notation. Any address in the subnet is accepted, so the output of
+/// `ip address` can be pasted.
 fn parse_subnet(text: &str) -> Result<Prefix, &'static str> {
     let subnet = text
         .split_once('/')

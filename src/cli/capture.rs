@@ -1,4 +1,5 @@
-//! `--pcap`: every frame of a run into one capture, an interface for each subnet and link direction.
+//! `--pcap`: writes every frame of a run to one capture file, with an interface for each subnet and
+//! link direction.
 
 use std::cell::RefCell;
 use std::net::Ipv4Addr;
@@ -9,29 +10,32 @@ use winstorm_report::{Folder, OutputError, PendingFile};
 use winstorm_scenario::Plan;
 use winstorm_sim::net::{Capture, Frame, FramePlace};
 
-/// The file's name in the output folder.
+/// Name of the capture file in the output folder.
 pub(super) const FILE: &str = "packets.pcapng";
 
-/// The capture's writer, shared between the network that sees frames and the command that ends the file.
+/// A capture writer shared by the network, which supplies the frames, and the command, which
+/// finishes the file.
 pub(super) struct CaptureFile {
     state: Rc<RefCell<CaptureState>>,
 }
 
 struct CaptureState {
     writer: Option<CaptureWriter<PendingFile>>,
-    /// By subnet; then by link, forward and back.
+    /// The capture interface and broadcast address of each subnet.
     subnets: Vec<(CaptureInterface, Ipv4Addr)>,
+    /// The forward and reverse capture interfaces of each link.
     links: Vec<[CaptureInterface; 2]>,
-    /// IPv4 identification, counted up: nothing in a run depends on it.
+    /// The next IPv4 identification value. Nothing in the simulation depends on it.
     next_id: u16,
     failed: Option<CaptureError>,
 }
 
 impl CaptureFile {
-    /// Begins the capture in `folder`.
+    /// Creates the capture file in `folder`.
     ///
     /// # Errors
-    /// The file cannot be created or written.
+    ///
+    /// Returns an error if the file cannot be created or written.
     pub(super) fn create(folder: &Folder, plan: &Plan) -> Result<CaptureFile, OutputError> {
         let bad = |error: CaptureError| OutputError::other("write", Path::new(FILE), &error);
         let mut writer =
@@ -53,15 +57,16 @@ impl CaptureFile {
         Ok(CaptureFile { state: Rc::new(RefCell::new(state)) })
     }
 
-    /// The half to give to the network.
+    /// Returns the handle through which the network records frames.
     pub(super) fn tap(&self) -> Box<dyn Capture> {
         Box::new(CaptureFile { state: self.state.clone() })
     }
 
-    /// Writes the file's end; it gets its name when it is committed.
+    /// Finishes the capture. The file gets its final name when the caller commits it.
     ///
     /// # Errors
-    /// Some frame could not be written, or the end of the file.
+    ///
+    /// Returns an error if a frame or the end of the file could not be written.
     pub(super) fn finish(self) -> Result<PendingFile, OutputError> {
         let mut state = self.state.borrow_mut();
         let bad = |error: CaptureError| OutputError::other("write", Path::new(FILE), &error);

@@ -1,4 +1,4 @@
-//! `winstorm chart`: folders of sweeps put together, in one table and one set of charts.
+//! `winstorm chart`: merges the output folders of sweeps into one table and one set of charts.
 
 use super::exit::{Exit, fault, not_deterministic, of_sweep, unwritten};
 use super::files::{Named, distinct};
@@ -16,7 +16,8 @@ use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// More commands than this are not printed: a part of so many is run by other means.
+/// Maximum number of suggested commands. A sweep with more missing parts is launched by other
+/// means.
 const COMMANDS_MAX: usize = 20;
 
 #[derive(Args, Debug)]
@@ -73,7 +74,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
     })?;
     let folder = turn.as_ref().map_or_else(|| Folder::open_finished(out), |turn| turn.folder());
     let folder = folder.map_err(|e| unwritten(&e))?;
-    // What made the sweeps of an incomplete comparison stands in its own report, not in its tables.
+    // The commands behind an incomplete comparison are in that comparison's own report, not in its
+    // tables.
     let completing = match whole.missing() > 0 && parts.iter().all(|part| part.can_be_made) {
         false => Vec::new(),
         true => completing(arguments, out, &parts, &whole),
@@ -94,7 +96,7 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
     })
 }
 
-/// The tables of a shared folder may be older than its blocks, or not there yet.
+/// Reads a shared sweep from its blocks, because its tables may be outdated or not yet written.
 fn from_blocks(share: &Share) -> Result<Sweep, Exit> {
     let list = share.list().map_err(|e| fault(&e))?;
     let (sweep, damaged) = share.gather(&list).map_err(unshared)?;
@@ -104,15 +106,15 @@ fn from_blocks(share: &Share) -> Result<Sweep, Exit> {
     Ok(sweep)
 }
 
-/// A folder of a sweep that may be a part of another.
+/// The output folder of a sweep that may be one part of a larger sweep.
 struct SweepPart<'a> {
     folder: &'a Path,
     shard: Option<(u32, u32)>,
     is_whole: bool,
     is_shared: bool,
-    /// Whether a command makes what it lacks, if anything.
+    /// Whether the part is complete or a command can supply its missing runs.
     can_be_made: bool,
-    /// The command that makes all of its sweep, if it is not all.
+    /// The command that runs the whole sweep, or `None` if this part already is the whole sweep.
     rest: Option<String>,
 }
 
@@ -136,7 +138,8 @@ impl<'a> SweepPart<'a> {
     }
 }
 
-/// The commands that make what these parts lack to be the whole, and the one that puts it together again.
+/// Returns the commands that run whatever `parts` are missing, followed by the command that merges
+/// the results.
 fn completing(
     arguments: &ChartArguments,
     out: &Path,
@@ -184,7 +187,7 @@ fn completing(
     commands
 }
 
-/// What a folder is called: its own name.
+/// Returns the last component of the folder's path, or the whole path if there is none.
 fn name_of(folder: &Path) -> String {
     let name = folder.file_name().map(|name| name.to_string_lossy().into_owned());
     name.unwrap_or_else(|| folder.display().to_string())

@@ -1,5 +1,5 @@
-//! `winstorm check`: every mistake in the files, nothing run; with `--each-entry` whether the expectations
-//! could fail at all.
+//! `winstorm check`: reports every error in scenario files without running them. With
+//! `--each-entry`, also checks that the expectations are able to fail.
 
 use super::exit::{Exit, fault, print, refused, tell};
 use clap::Args;
@@ -63,7 +63,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
     each_entry(&plans)
 }
 
-/// Tells of each scenario what its expectations miss.
+/// Runs each scenario without each of its entries in turn, and prints which expectations then fail.
 fn each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     let (mut exit, mut stop) = (Exit::Success, None);
     without_each_entry(plans, threads(), |index, outcome| {
@@ -86,7 +86,8 @@ fn each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     stop.map_or(Ok(exit), Err)
 }
 
-/// What comes of a scenario without each of its entries, and whether all is as it should be.
+/// Describes the effect of removing each entry of a scenario. The flag is `true` if no problem was
+/// found.
 fn in_words(name: &str, plan: &Plan, outcome: &WithoutEach) -> (String, bool) {
     let (mut text, mut sound) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {
@@ -108,7 +109,7 @@ fn in_words(name: &str, plan: &Plan, outcome: &WithoutEach) -> (String, bool) {
     }
     let never = |place: &usize| !outcome.entries.iter().any(|missed| missed.by.contains(place));
     let names = (0..plan.expects.len()).filter(never).map(|i| plan.expects[i].name.as_str());
-    // What does not hold with everything in place has been told as that.
+    // Expectations that fail in the unmodified scenario were already reported above.
     let names = names.filter(|name| outcome.unsound.iter().all(|unsound| unsound.name != *name));
     let names: Vec<&str> = names.collect();
     if !names.is_empty() {

@@ -1,4 +1,4 @@
-//! The options that choose one run: the same for every command that is about one.
+//! The options that select one run, shared by every command that operates on a single run.
 
 use super::exit::{Exit, refused, tell};
 use clap::Args;
@@ -24,7 +24,7 @@ pub(super) struct ChosenRun {
 }
 
 impl ChosenRun {
-    /// Its plan; notes and mistakes are told.
+    /// Loads the plan and prints any warnings and errors.
     pub fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
         if let (Some(seed), Some(set)) = (self.seed, sets_seed(&self.set)) {
             return Err(mistake!("--seed {seed} --set {set}: leave out one of them"));
@@ -34,24 +34,25 @@ impl ChosenRun {
         Ok(Arc::new(plan))
     }
 
-    /// The scenario as the command line names it.
+    /// Returns the scenario's path as given on the command line.
     pub fn name(&self) -> String {
         self.file.display().to_string()
     }
 
-    /// What is set, the small size first: single values count after it.
+    /// Returns the overrides. The small size comes first so that individual values take precedence.
     pub fn overrides(&self) -> Vec<String> {
         let small = self.small.then(|| SMALL.to_string());
         small.into_iter().chain(self.set.iter().cloned()).collect()
     }
 }
 
-/// The override that gives the scenario its seed.
+/// Returns the override that sets the scenario's seed, if any.
 pub(super) fn sets_seed(overrides: &[String]) -> Option<&String> {
     overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
 }
 
-/// The moment of a run that an option names.
+/// Parses the value of `option` as a simulated time after the start of the run and no later than
+/// its end.
 pub(super) fn moment(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
     let why = match parse_moment(text) {
         Err(why) => why,

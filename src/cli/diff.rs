@@ -1,4 +1,4 @@
-//! `winstorm diff`: where a failing run parts from the nearest one that passes.
+//! `winstorm diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::exit::{Exit, print_json, print_styled, style};
 use super::failed::{CODES, ChosenFailure};

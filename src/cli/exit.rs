@@ -1,4 +1,4 @@
-//! How the program ends, and what it says before.
+//! Exit codes, and helpers for writing to standard output and standard error.
 
 use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
@@ -9,28 +9,28 @@ use winstorm_report::{OutputError, Style};
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{Note, Verdict};
 
-/// How the program ends, with the code that a shell or a scheduler sees: for a signal 128 and its number.
+/// The exit code of the program. For a signal, the code is 128 plus the signal number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Exit {
     /// Every expectation holds.
     Success = 0,
     /// An expectation failed.
     Failed = 1,
-    /// A mistake in usage or scenario.
+    /// The command line or the scenario is invalid.
     Mistake = 2,
     /// The run was not deterministic.
     NotDeterministic = 3,
-    /// A fault of the program or machine.
+    /// An internal error or a failure of the operating system.
     Fault = 4,
-    /// An expectation could not be judged, and none failed.
+    /// An expectation was inconclusive, and none failed.
     NotJudged = 5,
-    /// Ctrl-C, or SIGINT: what was done until then is kept.
+    /// Interrupted by Ctrl-C or SIGINT. Completed work is kept.
     Interrupted = 130,
-    /// SIGTERM: likewise.
+    /// Terminated by SIGTERM. Completed work is kept.
     Terminated = 143,
 }
 
-/// What each exit code means, for whoever asks the program.
+/// Help text that explains the exit codes.
 pub(super) const CODES: &str = "\
 Exit codes: 0 all expectations hold, 1 one failed, 2 a mistake in usage or scenario, \
 3 the run was not deterministic, 4 a fault of the program or machine, \
@@ -53,41 +53,44 @@ impl From<Verdict> for Exit {
     }
 }
 
-/// How a program ends that has shown this sweep, whoever ran it.
+/// Returns the exit code for a sweep, whether this process ran it or only displayed it.
 pub(super) fn of_sweep(sweep: &Sweep) -> Exit {
     if sweep.panicked() { Exit::Fault } else { sweep.outcome().into() }
 }
 
-/// Writes to standard error; a reader that has gone is no error.
+/// Writes to standard error with control characters made visible. Write errors are ignored.
 pub(super) fn say(text: &str) {
     let _ = std::io::stderr().lock().write_all(visible(text).as_bytes());
 }
 
-/// Says the mistakes for which nothing is done.
+/// Prints the errors that prevent a command from running and returns the exit code for invalid
+/// input.
 pub(super) fn refused(mistakes: impl Display) -> Exit {
     eprintln!("{mistakes}");
     Exit::Mistake
 }
 
-/// Says what went wrong with machine or program.
+/// Prints an internal or operating system error and returns the matching exit code.
 pub(super) fn fault(error: &dyn Display) -> Exit {
     eprintln!("error: {error}");
     Exit::Fault
 }
 
-/// Says how two runs differ that should have been the same.
+/// Prints the difference between two runs that should have been identical and returns the matching
+/// exit code.
 pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
     eprintln!("NOT DETERMINISTIC: {how}");
     Exit::NotDeterministic
 }
 
-/// Says why an output folder could not be used: a mistake if it is somebody else's.
+/// Prints why an output folder could not be used and returns the exit code. A folder that belongs
+/// to something else counts as invalid input.
 pub(super) fn unwritten(error: &OutputError) -> Exit {
     if error.is_refusal() { mistake!("{error}") } else { fault(error) }
 }
 
-/// How text on standard output may look: as wide as the terminal, and in colour only on one that knows
-/// colours and is to show them.
+/// Returns the style for standard output: no wider than the terminal, and coloured only if the
+/// terminal supports colour and `NO_COLOR` is unset.
 pub(super) fn style() -> Style {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     let plain = set("NO_COLOR").is_some() || set("TERM").is_some_and(|term| term == "dumb");
@@ -96,23 +99,24 @@ pub(super) fn style() -> Style {
     Style { colour: out.is_terminal() && !plain, width: Style::PLAIN.width.min(columns.into()) }
 }
 
-/// Tells what a scenario says without effect, or with another one than it seems: beside the results, since
-/// nothing has gone wrong.
+/// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
+/// error.
 pub(super) fn tell(notes: &[Note]) {
     notes.iter().for_each(|note| eprint!("{}", note.shown));
 }
 
-/// Prints to standard output. A reader that has gone (`| head`) is no error; a full disk is.
+/// Prints to standard output. A broken pipe (`| head`) is not an error, but a full disk is.
 pub(super) fn print(text: &str) -> Result<(), Exit> {
     print_styled(&visible(text))
 }
 
-/// The same for one JSON value, and the end of its line.
+/// Prints one JSON value and a newline to standard output.
 pub(super) fn print_json(json: &dyn Display) -> Result<(), Exit> {
     print_styled(&visible_json(&format!("{json}\n")))
 }
 
-/// The same for a text with colours, in which what came from elsewhere is [`visible`] already.
+/// Prints coloured text to standard output. Untrusted parts must already have passed through
+/// [`visible`].
 pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -122,7 +126,7 @@ pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
     }
 }
 
-/// A bar of so many steps on a terminal; nothing in a pipe, or without any step.
+/// Returns a progress bar, which is hidden if standard error is not a terminal or `steps` is zero.
 pub(super) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
     if !std::io::stderr().is_terminal() || steps == 0 {
         return ProgressBar::hidden();

@@ -1,4 +1,4 @@
-//! `winstorm explain`: the expanded plan, for a person.
+//! `winstorm explain`: prints the expanded plan in human-readable form.
 
 use super::exit::{Exit, print, refused, tell};
 use clap::Args;

@@ -1,4 +1,5 @@
-//! What the commands about a failure begin with: the run, and which of its failures is meant.
+//! The first step of the commands that investigate a failure: runs the scenario and selects one of
+//! its failures.
 
 use super::chosen::ChosenRun;
 use super::exit::{Exit, fault, progress_bar};
@@ -10,7 +11,7 @@ use winstorm_explore::{Inquest, InquestError, RunOptions, run};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 
-/// Exit codes of these commands.
+/// Help text for the exit codes of the commands that investigate a failure.
 pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to find, 2 a mistake in usage or \
 scenario, 4 a fault of the program or machine, 130 and 143 interrupted.";
 
@@ -23,7 +24,7 @@ pub(super) struct ChosenFailure {
     failure: Option<String>,
 }
 
-/// A run that has failed.
+/// A failed run, with the failure selected for investigation.
 pub(super) struct FailedRun {
     pub plan: Arc<Plan>,
     pub result: RunResult,
@@ -32,7 +33,8 @@ pub(super) struct FailedRun {
 }
 
 impl ChosenFailure {
-    /// Runs it. If it does not fail, that is said and the command ends.
+    /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
+    /// returns the exit code as an error.
     pub fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
         let (plan, signals) = (self.run.load(plugins)?, Signals::listen());
         let bar =
@@ -75,7 +77,7 @@ impl ChosenFailure {
 }
 
 impl FailedRun {
-    /// Asks a question about it.
+    /// Runs `question` on a diagnosis of the failure and maps any error to an exit code.
     pub fn ask<T>(
         &self,
         question: impl FnOnce(&Inquest<'_>) -> Result<T, InquestError>,

@@ -1,5 +1,5 @@
-//! Which files a command may write: never one that it uses for something else as well, and none that winstorm
-//! did not write.
+//! Checks that keep a command from overwriting a file that it also uses for another purpose, or a
+//! file that winstorm did not write.
 
 use super::exit::Exit;
 use std::fs;
@@ -9,13 +9,14 @@ use std::path::{Path, PathBuf};
 use winstorm_netbios::wins::{identify, is_database};
 use winstorm_serve::{StoreFile, file_number, folder_of, journal_path, recording_begins};
 
-/// Symbolic links followed to a file that is still to be made; as many as Linux follows.
+/// Maximum number of symbolic links followed to a file that does not exist yet. Linux has the same
+/// limit.
 const LINKS_MAX: usize = 40;
 
-/// A file or folder that a command was given.
+/// A file or folder passed to a command.
 #[derive(Clone, Debug)]
 pub(super) struct Named {
-    /// What it is to the command: the option, usually.
+    /// The path's role in error messages, usually the name of the option.
     what: &'static str,
     path: PathBuf,
     is_written: bool,
@@ -31,16 +32,17 @@ impl Named {
     }
 }
 
-/// What a path leads to, however it is written.
+/// The identity of the file that a path refers to, independent of how the path is spelled.
 #[derive(PartialEq, Eq, Debug)]
 enum PathEnd {
-    /// Device and number: links of both kinds lead to the same ones.
+    /// Device and inode number, which are shared by all hard and symbolic links to a file.
     There(u64, u64),
-    /// Nothing yet, or files have no numbers: the folder, and the name in it.
+    /// The canonical folder joined with the file name, for a file that does not exist yet or has no
+    /// inode number.
     Name(PathBuf),
 }
 
-/// Refuses two files that are one, unless the command only reads it.
+/// Fails if two of `files` are the same file, unless both uses only read it.
 pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
     let places: Vec<Option<PathEnd>> = files.iter().map(|file| place(&file.path)).collect();
     for (at, file) in files.iter().enumerate() {
@@ -56,8 +58,9 @@ pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
     Ok(())
 }
 
-/// Refuses an output folder that a scenario is read from: what winstorm wrote there, an exported registry
-/// perhaps, would be replaced by what comes out.
+/// Fails if the output folder contains a file that the scenario is read from.
+///
+/// The new output would replace that file, which may be a registry that winstorm exported earlier.
 pub(super) fn apart_from(option: &str, out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
@@ -68,7 +71,8 @@ pub(super) fn apart_from(option: &str, out: &Path, scenario: &[PathBuf]) -> Resu
     ))
 }
 
-/// Where a path leads. `None` for terminals, pipes and `/dev/null`, which may be used twice.
+/// Identifies the file at `path`. Returns `None` for terminals, pipes and `/dev/null`, which may be
+/// used twice.
 fn place(path: &Path) -> Option<PathEnd> {
     let mut path = path.to_path_buf();
     for _ in 0..LINKS_MAX {
@@ -88,7 +92,8 @@ fn place(path: &Path) -> Option<PathEnd> {
     Some(PathEnd::Name(folder.join(path.file_name()?)))
 }
 
-/// Refuses a database to be made where a file is, or where the journal of another one was left behind.
+/// Fails if a new database cannot be created at `path`, because a file exists there or another
+/// database left its journal behind.
 pub(super) fn new_database(path: &Path) -> Result<(), Exit> {
     let journal = journal_path(path);
     let why = if fs::symlink_metadata(path).is_ok() {
@@ -101,14 +106,17 @@ pub(super) fn new_database(path: &Path) -> Result<(), Exit> {
     Err(mistake!("{why}: give the name of a new file"))
 }
 
-/// Refuses a recording in the place of anything but an older one.
+/// Fails if a recording at `path` would replace anything other than an older recording.
 pub(super) fn replaced_recording(path: &Path) -> Result<(), Exit> {
     replaced("--record", path, "recording", recording_begins)
 }
 
-/// Refuses a backup in the place of anything but an older one of the same server, `own` unless the address
-/// has changed: a database that a server uses, perhaps this very moment, looks much the same. It is written
-/// beside its place first.
+/// Fails if a backup at `path` would replace anything other than an older backup of the same
+/// server.
+///
+/// A live database looks much like a backup, so it is rejected explicitly. `own` is the server's
+/// address, or `None` if the address has changed. `beside` is the temporary file to which the
+/// backup is written first.
 pub(super) fn replaced_backup(
     path: &Path,
     beside: &Path,
@@ -124,7 +132,7 @@ pub(super) fn replaced_backup(
         found.and_then(|found| found.address).filter(|&other| own.is_some_and(|own| own != other));
     let is_used = match found {
         Some(found) => !found.is_backup,
-        // It is damaged; only one in use has a journal.
+        // The file is damaged. Only a live database has a journal.
         None => journal_path(path).exists(),
     };
     let why = match other {
@@ -135,7 +143,7 @@ pub(super) fn replaced_backup(
     if !why.is_empty() {
         return Err(mistake!("--backup: {} {why}, and is not replaced", path.display()));
     }
-    // One that was cut off need not be whole.
+    // An interrupted backup may have left an incomplete file.
     let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
     replaced("--backup", beside, "WINS database", is_begun)
 }
@@ -148,7 +156,7 @@ fn replaced(
 ) -> Result<(), Exit> {
     let mut start = Vec::new();
     let is_file = fs::metadata(path).is_ok_and(|found| found.is_file() && found.len() > 0);
-    // What cannot be read is not known to be ours.
+    // An unreadable file is not known to be ours, so it is not replaced.
     let mut read = || fs::File::open(path)?.take(64).read_to_end(&mut start);
     if !is_file || (read().is_ok() && is_ours(&start)) {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `winstorm import`: live servers, captures and exports become one scenario.
+//! `winstorm import`: builds one scenario from live servers, captures and exports.
 
 use super::asking::unanswered;
 use super::exit::{Exit, fault, print};
@@ -18,9 +18,10 @@ use winstorm_report::{path_word, shell_line};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
-/// Bytes of a file that is no capture: a million records in the longest form.
+/// Size limit in bytes for a file that is not a capture: enough for a million records in the
+/// longest format.
 const EXPORT_LEN_MAX: u64 = 512 << 20;
-/// Bytes by which a capture is known.
+/// Number of leading bytes needed to recognize a capture.
 const START_LEN: u64 = 16;
 
 #[derive(Args, Debug)]
@@ -92,7 +93,8 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     Ok(Exit::Success)
 }
 
-/// A folder stands for its files, because cmd.exe expands no wildcards; not for hidden ones and scenarios.
+/// Expands each folder to the files in it, because cmd.exe does not expand wildcards. Hidden files
+/// and scenarios are skipped.
 fn paths(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     let is_source = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -117,13 +119,14 @@ fn paths(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     Ok(all)
 }
 
-/// In the order in which they are believed; and what could not be read of captures.
+/// Reads all sources. Returns the exports in order of precedence, and notes on the unreadable parts
+/// of captures.
 fn sources(
     arguments: &ImportArguments,
     paths: &[PathBuf],
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
-    // Every file that cannot be read is told, and before any server is troubled.
+    // Read the files first, so that an unreadable file is reported before any server is contacted.
     for (path, read) in Vec::from_iter(paths.iter().map(|path| (path, export(path)))) {
         match read? {
             Some(export) => files.push(export),
@@ -154,7 +157,7 @@ fn sources(
     Ok((exports, seen.notes))
 }
 
-/// What a file says, unless it is a capture.
+/// Parses the file at `path` as an export, or returns `None` if it is a capture.
 fn export(path: &Path) -> Result<Option<Export>, Exit> {
     let name = path.display().to_string();
     let unread = |error: io::Error| mistake!("cannot read {name}: {error}");

@@ -1,4 +1,4 @@
-//! `winstorm measures`: everything that runs measure, from the place that records it.
+//! `winstorm measures`: lists every metric, using the definitions of the code that records it.
 
 use super::exit::{Exit, print};
 use super::run::SummaryFormat;
@@ -8,12 +8,12 @@ use serde::Serialize;
 use winstorm_scenario::metrics::definition::{Better, Definition};
 use winstorm_scenario::{Plugins, nearest};
 
-/// Columns that a line keeps within.
+/// Maximum line width in columns.
 const WIDTH: usize = 100;
-/// Where the meaning of a measure begins.
+/// Indentation of a metric's description, in columns.
 const INDENT: usize = 6;
 
-/// What `--measure` says of itself, in all commands that draw charts of many runs.
+/// Help text for `--measure` in every command that charts many runs.
 pub(super) const DRAWN: &str = "Draw these measures instead of those that matter most: a name as `winstorm \
                                 measures` or a table has it, or its beginning and `*`";
 
@@ -27,7 +27,7 @@ pub(super) struct MeasuresArguments {
     format: SummaryFormat,
 }
 
-/// A measure as other programs read it.
+/// A metric definition in the JSON output.
 #[derive(Serialize)]
 struct Described {
     name: String,
@@ -57,7 +57,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &MeasuresArguments) -> Result<E
     print(&text).map(|()| Exit::Success)
 }
 
-/// Whether a run could measure what is to be drawn.
+/// Fails if any name in `wanted` matches no metric that a run can record.
 pub(super) fn can_be_drawn(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
     let why = "nothing is measured under that name; `winstorm measures` lists all";
     let unknown = wanted.iter().find(|name| !can_be_measured(plugins, name));
@@ -75,7 +75,8 @@ fn can_be_measured(plugins: &Plugins, wanted: &str) -> bool {
     }
 }
 
-/// The measure that records this name, all whose names begin so, or those that are printed like this.
+/// Finds the metric recorded under `name`. Falls back to all metrics with that prefix, then to
+/// those printed under that name.
 fn chosen(plugins: &Plugins, name: &str) -> Vec<&'static Definition> {
     let beginning = name.trim_end_matches('*').trim_end_matches('.');
     let begins = |definition: &&Definition| {

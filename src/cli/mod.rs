@@ -1,17 +1,18 @@
-//! The command line: one file per command.
+//! The command-line interface, with one module per command.
 //!
-//! Exit codes stand in `exit`.
+//! Exit codes are defined in `exit`.
 
-/// As the standard one, but no control character of a file, a packet or an option reaches the terminal.
+/// Like `std::eprintln!`, but keeps control characters from files, packets and options from
+/// reaching the terminal.
 macro_rules! eprintln {
     ($($text:tt)*) => { $crate::cli::exit::say(&format!("{}\n", format_args!($($text)*))) };
 }
-/// Likewise.
+/// Like `std::eprint!`, but keeps control characters from reaching the terminal.
 macro_rules! eprint {
     ($($text:tt)*) => { $crate::cli::exit::say(&format!($($text)*)) };
 }
 
-/// Says what is wrong with what was asked for, and gives the exit for that.
+/// Prints a usage error and evaluates to the corresponding exit code.
 macro_rules! mistake {
     ($($text:tt)*) => { $crate::cli::exit::refused(format_args!("error: {}", format_args!($($text)*))) };
 }
@@ -119,12 +120,12 @@ enum Command {
     Schema,
 }
 
-/// Runs the program and gives its exit code.
+/// Runs the program and returns its exit code.
 pub fn main(plugins: &Plugins) -> ExitCode {
     let arguments = match Arguments::try_parse() {
         Ok(arguments) => arguments,
         Err(error) => {
-            // Help and version come this way too; they are no mistake.
+            // clap also reports `--help` and `--version` as errors, but they exit successfully.
             let exit = if error.use_stderr() { Exit::Mistake } else { Exit::Success };
             let plain = error.render().to_string();
             match visible(&plain) {

@@ -1,4 +1,4 @@
-//! `winstorm pull`: a WINS server's owner-version map and records, read by replication.
+//! `winstorm pull`: reads a WINS server's owner-version map and records by replication.
 
 use super::asking::{ReplyFormat, local_end, parse_from, unanswered};
 use super::exit::{Exit, print, print_json};
@@ -86,7 +86,7 @@ pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
     }
 }
 
-/// Prints map and records.
+/// Pulls and prints the owner-version map and the records.
 fn show(pulling: Pulling, format: ReplyFormat) -> Result<Exit, Exit> {
     let mut all = Vec::new();
     let mut sink = |owner, records: Vec<_>| {
@@ -114,7 +114,7 @@ fn tables(server: SocketAddrV4, map: &[OwnerRecord], all: &[(Ipv4Addr, ReplicaRe
     text
 }
 
-/// One record: name, kind, state, origin, owner and version, addresses.
+/// Formats one record: name, kind, state, origin, owner, version and addresses.
 fn line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
     let origin = if record.is_static { "static" } else { "dynamic" };
     let scope = match record.scope.is_none() {
@@ -138,7 +138,8 @@ fn line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
     )
 }
 
-/// Who took each registration, and the address.
+/// Returns `(owner, address)` for each address of a record. The owner is the server that accepted
+/// the registration.
 fn addresses(owner: Ipv4Addr, addresses: &ReplicaAddresses) -> Vec<(Ipv4Addr, Ipv4Addr)> {
     match addresses {
         ReplicaAddresses::Unique(address) | ReplicaAddresses::NormalGroup(address) => {
@@ -191,7 +192,8 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
     })
 }
 
-/// Writes map and records into a new database. What cannot be completed is taken away again.
+/// Pulls the owner-version map and the records into a new database, which is removed if the pull
+/// fails.
 fn keep(pulling: Pulling, path: &Path, format: ReplyFormat) -> Result<Exit, Exit> {
     new_database(path)?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);

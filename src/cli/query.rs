@@ -1,4 +1,4 @@
-//! `winstorm query`: who holds a name?
+//! `winstorm query`: asks a WINS server for the addresses of a name.
 
 use super::asking::{AskArguments, NAME_HELP, in_words, object, said_node, typed_name, waits};
 use super::exit::Exit;

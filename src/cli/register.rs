@@ -1,4 +1,4 @@
-//! `winstorm register`: claim a name at a WINS server, or refresh it.
+//! `winstorm register`: registers or refreshes a name at a WINS server.
 
 use super::asking::{AskArguments, NAME_HELP, in_words, is_unlisted, object, typed_name, waits};
 use super::exit::Exit;
@@ -10,7 +10,8 @@ use winstorm_serve::ask::{RegisterKind, Reply, Request};
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Seconds a claim offers: three days, as Microsoft's clients do. The server answers with its own.
+/// The TTL in seconds that a registration proposes: a little over three days, as with Microsoft's
+/// clients. The server responds with its own TTL.
 const TTL_S: u32 = 300_000;
 
 #[derive(Args, Debug)]
@@ -86,14 +87,15 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
         match transport.ask(*server, &request, &subject) {
             Ok(reply) => claims.push((address, reply)),
             Err(exit) => {
-                // What was answered before is not kept back.
+                // Still print the responses received so far.
                 failure = Some(exit);
                 break;
             }
         }
     }
-    // A yes is not yet a record: the server drops addresses of a multihomed name where nobody answers it,
-    // says yes before it looks when it is busy, and keeps no <1D> names.
+    // A positive response does not prove that a record exists. The server drops addresses of a
+    // multihomed name that do not answer its challenge, responds before checking when it is busy,
+    // and stores no `<1D>` names.
     let after = match claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok) {
         true => transport.ask(*server, &Request::Query, &subject).map_err(|exit| {
             failure = failure.or(Some(exit));
@@ -109,7 +111,8 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
                 let done = if arguments.refresh { "refreshed" } else { "registered" };
                 format!("{done}, {}", lifetime(reply.ttl))
             }
-            // RFC 1001 has no such names; WINS says yes to keep each subnet's master browser content.
+            // RFC 1001 has no such names. WINS responds positively to satisfy the master browser of
+            // each subnet.
             (Rcode::Ok, Some(false)) if subject.name.suffix() == Suffix::LOCAL_MASTER => {
                 "not registered: WINS says yes to <1D> names and keeps none, as each subnet has a master \
                  browser of its own"
@@ -133,20 +136,20 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     failure.map_or(shown, Err)
 }
 
-/// Whether a name is a group by itself: the suffixes of domain controllers and of elections, and the name of
-/// all master browsers (Q140064, Q194203).
+/// Returns whether a name is inherently a group name: it has the domain controller or browser
+/// election suffix, or it is the name shared by all master browsers (Q140064, Q194203).
 fn is_always_group(name: &NetbiosName) -> bool {
     matches!(name.suffix(), Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS)
         || *name == NetbiosName::MSBROWSE
 }
 
-/// Whether an answer gives an address, or is that of a group without a list.
+/// Returns whether a positive reply lists `address` or denotes a group without a member list.
 fn holds(reply: &Reply, address: Ipv4Addr) -> bool {
     let is_it = |entry: &NbEntry| entry.address == address || is_unlisted(entry);
     reply.rcode == Rcode::Ok && reply.entries.iter().any(is_it)
 }
 
-/// The client must refresh within the TTL; 0 is for ever (RFC 1002 6).
+/// Formats the TTL within which the client must refresh. Zero means infinite (RFC 1002 6).
 fn lifetime(ttl: u32) -> String {
     match ttl {
         0 => "for ever (TTL 0)".to_string(),

@@ -1,4 +1,4 @@
-//! `winstorm release`: give a name up at a WINS server.
+//! `winstorm release`: releases a name at a WINS server.
 
 use super::asking::{
     AskArguments, NAME_HELP, addresses, in_words, is_unlisted, object, typed_name, waits,
@@ -63,15 +63,17 @@ pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     transport.show(released, &text, &object)
 }
 
-/// Whether the name was given up for `wanted`, and what to say. A yes alone says nothing: Microsoft's servers
-/// say it also when they ignore a release.
+/// Returns whether the name was released for `wanted`, and the message to print.
+///
+/// A positive response alone proves nothing, because Microsoft's servers also send one when they
+/// ignore a release.
 fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (bool, String) {
     let holds = |reply: &Reply| reply.entries.iter().any(|entry| entry.address == wanted);
     if after.rcode != Rcode::Ok || (holds(before) && !holds(after)) {
         return (true, format!("released for {wanted}"));
     }
-    // It keeps no list of members and answers for the group whatever comes, so that its yes to a member and
-    // to a stranger are the same.
+    // The server keeps no member list and always answers for the group, so a member and a
+    // non-member get the same positive response.
     if answer.rcode == Rcode::Ok && after.entries.iter().all(is_unlisted) {
         let why = "the server keeps no list of this group's members and goes on answering for it";
         return (false, format!("nothing shows that anything was released: {why}"));

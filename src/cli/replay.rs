@@ -1,4 +1,4 @@
-//! `winstorm replay`: a recording of `winstorm serve`, run again.
+//! `winstorm replay`: replays a recording made by `winstorm serve`.
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database};
@@ -40,7 +40,7 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     if replayed.other_config {
         eprintln!("note: this program makes another configuration of the recorded settings");
     }
-    // What it came to is said even if the database cannot be kept.
+    // Print the result even if the database cannot be saved.
     let kept = arguments.store.as_deref().map_or(Ok(()), |path| keep(path, &replayed.store));
     print(&said(&replayed))?;
     kept.map_err(|error| fault(&error))?;
@@ -50,12 +50,12 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     })
 }
 
-/// Writes the database into a new file, or leaves none.
+/// Writes the database to a new file, and removes the file if writing fails.
 fn keep(path: &Path, bytes: &[u8]) -> Result<(), String> {
     let why = |error: io::Error| format!("{}: {error}", path.display());
     let mut file = File::create_new(path).map_err(why)?;
     file.write_all(bytes).map_err(|error| {
-        // The next try takes the same name.
+        // Remove the partial file so that a retry can use the same name.
         let _ = std::fs::remove_file(path);
         why(error)
     })

@@ -1,4 +1,4 @@
-//! `winstorm run`: one scenario, one seed, judged and shown.
+//! `winstorm run`: runs one scenario with one seed, evaluates it and prints the result.
 
 use super::capture::CaptureFile;
 use super::chosen::{ChosenRun, moment};
@@ -116,7 +116,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let stopped = || signals.received().is_some();
     let case =
         result.first_failure().and_then(|failure| Inquest::new(&plan, &result, failure, &stopped));
-    // Who does not want to wait for the cause still gets the result.
+    // If the user interrupts the diagnosis, the result is still printed.
     result.why = case.and_then(|case| case.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
         let pending = pending.into_iter().collect::<Result<_, _>>()?;
@@ -125,7 +125,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
             pending,
         )
     });
-    // What the run came to is said even if it cannot be kept.
+    // Print the result even if the output files could not be written.
     let files = written.as_ref().cloned().unwrap_or_default();
     let extras = Extras { wall_s, files, ..Extras::default() };
     match arguments.format {
@@ -154,7 +154,7 @@ fn stretch(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
     }
 }
 
-/// The hosts whose registries are asked for.
+/// Resolves the host names given with `--registry`.
 fn asked_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     let host = |name: &String| {
         let place = plan.hosts.iter().position(|host| host.name == *name);
@@ -168,7 +168,7 @@ fn asked_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     names.iter().map(host).collect()
 }
 
-/// Runs again, on one thread and with nothing tracing: the same history must come out.
+/// Repeats the run on one thread without tracing, and checks that the history is identical.
 fn twice(
     arguments: &RunArguments,
     name: &str,

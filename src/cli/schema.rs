@@ -1,4 +1,4 @@
-//! `winstorm schema`: the JSON schema of the scenario language.
+//! `winstorm schema`: prints the JSON schema of the scenario language.
 
 use super::exit::{Exit, print};
 use winstorm_scenario::{Plugins, schema};

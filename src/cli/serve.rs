@@ -1,4 +1,4 @@
-//! `winstorm serve`: a WINS server or a browser for real clients.
+//! `winstorm serve`: runs a WINS server or a browser for real clients.
 
 use super::exit::{Exit, fault, print};
 use super::files::{Named, distinct, new_database, replaced_backup, replaced_recording};
@@ -54,7 +54,8 @@ fn ended(served: Result<(), ServeError>) -> Result<Exit, Exit> {
     }
 }
 
-/// No file is used for two things, and none that somebody else wrote is replaced.
+/// Checks that no file is used for two purposes and that no file written by another program would
+/// be replaced.
 fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     let mut files = vec![
         Named::written("--store", &arguments.store),
@@ -80,7 +81,7 @@ fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     arguments.record.as_deref().map_or(Ok(()), replaced_recording)
 }
 
-/// Copies what is intact in a damaged database; the original stays as it is.
+/// Copies the intact records of a damaged database to `target`. The original is not modified.
 fn rescue(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit, Exit> {
     let at = |path: &Path, error: &dyn Display| fault(&format_args!("{}: {error}", path.display()));
     let file = StoreFile::open_existing(store).map_err(|error| at(store, &error))?;
@@ -88,13 +89,13 @@ fn rescue(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit
     let journal = StoreFile::read_or_empty(&beside).map_err(|error| at(&beside, &error))?;
     let new = StoreFile::create_new(target).map_err(|error| at(target, &error))?;
     let saved = salvage(&file, &journal, new, address).map_err(|error| {
-        // Nothing is in it that would be of use, and the next try takes the same name.
+        // The partial file is useless, and a retry needs the same name.
         let _ = std::fs::remove_file(target);
         let exit = at(store, &error);
         if error.is_foreign() { Exit::Mistake } else { exit }
     })?;
     let Salvaged { recovered, from_old_pages, lost, lost_commits, .. } = saved;
-    // Nobody knows what was in a commit that is missing.
+    // The contents of a missing commit are unknown, so the count may only be a lower bound.
     let lost = match lost {
         Some(lost) if lost_commits == Some(0) => format!("{lost} are lost"),
         Some(lost @ 1..) => format!("at least {lost} are lost"),

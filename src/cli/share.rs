@@ -1,4 +1,5 @@
-//! `winstorm sweep --share`: one of any number of programs that make a sweep in one folder.
+//! `winstorm sweep --share`: one of any number of processes that cooperate on a sweep through a
+//! shared folder.
 
 use super::exit::{Exit, fault, not_deterministic, progress_bar, unwritten};
 use super::run::SummaryFormat;
@@ -15,15 +16,15 @@ use winstorm_report::{
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// So often blocks are made and found damaged before the disk is given up.
+/// Number of times that damaged blocks are produced before the process gives up on the disk.
 const ROUNDS_MAX: usize = 3;
 
-/// What this program brings to a shared sweep.
+/// The parameters with which this process takes part in a shared sweep.
 pub(super) struct Sharer<'a> {
     pub dir: &'a Path,
     pub plan: &'a SweepPlan,
     pub options: &'a SweepOptions<'a>,
-    /// The sweep without runs.
+    /// The sweep before any run has been added.
     pub begun: &'a Sweep,
     pub signals: &'a Signals,
     pub measures: &'a [String],
@@ -31,7 +32,7 @@ pub(super) struct Sharer<'a> {
 }
 
 impl Sharer<'_> {
-    /// Works until no block is left, and sees to it that the results are there.
+    /// Runs blocks until none is left, then ensures that the results are written.
     pub(super) fn main(&self) -> Result<Exit, Exit> {
         let share = Share::join(self.dir, self.begun).map_err(unshared)?;
         let all = share.list().map_err(|e| fault(&e))?.seeds_with(&self.options.seeds);
@@ -55,7 +56,7 @@ impl Sharer<'_> {
         )))
     }
 
-    /// Runs blocks, each thread its own.
+    /// Claims and runs blocks, one per thread at a time.
     fn work(&self, share: &Share) -> Result<(), Exit> {
         let (made, failed, planned) = (AtomicU64::new(0), OnceLock::new(), self.begun.planned());
         let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} to go");
@@ -81,7 +82,7 @@ impl Sharer<'_> {
         Err(exit)
     }
 
-    /// Runs a block and keeps what is done of it; how many runs that are.
+    /// Runs a block, stores its completed runs and returns their number.
     fn run(&self, claim: BlockClaim<'_>, stopped: &(dyn Fn() -> bool + Sync)) -> Result<u64, Exit> {
         let (block, outdone) = (claim.block, AtomicBool::new(false));
         let stopped = || stopped() || outdone.load(Ordering::Relaxed);
@@ -94,19 +95,22 @@ impl Sharer<'_> {
             outdone.fetch_or(claim.is_outdone(), Ordering::Relaxed);
         })
         .map_err(broken)?;
-        // Even if somebody else was faster: it costs little, and two machines that disagree are found out.
+        // Store the rows even if another process finished first: it is cheap, and it exposes
+        // machines that disagree.
         claim.finish(&rows).map_err(|e| fault(&e))?;
         Ok(rows.len() as u64)
     }
 
-    /// Writes the results unless they are there; `false` if runs have to be made again first.
+    /// Writes the results unless they already exist. Returns `false` if some runs must be repeated
+    /// first.
     fn merge(&self, share: &Share) -> Result<bool, Exit> {
         let turn = share.take_turn().map_err(|e| fault(&e))?;
         let list = share.list().map_err(|e| fault(&e))?;
         if !list.open(self.begun.combinations.len(), &self.options.seeds).is_empty() {
             return Ok(false);
         }
-        // A thousand programs that end together do not read every row, unless they are to print it all.
+        // Avoid having many processes that finish together each read every row, unless they must
+        // print it all.
         if self.format == SummaryFormat::Text && turn.is_merged(&list, self.measures) {
             let chart = shell_line(&["winstorm".into(), "chart".into(), path_word(self.dir)]);
             eprintln!("no block is left, and the results are written; `{chart}` shows them");
@@ -132,7 +136,7 @@ impl Sharer<'_> {
     }
 }
 
-/// Says why a shared folder is of no use.
+/// Prints why a shared folder cannot be used and returns the exit code.
 pub(super) fn unshared(error: ShareError) -> Exit {
     match error {
         ShareError::Output(error) => unwritten(&error),

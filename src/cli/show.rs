@@ -1,4 +1,4 @@
-//! `winstorm show`: what hosts hold at a moment of a run.
+//! `winstorm show`: prints the state of hosts at a given time in a run.
 
 use super::chosen::{ChosenRun, moment};
 use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style};
@@ -28,7 +28,8 @@ pub(super) struct ShowArguments {
     format: SummaryFormat,
 }
 
-/// When faults are to end: a result has that only as far as its run went.
+/// Records the scheduled end of each fault, because a run result omits end times beyond the end of
+/// the run.
 #[derive(Default)]
 struct FaultEnds(Vec<Option<SimTime>>);
 

@@ -1,4 +1,4 @@
-//! `winstorm shrink`: a smaller scenario with the same failure.
+//! `winstorm shrink`: finds a smaller scenario with the same failure.
 
 use super::exit::{Exit, fault, print, progress_bar};
 use super::failed::{CODES, ChosenFailure};
@@ -102,7 +102,8 @@ fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."))
 }
 
-/// Refuses to write over what is read, and makes the folders: before the budget is spent.
+/// Checks that no input file would be overwritten and creates the output folders, before any of the
+/// budget is spent.
 fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Exit> {
     let mut all = Vec::from_iter(read.iter().map(|file| Named::read("the scenario", file)));
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
@@ -116,8 +117,11 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
     distinct(&all)
 }
 
-/// The text for a file at `out`, or in the working folder, from where it finds the files that it names. Those
-/// that only other files name are looked for beside a scenario, so they are copied there.
+/// Returns the scenario text with paths relative to `out`, or to the working folder if `out` is
+/// `None`.
+///
+/// Files that are referenced only by other files are looked up next to the scenario, so they are
+/// copied there.
 fn placed(shrunk: &Shrunk, original: &Path, out: Option<&Path>) -> Result<String, Exit> {
     let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
     let text = shrunk.text(|file| {
@@ -137,7 +141,7 @@ fn placed(shrunk: &Shrunk, original: &Path, out: Option<&Path>) -> Result<String
     Ok(text)
 }
 
-/// The relative path from a folder to a file.
+/// Returns the relative path from `folder` to `file`.
 fn way_to(file: &Path, folder: &Path) -> io::Result<PathBuf> {
     let (file, folder) = (file.canonicalize()?, folder.canonicalize()?);
     let shared = file.components().zip(folder.components()).take_while(|(a, b)| a == b).count();

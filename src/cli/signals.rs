@@ -1,7 +1,8 @@
-//! Ctrl-C and SIGTERM: what is under way ends at its next step and keeps what is done.
+//! Handles Ctrl-C and SIGTERM: work in progress stops at its next step and keeps its completed
+//! results.
 //!
-//! A handler of our own also lets the program end as process 1 of a container, for which the system ignores
-//! signals that have none. A second signal ends it at once.
+//! Installing a handler also lets the program be stopped as process 1 of a container, where the
+//! system ignores unhandled signals. A second signal ends the program immediately.
 
 use super::exit::Exit;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -9,7 +10,7 @@ use signal_hook::flag::{register, register_conditional_shutdown};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Whether somebody wants the program to end.
+/// Flags that record whether a termination signal has been received.
 #[derive(Clone, Default)]
 pub(super) struct Signals {
     interrupted: Arc<AtomicBool>,
@@ -17,21 +18,22 @@ pub(super) struct Signals {
 }
 
 impl Signals {
-    /// Listens from now on.
+    /// Installs the signal handlers.
     pub(super) fn listen() -> Signals {
         let signals = Signals::default();
         for (signal, flag, exit) in [
             (SIGINT, &signals.interrupted, Exit::Interrupted),
             (SIGTERM, &signals.terminated, Exit::Terminated),
         ] {
-            // Without a handler a signal ends the program at once: worse, but no reason not to run.
+            // If registration fails, a signal ends the program immediately, which is no reason not
+            // to run.
             let _ = register_conditional_shutdown(signal, exit as i32, flag.clone());
             let _ = register(signal, flag.clone());
         }
         signals
     }
 
-    /// How the program is to end, if it was told to.
+    /// Returns the exit code for the signal received, or `None` if there was no signal.
     pub(super) fn received(&self) -> Option<Exit> {
         match (self.interrupted.load(Ordering::Relaxed), self.terminated.load(Ordering::Relaxed)) {
             (true, _) => Some(Exit::Interrupted),

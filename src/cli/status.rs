@@ -1,4 +1,4 @@
-//! `winstorm status`: the name table of a machine, as nbtstat -A shows it (RFC 1002 4.2.18).
+//! `winstorm status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
 
 use super::asking::{AskArguments, in_words, object, typed_name};
 use super::exit::Exit;
@@ -43,7 +43,7 @@ fn table(machine: Ipv4Addr, status: &Status) -> String {
     for entry in &status.names {
         let what = words(entry.flags).join(", ");
         let node = node_letter(entry.flags.node_type());
-        // The suffix in its own column, so that names line up.
+        // The suffix gets its own column so that the names line up.
         let (base, Suffix(suffix)) = (entry.name.text(), entry.name.suffix());
         let _ =
             writeln!(text, "  {base:<15} <{suffix:02X}>  {:<6}  {node} node  {what}", kind(entry));
@@ -61,7 +61,7 @@ fn kind(entry: &NodeStatusName) -> &'static str {
     if entry.flags.is_group() { "group" } else { "unique" }
 }
 
-/// What nbtstat calls a name's status, and the flags beside it.
+/// Returns the status of a name in the terms of `nbtstat`, followed by its other flags.
 fn words(flags: NameFlags) -> Vec<&'static str> {
     let all = [
         (flags.is_conflict(), "conflict"),

@@ -1,4 +1,4 @@
-//! `winstorm sweep`: every combination of what varies, times every seed.
+//! `winstorm sweep`: runs every combination of the varied values with every seed.
 
 use super::chosen::sets_seed;
 use super::exit::{
@@ -24,9 +24,10 @@ use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::{Plugins, load_sweep, parse_interval};
 
-/// More runs than this are refused: their rows would not fit in memory, and nobody would wait.
+/// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
+/// produce.
 pub(super) const RUNS_MAX: u64 = 10_000_000;
-/// More parts than this are refused.
+/// Maximum number of shards.
 const SHARDS_MAX: u32 = 100_000;
 
 #[derive(Args, Debug)]
@@ -197,7 +198,7 @@ pub(super) fn broken(error: SweepError) -> Exit {
     }
 }
 
-/// The rows of a sweep on the disk as they come.
+/// The file to which the rows of a sweep are appended as runs finish.
 struct Rows {
     path: PathBuf,
     file: File,
@@ -205,7 +206,8 @@ struct Rows {
 }
 
 impl Rows {
-    /// Takes in what an earlier start of the same command left, and begins a file for what comes.
+    /// Loads the rows left by an earlier invocation of the same command, and creates a file for new
+    /// rows.
     fn go_on(folder: &Folder, sweep: &mut Sweep) -> Result<Rows, Exit> {
         let head = RowWriter::head(sweep);
         for path in folder.unfinished() {
@@ -225,7 +227,7 @@ impl Rows {
         rows.append(&head).map(|()| rows).map_err(|e| fault(&e))
     }
 
-    /// Writes the latest row down.
+    /// Appends the latest row of `sweep`.
     fn write(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> Result<(), OutputError> {
         let line = self.writer.row(sweep, faults);
         self.append(&line)
@@ -237,7 +239,7 @@ impl Rows {
             .map_err(|e| OutputError::other("write", &self.path, &e))
     }
 
-    /// Removes the rows of a sweep whose tables are written.
+    /// Removes the row files once the sweep's tables have been written.
     fn remove(self, folder: &Folder) -> Result<(), Exit> {
         for path in folder.unfinished().iter().chain([&self.path]) {
             winstorm_report::remove(path).map_err(|e| fault(&e))?;
@@ -246,7 +248,7 @@ impl Rows {
     }
 }
 
-/// Writes a sweep's files and prints what they say.
+/// Writes a sweep's output files and prints its summary.
 pub(super) fn write_and_show(
     sweep: &Sweep,
     measures: &[String],
@@ -258,7 +260,7 @@ pub(super) fn write_and_show(
         eprintln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
     }
     let files = winstorm_report::sweep_files(sweep, measures, &extras.completing);
-    // What came out is said even if it cannot be kept.
+    // Print the summary even if the files could not be written.
     let written = folder.replace(&files, Vec::new());
     let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
     match format {
@@ -270,7 +272,8 @@ pub(super) fn write_and_show(
     unkept.map_or(Ok(()), |error| Err(fault(&error)))
 }
 
-/// Names settings whose runs had the same history, event by event: what was varied has no effect there.
+/// Prints a note for each setting whose runs had exactly the same history as those of another
+/// setting, which means that the varied value had no effect.
 pub(super) fn tell_of_twins(sweep: &Sweep) {
     let mut known = BTreeMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
@@ -285,7 +288,7 @@ pub(super) fn tell_of_twins(sweep: &Sweep) {
     }
 }
 
-/// Says what is wrong with an option's value.
+/// Prints why an option's value is invalid and returns the exit code.
 pub(super) fn usage(option: &str, text: &str, why: &str) -> Exit {
     mistake!("{option} {text}: {why}")
 }

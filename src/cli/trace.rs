@@ -1,5 +1,5 @@
-//! `--trace`: every dispatched event as a line of JSON, with its cause and its content; and the same for
-//! Perfetto. `docs/trace.md` has the formats.
+//! `--trace`: writes every dispatched event, with its cause and content, as a line of JSON and as a
+//! Perfetto trace. The formats are documented in `docs/trace.md`.
 
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -13,17 +13,18 @@ use winstorm_scenario::metrics::FaultSpan;
 use winstorm_sim::kind::kind_of;
 use winstorm_sim::net::Postmark;
 
-/// The names of the files in the output folder.
+/// Name of the JSON event trace in the output folder.
 const EVENTS: &str = "events.jsonl";
+/// Name of the Perfetto trace in the output folder.
 const PERFETTO: &str = "trace.perfetto.json";
 
-/// The traces being written.
+/// The two trace files of a run in progress.
 pub(super) struct TraceFiles<'a> {
     plan: &'a Plan,
     actors: Vec<String>,
     events: PendingFile,
     perfetto: PerfettoWriter<PendingFile>,
-    /// The first error, which is kept for the end.
+    /// The first write error, which is reported when the traces are finished.
     failed: Option<io::Error>,
 }
 
@@ -48,7 +49,7 @@ struct EventJson<'a> {
 }
 
 impl<'a> TraceFiles<'a> {
-    /// Begins the traces in `folder`.
+    /// Creates the trace files in `folder`.
     pub(super) fn create(folder: &Folder, plan: &'a Plan) -> Result<TraceFiles<'a>, OutputError> {
         let events = folder.create(EVENTS)?;
         let perfetto =
@@ -109,7 +110,7 @@ impl<'a> TraceFiles<'a> {
         self.events.write_all(b"\n")
     }
 
-    /// Writes their ends; they get their names when they are committed.
+    /// Finishes both traces. The files get their final names when the caller commits them.
     pub(super) fn finish(mut self, faults: &[FaultSpan]) -> [Result<PendingFile, OutputError>; 2] {
         let ended = self.perfetto.finish(faults).err();
         [(self.events, self.failed), (self.perfetto.into_inner(), ended)].map(|(file, failed)| {

@@ -1,4 +1,4 @@
-//! Reading captures and recordings, for `audit` and `import`.
+//! Reads captures and recordings for `audit` and `import`.
 
 use super::exit::{Exit, fault, progress_bar};
 use std::fs::File;
@@ -10,14 +10,15 @@ use winstorm_import::traffic::{
 };
 use winstorm_serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
 
-/// Whether a file with these first 16 bytes is one for [`read`].
+/// Returns whether `start`, the first 16 bytes of a file, identifies a format that [`read`]
+/// accepts.
 pub(super) fn begins(start: &[u8]) -> bool {
     capture_begins(start) || recording_begins(start)
 }
 
-/// What the files show together.
+/// Reads all files and returns a combined summary of their traffic.
 pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
-    // Before the long work.
+    // Check all paths before the slow work begins.
     for (at, path) in paths.iter().enumerate() {
         path.metadata().map_err(|error| unread(path, &error))?;
         if paths[..at].contains(path) {
@@ -45,7 +46,8 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
     Ok(digest.finish())
 }
 
-/// A recording holds the questions; a replay gives the answers.
+/// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
+/// replayed to obtain the responses.
 fn recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
     let (name, mut end) = (path.display().to_string(), CaptureEnd::default());
     let replayed = Recording::read(path).and_then(|recording| {

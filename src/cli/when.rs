@@ -1,4 +1,4 @@
-//! `winstorm when`: from which moment on a failure was certain.
+//! `winstorm when`: finds the time from which a failure was inevitable.
 
 use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
 use super::failed::{CODES, ChosenFailure};

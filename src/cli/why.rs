@@ -1,4 +1,4 @@
-//! `winstorm why`: what led to a failure, in words.
+//! `winstorm why`: explains what led to a failure.
 
 use super::exit::{Exit, print_json, print_styled, style};
 use super::failed::{CODES, ChosenFailure};

@@ -1,25 +1,27 @@
-//! Registry checkpoints: keys of a program that knows nothing of the cluster follow its resource (Q174070).
+//! Registry checkpoints, which make the keys of a cluster-unaware program follow its resource
+//! between nodes (Q174070).
 //!
-//! | when | what happens |
+//! | event | effect |
 //! | --- | --- |
 //! | a key is added to a resource's list | its subtree is saved |
-//! | the resource goes online | its keys are overwritten with what was saved, before it starts |
-//! | it is taken offline | every key of its list is saved |
-//! | it is online and something below a key changes | the whole subtree is saved |
+//! | the resource goes online | its keys are overwritten with the saved subtrees before it starts |
+//! | the resource is taken offline | every key in its list is saved |
+//! | something below a key changes while the resource is online | the whole subtree is saved |
 //!
-//! The list is in the cluster database (`Resources\{GUID}\RegSync`), the saved subtrees are files of the
-//! quorum resource: `MSCS\{GUID}\00000001.CPT`, one for each key of a resource. Only the node that owns a
-//! resource watches, saves and restores; nothing is sent to the other nodes. What is edited while the
-//! resource is offline is lost when it goes online, and what was written since the last finished save is
-//! lost in a crash.
+//! The list is stored in the cluster database (`Resources\{GUID}\RegSync`). The saved subtrees are
+//! files on the quorum resource, one per key, such as `MSCS\{GUID}\00000001.CPT`. Only the node
+//! that owns a resource watches, saves and restores its keys; nothing is sent to other nodes. Edits
+//! made while the resource is offline are lost when it goes online, and writes since the last
+//! completed save are lost in a crash.
 //!
-//! A watch tells once that something has changed. It is armed again *before* the subtree is read, so that a
-//! change during the save is told again; and it is armed before the resource starts, so that what the
-//! resource writes while it starts is saved too. A restore is no change.
+//! A registry watch fires once. It is re-armed *before* the subtree is read, so that a change
+//! during the save fires it again. It is first armed before the resource starts, so that writes
+//! during startup are saved too. A restore does not count as a change.
 //!
-//! A key that cannot be restored (somebody holds it open, the service's account has no right, the file cannot
-//! be read) keeps what it holds, with event 1024, and the resource starts all the same (Q316772, Q192493);
-//! the next save then writes what it holds over the good file. A file that is missing restores nothing.
+//! If a key cannot be restored (it is held open, the service account lacks access, or the file is
+//! unreadable), it keeps its contents, event 1024 is logged, and the resource starts anyway
+//! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
+//! is missing, nothing is restored.
 
 use super::step::{Asker, Notice, Turn};
 use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
@@ -31,65 +33,65 @@ use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime, hash_bytes};
 use winstorm_registry::{KeyPath, RegistryError};
 
-/// A save that failed while the resource is online is tried again after this time, until the disk takes it.
-/// Not published.
+/// The retry interval for a save that failed while the resource is online. Retries continue until
+/// the write succeeds. The real value is not published.
 pub(super) const RETRY: SimDuration = SimDuration::from_secs(60);
-/// Tickets of watches have this bit; the rest is the slot.
+/// The bit that marks the ticket of a registry watch. The remaining bits are the slot index.
 const WATCH: u32 = 1 << 31;
 
-/// A checkpoint as the database lists it.
+/// A checkpoint entry in the cluster database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct ListedCheckpoint {
-    /// The resource.
+    /// The resource that the checkpoint belongs to.
     pub resource: ResourceId,
-    /// The number in its list.
+    /// The checkpoint's number in the resource's list.
     pub number: u32,
-    /// The key.
+    /// The root of the checkpointed subtree.
     pub key: KeyPath,
-    /// The file, relative to the root of the quorum resource.
+    /// The path of the checkpoint file, relative to the root of the quorum resource.
     pub file: String,
 }
 
-/// What is done with one checkpoint now.
+/// The operation in progress on a checkpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum CheckpointActivity {
     Nothing,
-    /// Its file is being read, to be restored.
+    /// The file is being read for a restore.
     Reading,
-    /// It is being put into the registry; the digest of its bytes.
+    /// The file's contents, which have this digest, are being loaded into the registry.
     Restoring(u64),
-    /// The subtree is being read.
+    /// The subtree is being read from the registry.
     Saving,
-    /// Its bytes are being written; their digest.
+    /// The subtree's bytes, which have this digest, are being written to the file.
     Writing(u64),
 }
 
-/// One checkpoint.
+/// The run-time state of one checkpoint.
 #[derive(Clone, Debug)]
 struct KeptCheckpoint {
     listed: ListedCheckpoint,
     doing: CheckpointActivity,
-    /// The ticket of what is being done.
+    /// The ticket number of the operation in progress.
     ticket: u32,
-    /// Why it was saved last, or is being saved.
+    /// The cause of the current or most recent save.
     cause: SaveCause,
     watched: bool,
-    /// A change was told that no save has begun to take up.
+    /// Whether a change has been signalled since the last save started.
     changed: bool,
-    /// When the next save is due.
+    /// The time at which the next save is due.
     due: Option<SimTime>,
-    /// After what is being done it is saved for the last time.
+    /// Whether a final save must follow the operation in progress.
     last_save: bool,
 }
 
-/// Why a resource waits for its keys.
+/// The checkpoint operation that a resource is waiting for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Wait {
     Restore,
     Save,
 }
 
-/// A key on its way into a resource's list.
+/// A key that is being added to a resource's checkpoint list.
 #[derive(Clone, Debug)]
 struct Adding {
     asker: Asker,
@@ -105,16 +107,18 @@ pub(super) struct Checkpoints {
     slots: Vec<Option<KeptCheckpoint>>,
     waits: BTreeMap<ResourceId, Wait>,
     adding: BTreeMap<u32, Adding>,
-    /// Who waits for the first save of a key, by slot.
+    /// The requesters waiting for the first save of a key, by slot index.
     asked: BTreeMap<usize, Asker>,
-    /// Writes whose end nobody waits for any more, by ticket.
+    /// Abandoned writes by ticket number, each with its resource, checkpoint number and digest.
     given_up: BTreeMap<u32, (ResourceId, u32, u64)>,
     tickets: u32,
 }
 
 impl Checkpoints {
-    /// Takes the list of the database. Files of checkpoints that are not in it any more are removed by the
-    /// node that holds the quorum, and once more by the one that saved them, which may be the last to know.
+    /// Synchronizes the slots with the checkpoint list in the database.
+    ///
+    /// The file of a removed checkpoint is deleted by the node that holds the quorum. It is deleted
+    /// again by the node that was saving it, which may learn of the removal last.
     pub fn load(&mut self, listed: Vec<ListedCheckpoint>, holds_quorum: bool, step: &mut Turn<'_>) {
         for at in 0..self.slots.len() {
             let Some(slot) = &self.slots[at] else { continue };
@@ -164,7 +168,7 @@ impl Checkpoints {
         self.slots[at].as_mut().expect("slots are only named while they are there")
     }
 
-    /// Restores the resource's keys; ends in `Restored`.
+    /// Restores the resource's keys. Completes with a `Restored` notice.
     pub fn restore(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
         self.waits.insert(resource, Wait::Restore);
         for at in self.of(resource) {
@@ -180,7 +184,7 @@ impl Checkpoints {
         self.look_at_waits(step);
     }
 
-    /// Watches the resource's keys, unless the restore has begun to.
+    /// Watches the resource's keys, except those that the restore has already armed.
     pub fn watch(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
         for at in self.of(resource) {
             if !self.slot(at).watched {
@@ -189,7 +193,8 @@ impl Checkpoints {
         }
     }
 
-    /// Saves the resource's keys a last time if `save`, and watches them no longer; ends in `Saved`.
+    /// Stops watching the resource's keys, after a final save if `save` is set. Completes with a
+    /// `Saved` notice.
     pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut Turn<'_>) {
         self.waits.insert(resource, Wait::Save);
         for at in self.of(resource) {
@@ -211,7 +216,7 @@ impl Checkpoints {
         self.look_at_waits(step);
     }
 
-    /// Whatever is being done with a checkpoint, nobody waits for its end.
+    /// Abandons the operation in progress on a checkpoint.
     fn give_up(&mut self, at: usize) {
         let slot = self.slot(at);
         slot.last_save = false;
@@ -223,7 +228,7 @@ impl Checkpoints {
         }
     }
 
-    /// Saves every key of these resources anew (ClusterRecovery makes lost files again so).
+    /// Saves every key of these resources again, as ClusterRecovery does to recreate lost files.
     pub fn save_all(&mut self, resources: &[ResourceId], step: &mut Turn<'_>) {
         for &resource in resources {
             for at in self.of(resource) {
@@ -234,8 +239,10 @@ impl Checkpoints {
         }
     }
 
-    /// Adds a key to a resource's list with these changes of the database, and saves it. `online` if the
-    /// resource is: then the key is watched from now on. Ends in `Proposed` for the asker.
+    /// Adds a key to a resource's list by proposing `changes` to the database, then saves the key.
+    ///
+    /// If `online` is set, the key is also watched from now on. Completes with a `Proposed` notice
+    /// for `asker`.
     pub fn add(
         &mut self,
         asker: Asker,
@@ -251,7 +258,7 @@ impl Checkpoints {
         self.adding.insert(number, Adding { asker, listed, changes, online, bytes });
     }
 
-    /// The change of the list that `add` proposed is in the database, or will not be.
+    /// Handles the outcome of the database update that `add` proposed.
     pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         let Some(adding) = self.adding.remove(&number) else { return };
         let there = |slot: &Option<KeptCheckpoint>| {
@@ -263,7 +270,7 @@ impl Checkpoints {
                 self.asked.insert(at, adding.asker);
                 if adding.online {
                     self.arm(at, step);
-                    // Between the first reading and now something may have changed.
+                    // The key may have changed since it was first read.
                     self.save(at, SaveCause::Added, step);
                 } else {
                     self.write(at, adding.bytes, step);
@@ -274,7 +281,7 @@ impl Checkpoints {
         }
     }
 
-    /// The registry answers.
+    /// Handles a reply from the registry.
     pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply, step: &mut Turn<'_>) {
         if ticket.number & WATCH != 0 {
             return self.signalled((ticket.number & !WATCH) as usize, step);
@@ -289,7 +296,7 @@ impl Checkpoints {
                 self.write(at, bytes, step)
             }
             (CheckpointActivity::Saving, RegistryReply::Saved(Err(_))) => {
-                // The key is gone, or closed to the service: there is nothing to save.
+                // The key is gone or the service lacks access, so there is nothing to save.
                 slot.doing = CheckpointActivity::Nothing;
                 self.done(at, Err(errors::FILE_NOT_FOUND), step);
             }
@@ -300,7 +307,8 @@ impl Checkpoints {
         }
     }
 
-    /// The key that is being added was read for the first time: into the list with it, or a refusal.
+    /// Handles the first read of a key that is being added: proposes the database update, or
+    /// reports the error.
     fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut Turn<'_>) {
         let Some(adding) = self.adding.get_mut(&number) else { return };
         match reply {
@@ -320,7 +328,7 @@ impl Checkpoints {
         }
     }
 
-    /// A file operation has ended.
+    /// Handles the completion of a file operation.
     pub fn file_done(&mut self, ticket: Ticket, result: QuorumFileResult, step: &mut Turn<'_>) {
         if let Some((resource, number, digest)) = self.given_up.remove(&ticket.number) {
             if result == QuorumFileResult::Done {
@@ -341,7 +349,8 @@ impl Checkpoints {
                 step.registry(ticket, RegistryAction::Restore { key, bytes, checked });
             }
             (CheckpointActivity::Reading, QuorumFileResult::Missing) => {
-                // Lost with its disk or folder: the node keeps what it has, and nobody is told.
+                // The file was lost with its disk or folder. The node keeps its current key and
+                // logs nothing.
                 self.slot(at).doing = CheckpointActivity::Nothing;
                 self.begin_watch(at, step);
                 self.look_at_waits(step);
@@ -383,7 +392,7 @@ impl Checkpoints {
         self.look_at_waits(step);
     }
 
-    /// After the restore, before the resource starts.
+    /// Arms the watch after the restore and before the resource starts.
     fn begin_watch(&mut self, at: usize, step: &mut Turn<'_>) {
         let Planted { restore_after_online, .. } = step.config.profile.planted;
         if !restore_after_online {
@@ -412,7 +421,7 @@ impl Checkpoints {
         }
     }
 
-    /// Something below the key has changed; the watch is spent.
+    /// Handles a change below a watched key. The watch has fired and must be re-armed.
     fn signalled(&mut self, at: usize, step: &mut Turn<'_>) {
         let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
         if !slot.watched {
@@ -451,7 +460,7 @@ impl Checkpoints {
         self.file(Some(at), file, operation, step);
     }
 
-    /// A save has ended.
+    /// Finishes a save: answers the requester and starts or schedules the next save, if any.
     fn done(&mut self, at: usize, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         if let Some(asker) = self.asked.remove(&at) {
             answer(asker, result, step);
@@ -469,7 +478,7 @@ impl Checkpoints {
         self.look_at_waits(step);
     }
 
-    /// Tells resources whose keys are all restored, or all saved.
+    /// Sends a notice for each waiting resource whose keys have all been restored or saved.
     fn look_at_waits(&mut self, step: &mut Turn<'_>) {
         let waiting: Vec<(ResourceId, Wait)> = self.waits.iter().map(|(&r, &w)| (r, w)).collect();
         for (resource, wait) in waiting {
@@ -487,21 +496,21 @@ impl Checkpoints {
         }
     }
 
-    /// Saves what is due.
+    /// Starts the saves that are due.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         for at in 0..self.slots.len() {
             let due = |slot: &KeptCheckpoint| slot.due.is_some_and(|due| due <= step.now.time);
             if self.slots[at].as_ref().is_some_and(due) {
                 match self.slot(at).doing {
                     CheckpointActivity::Nothing => self.save(at, SaveCause::Changed, step),
-                    // Busy with an older state: again when that is done.
+                    // An earlier operation is still running. `done` schedules the save again.
                     _ => self.slot(at).due = None,
                 }
             }
         }
     }
 
-    /// When the next save is due.
+    /// Returns the time at which the next save is due.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.slots.iter().flatten().filter_map(|slot| slot.due).min()
     }

@@ -1,4 +1,5 @@
-//! One node's checkpoints over a real registry, with a quorum whose files are slow, full or gone.
+//! Tests of one node's checkpoints with a real registry and a quorum resource that can be slow,
+//! full or missing files.
 
 use super::*;
 use crate::unit_tests::devices::{ME, NodeKeys, path};
@@ -11,10 +12,10 @@ use std::collections::VecDeque;
 use winstorm_base::{Stream, Streams};
 use winstorm_registry::{Registry, Restore, Rights, Security, Value};
 
-/// Something that is done with the checkpoints.
+/// An operation on the checkpoints under test.
 type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a>;
 
-/// How much of a write has reached the disk when power fails.
+/// The part of a write that has reached the disk when the power fails.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Tear {
     Nothing,
@@ -29,7 +30,7 @@ type CheckpointLab = Lab<AroundCheckpoints>;
 struct AroundCheckpoints {
     parts: Checkpoints,
     files: BTreeMap<String, Vec<u8>>,
-    /// File operations that wait for the disk.
+    /// File operations queued at the disk.
     disk: VecDeque<(Ticket, String, QuorumFileOperation)>,
     full: bool,
     restored: Vec<ResourceId>,
@@ -126,7 +127,8 @@ impl CheckpointLab {
         self.signals();
     }
 
-    /// Sets many values of the key to one number, so that a mixture of two states can be told from both.
+    /// Sets many values of the key to one number, so that a mixture of two states can be
+    /// distinguished from both.
     fn fill(&mut self, value: u32) {
         for name in 'a'..='p' {
             let name = name.to_string();
@@ -143,7 +145,7 @@ impl CheckpointLab {
         self.keys.get(key)
     }
 
-    /// The disk ends its oldest operation.
+    /// Completes the oldest disk operation. Returns `false` if there is none.
     fn disk_step(&mut self) -> bool {
         let Some((ticket, path, operation)) = self.disk.pop_front() else { return false };
         let result = match operation {
@@ -168,7 +170,7 @@ impl CheckpointLab {
         true
     }
 
-    /// Power fails while the oldest operation, a write, is on its way.
+    /// Cuts the power during the oldest disk operation, which must be a write.
     fn cut(&mut self, tear: Tear) {
         let (_, path, operation) = self.disk.pop_front().expect("a write");
         let old = self.files.get(&path).cloned().unwrap_or_default();
@@ -182,7 +184,7 @@ impl CheckpointLab {
         self.files.insert(path, bytes);
     }
 
-    /// Another node with the same disk and an older state of the key.
+    /// Creates another node with the same disk and an older state of the key.
     fn other_node(&self) -> CheckpointLab {
         let mut other = CheckpointLab::new(self.config.profile.clone(), &[KEY]);
         other.fill(999);
@@ -190,14 +192,14 @@ impl CheckpointLab {
         other
     }
 
-    /// The save that is due begins: its write is on its way to the disk.
+    /// Starts the save that is due, leaving its write queued at the disk.
     fn begin_save(&mut self) {
         self.now = self.parts.next_deadline().expect("a save");
         self.act(|parts, step| parts.on_deadline(step));
         assert_eq!(self.disk.len(), 1);
     }
 
-    /// Lets everything come to rest.
+    /// Runs until no work is left.
     fn rest(&mut self) {
         loop {
             while self.disk_step() {}
@@ -230,7 +232,7 @@ impl CheckpointLab {
         assert_eq!(self.saved.len(), before + 1, "the resource waits for its keys for ever");
     }
 
-    /// What a file holds, as a value.
+    /// Returns the test value stored in a checkpoint file.
     fn saved_value(&self, number: u32) -> Option<u32> {
         self.saved_in(&listed(number, KEY).file, "v")
     }
@@ -243,7 +245,7 @@ impl CheckpointLab {
     }
 }
 
-/// What a write in place leaves of the old file and the new.
+/// Returns the mixture of old and new contents that a torn in-place write leaves.
 fn mixture(mut old: Vec<u8>, new: Vec<u8>, tear: Tear) -> Vec<u8> {
     let half = new.len() / 2;
     old.resize(new.len(), 0);
@@ -293,7 +295,7 @@ fn a_change_during_a_save_is_saved_too() {
         let due = lab.parts.next_deadline().expect("a save");
         lab.now = due;
         lab.act(|parts, step| parts.on_deadline(step));
-        // It has been read, and is on its way to the disk.
+        // The subtree has been read, and its write is queued at the disk.
         lab.set(KEY, value + 100);
         lab.rest();
         assert_eq!(lab.saved_value(1), Some(value + 100));
@@ -339,7 +341,7 @@ fn a_key_that_is_held_open_keeps_what_it_holds_and_event_1024_is_logged() {
     let handle = lab.keys.registry.open(&path(KEY), "winlogon").expect("a handle");
     lab.online();
     assert_eq!((lab.get(KEY), lab.event_ids().as_slice()), (Some(2), [1024].as_slice()));
-    // The stale content is the truth from now on (Q316772).
+    // The stale contents become authoritative from now on (Q316772).
     lab.keys.registry.close(handle).expect("an open handle");
     lab.offline(true);
     assert_eq!(lab.saved_value(1), Some(2));
@@ -395,8 +397,11 @@ fn a_file_that_is_missing_leaves_the_key_alone() {
     assert_eq!((lab.get(KEY), lab.event_ids().len()), (Some(1), 0));
 }
 
-/// Three saves after the first, the last of them when the resource is taken offline; power fails at one.
-/// What the key held at the save before, what it holds, and what another node restores then.
+/// Performs three saves after the initial one, the last when the resource goes offline, and cuts
+/// the power during save number `save`.
+///
+/// Returns the key's digests at the previous save and at the power cut, and another node that has
+/// restored the file.
 fn cut_at(profile: &ClusterProfile, save: u32, tear: Tear) -> ([u64; 2], CheckpointLab) {
     let mut lab = CheckpointLab::new(profile.clone(), &[KEY]);
     lab.fill(100);
@@ -434,7 +439,7 @@ fn a_power_cut_at_any_save_leaves_the_old_state_or_the_new() {
     }
 }
 
-/// NT 4.0 writes in place, and takes what it can read for what was saved.
+/// NT 4.0 writes in place and accepts whatever it can read as the saved state.
 #[test]
 fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
     for save in 1..=3 {
@@ -460,7 +465,7 @@ fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
 
 #[test]
 fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
-    // Without checks only the first six bytes matter: who wrote this, and in which version of the format.
+    // Without checksums only the first six bytes matter: the format's signature and version.
     for (profile, known) in [(ClusterProfile::w2k(4), usize::MAX), (ClusterProfile::nt40(6), 6)] {
         let mut lab = CheckpointLab::new(profile, &[KEY]);
         lab.fill(1);
@@ -494,7 +499,8 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
     }
 }
 
-/// Each has a file of its own, and a restore is no change (SDK: use different keys).
+/// Each resource has its own file, and a restore does not count as a change (SDK: use different
+/// keys).
 // cluster rule: checkpoint/shared-key
 #[test]
 fn two_resources_with_one_key_take_what_is_the_others() {
@@ -506,7 +512,7 @@ fn two_resources_with_one_key_take_what_is_the_others() {
     lab.online();
     lab.set(KEY, 2);
     lab.rest();
-    // The other resource comes from another node, where the key held something else.
+    // The other resource moves in from a node where the key had different contents.
     let mut there = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     there.listed.push(of_s.clone());
     there.load();
@@ -528,7 +534,7 @@ fn two_resources_with_one_key_take_what_is_the_others() {
     let file = listed(1, KEY).file;
     assert_eq!([lab.saved_value(1), lab.saved_in(&file, "mine")], [Some(101), None]);
     assert_eq!(lab.saved_in(&of_s.file, "v"), Some(101), "both save the change");
-    // It goes away again: what is changed now is the first one's alone.
+    // The other resource leaves again, so further changes belong only to the first.
     lab.offline_of(S, true);
     lab.set(KEY, 102);
     lab.rest();
@@ -547,7 +553,8 @@ fn a_deleted_checkpoint_leaves_no_file() {
     assert_eq!(lab.files.len(), 0);
 }
 
-/// The node that runs the resource is the last to know: it saved again after the quorum's holder had deleted.
+/// The node that runs the resource learns of the deletion last, after it has recreated the file
+/// that the quorum owner deleted.
 #[test]
 fn who_still_saves_what_was_deleted_deletes_it_too() {
     for (watches, left) in [(true, 0), (false, 1)] {
@@ -573,7 +580,8 @@ fn a_key_that_is_not_there_cannot_be_added() {
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
 
-/// A model of one word a key: what the file must hold after everything has come to rest.
+/// Compares with a model that has one value per key: the value that the file must hold once no work
+/// is left.
 // cluster rule: Q174070/offline
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {
@@ -614,7 +622,8 @@ fn whatever_happens_while_online_the_last_state_is_saved() {
                 4 if online => {
                     lab.rest();
                     for (i, key) in keys.iter().enumerate() {
-                        // A key that nobody has changed since it was watched need not have a file.
+                        // A key that has not changed since its watch was armed need not have a
+                        // file.
                         let file = lab.files.contains_key(&listed(i as u32 + 1, key).file);
                         expected[i] = if file { lab.get(key) } else { expected[i] };
                     }

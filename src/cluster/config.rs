@@ -1,136 +1,137 @@
-//! A cluster as set up: what the setup program and the administrator wrote into the cluster database before
-//! the scenario begins. The running cluster reads the database, not this: see [`super::database`].
+//! The initial configuration of a cluster: what Setup and the administrator wrote to the cluster
+//! database before the scenario starts.
+//!
+//! The running cluster reads the database instead; see [`super::database`].
 
 use crate::{ClusterProfile, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// A cluster.
+/// The initial configuration of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClusterConfig {
-    /// Its name, 1 to 15 characters.
+    /// The cluster name, 1 to 15 characters.
     pub name: String,
-    /// What its version does.
+    /// The version-specific behaviour.
     pub profile: ClusterProfile,
-    /// Its nodes; the place in the list is the number less one.
+    /// The nodes. A node's ID is its index plus one.
     pub nodes: Vec<NodeConfig>,
-    /// Its networks; the place in the list is the number.
+    /// The networks, indexed by network ID.
     pub networks: Vec<NetworkConfig>,
-    /// Disks of the shared bus; the place in the list is the number.
+    /// The disks on the shared bus, indexed by disk ID.
     pub disks: Vec<DiskConfig>,
-    /// What decides who is the cluster.
+    /// The quorum model.
     pub quorum: QuorumKind,
-    /// Groups; the place in the list is the number. The first is the Cluster Group.
+    /// The groups, indexed by group ID. The first is the Cluster Group.
     pub groups: Vec<GroupConfig>,
-    /// Resources; the place in the list is the number.
+    /// The resources, indexed by resource ID.
     pub resources: Vec<ResourceConfig>,
 }
 
-/// A node.
+/// The configuration of a cluster node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NodeConfig {
-    /// Its computer name.
+    /// The node's computer name.
     pub name: String,
-    /// Its address on each network of the cluster, in their order; `None` where it has no adapter.
+    /// The node's address on each cluster network, in network order, or `None` where it has no
+    /// adapter.
     pub addresses: Vec<Option<Ipv4Addr>>,
 }
 
-/// What a network may carry.
+/// The traffic that a network may carry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NetworkRole {
-    /// Nothing of the cluster's.
+    /// The cluster does not use the network.
     None,
     /// Traffic between nodes.
     Internal,
-    /// Clients only: never heartbeats, even if it is the last one that works (Q176320).
+    /// Client traffic only. The network never carries heartbeats, even if it is the last one
+    /// working (Q176320).
     Client,
-    /// Both.
+    /// Both internal and client traffic.
     All,
 }
 
-/// A network.
+/// The configuration of a cluster network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NetworkConfig {
-    /// Its name.
     pub name: String,
-    /// What it may carry.
+    /// The traffic that the network may carry.
     pub role: NetworkRole,
 }
 
-/// A disk of the shared bus.
+/// The configuration of a disk on the shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DiskConfig {
-    /// Its name.
     pub name: String,
-    /// Its signature: disks are found by it, never by their place (Q243195).
+    /// The disk signature. Disks are identified by signature, never by position on the bus
+    /// (Q243195).
     pub signature: u32,
-    /// The drive letter of its volume, in capitals.
+    /// The drive letter of the disk's volume, in upper case.
     pub letter: char,
 }
 
-/// What decides who is the cluster.
+/// The quorum model, which decides which nodes form the cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum QuorumKind {
-    /// The node that holds this physical disk resource.
+    /// The node that holds this physical disk resource has quorum.
     Disk(ResourceId),
-    /// One node alone (development: Q245626).
+    /// A single node has quorum on its own. Intended for development (Q245626).
     Local,
-    /// More than half of the nodes (Windows Server 2003).
+    /// A majority of the nodes has quorum (Windows Server 2003).
     MajorityNodeSet,
 }
 
-/// A group.
+/// The configuration of a resource group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupConfig {
-    /// Its name.
     pub name: String,
-    /// Nodes it prefers, the best first.
+    /// The preferred owner nodes, most preferred first.
     pub preferred_owners: Vec<NodeId>,
-    /// Failovers in a period before it is left where it is; `None` for no limit.
+    /// The number of failovers allowed within `failover_period` before the group stays where it is,
+    /// or `None` for no limit.
     pub failover_threshold: Option<u32>,
-    /// That period.
+    /// The period over which failovers are counted.
     pub failover_period: SimDuration,
-    /// Whether it goes back to its preferred owner, and when.
+    /// Whether and when the group fails back to its preferred owner.
     pub failback: Failback,
-    /// Whether it goes online when the cluster forms.
+    /// Whether the group goes online when the cluster forms.
     pub online_at_start: bool,
 }
 
-/// Whether and when a group goes back to its preferred owner.
+/// Whether and when a group fails back to its preferred owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Failback {
-    /// Never.
+    /// The group never fails back.
     Prevent,
-    /// As soon as that node is up.
+    /// The group fails back as soon as the preferred owner is up.
     Immediate,
-    /// Between two hours of the day, 0 to 23, of the cluster's local time.
+    /// The group fails back within a daily window in the cluster's local time.
     Window {
-        /// From this hour.
+        /// The hour at which the window opens, 0 to 23.
         start: u8,
-        /// To this hour.
+        /// The hour at which the window closes, 0 to 23.
         end: u8,
     },
 }
 
-/// What a resource is.
+/// The type of a resource, with its type-specific properties.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ResourceKind {
-    /// A disk of the shared bus.
+    /// A disk on the shared bus.
     PhysicalDisk {
-        /// Which.
         disk: DiskId,
-        /// Do not check a dirty volume.
+        /// Whether a dirty volume is mounted without a check.
         skip_chkdsk: bool,
-        /// Mount only what the check found clean.
+        /// Whether the volume is mounted only if the check finds it clean.
         conditional_mount: bool,
     },
-    /// An address that moves with its group.
+    /// An IP address that moves with its group.
     IpAddress {
-        /// The address.
         address: Ipv4Addr,
-        /// The network it belongs to.
+        /// The network that the address belongs to.
         network: NetworkId,
-        /// Whether NetBT uses it (EnableNetBIOS).
+        /// Whether NetBT uses the address (EnableNetBIOS).
         netbios: bool,
     },
     /// A name that moves with its group, registered through the node's NetBT.
@@ -138,95 +139,96 @@ pub enum ResourceKind {
         /// The name, 1 to 15 characters.
         name: String,
     },
-    /// A service of the service control manager.
+    /// A service run by the service control manager.
     GenericService {
-        /// Its name there.
+        /// The service name.
         service: String,
-        /// Whether it is told the virtual name.
+        /// Whether the service is given the virtual server's name as its computer name.
         use_network_name: bool,
     },
-    /// A program.
+    /// An ordinary program.
     GenericApplication {
-        /// What is started.
+        /// The command line that starts the program.
         command_line: String,
-        /// Whether it is told the virtual name.
+        /// Whether the program is given the virtual server's name as its computer name.
         use_network_name: bool,
     },
-    /// A share.
+    /// A file share.
     FileShare {
-        /// Its name.
+        /// The share name.
         share: String,
-        /// The folder.
+        /// The path of the shared folder.
         path: String,
     },
-    /// Keeps the clocks of the nodes together (NT 4.0).
+    /// The service that synchronizes the clocks of the nodes (NT 4.0).
     TimeService,
     /// The WINS service (Windows 2000 and later).
     Wins {
-        /// Where its database is, with a drive letter.
+        /// The path of the WINS database, including the drive letter.
         database_path: String,
-        /// Where its backups go.
+        /// The path for database backups.
         backup_path: String,
     },
     /// The DHCP service (Windows 2000 and later).
     Dhcp {
-        /// Where its database is, with a drive letter.
+        /// The path of the DHCP database, including the drive letter.
         database_path: String,
-        /// Where its backups go.
+        /// The path for database backups.
         backup_path: String,
     },
 }
 
-/// What follows when a resource fails.
+/// The action taken when a resource fails.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RestartAction {
-    /// It stays failed.
+    /// The resource stays failed.
     None,
-    /// It is restarted, and never takes its group along.
+    /// The resource is restarted but never causes its group to fail over.
     Restart,
-    /// It is restarted up to its threshold, then its group fails over.
+    /// The resource is restarted up to its threshold, and then its group fails over.
     AffectGroup,
 }
 
-/// A resource.
+/// The configuration of a resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResourceConfig {
-    /// Its name.
     pub name: String,
-    /// What it is.
+    /// The resource type and its properties.
     pub kind: ResourceKind,
-    /// Its group.
+    /// The group that contains the resource.
     pub group: GroupId,
-    /// Resources of the same group that must be online before it.
+    /// The resources in the same group that must be online before this one.
     pub depends_on: Vec<ResourceId>,
-    /// Nodes that can run it; empty for all.
+    /// The nodes that can run the resource. Empty means all nodes.
     pub possible_owners: Vec<NodeId>,
-    /// Its timers and thresholds; `None` for its profile's.
+    /// The interval of the LooksAlive poll, or `None` for the profile's default.
     pub looks_alive: Option<SimDuration>,
-    /// As above.
+    /// The interval of the IsAlive poll, or `None` for the profile's default.
     pub is_alive: Option<SimDuration>,
-    /// Longest silence while it goes online or offline.
+    /// The longest time without a status report while going online or offline, or `None` for the
+    /// profile's default.
     pub pending_timeout: Option<SimDuration>,
-    /// What follows when it fails.
+    /// The action taken when the resource fails.
     pub restart_action: RestartAction,
-    /// Restarts in a period; `None` for its profile's.
+    /// The number of restarts allowed within `restart_period`, or `None` for the profile's default.
     pub restart_threshold: Option<u32>,
-    /// That period; `None` for its profile's.
+    /// The period over which restarts are counted, or `None` for the profile's default.
     pub restart_period: Option<SimDuration>,
-    /// A resource monitor of its own.
+    /// Whether the resource runs in its own resource monitor.
     pub separate_monitor: bool,
-    /// Registry keys checkpointed for it, relative to HKLM.
+    /// The registry keys that are checkpointed for the resource, relative to HKLM.
     pub checkpoints: Vec<String>,
 }
 
-/// Failovers in a period before a group is left where it is: what the administrator's program offered for
-/// NT 4.0 to Server 2003. Not published as a default of the service.
+/// The default number of failovers allowed per period, as Cluster Administrator offered it from NT
+/// 4.0 to Server 2003. It is not published as a default of the service.
 pub const FAILOVER_THRESHOLD: u32 = 10;
-/// That period (SDK, FailoverPeriod).
+/// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
 
 impl GroupConfig {
-    /// A group as the administrator's program makes it: no preferred owners, no failback, online at once.
+    /// Creates a group with Cluster Administrator's defaults: no preferred owners, no failback, and
+    /// online at startup.
     pub fn new(name: impl Into<String>) -> GroupConfig {
         GroupConfig {
             name: name.into(),
@@ -240,8 +242,9 @@ impl GroupConfig {
 }
 
 impl ResourceConfig {
-    /// A resource as the administrator's program makes it: every node can run it, its failure affects the
-    /// group, timers and thresholds are its profile's, nothing is checkpointed.
+    /// Creates a resource with Cluster Administrator's defaults: every node can run it, its failure
+    /// affects the group, timers and thresholds come from the profile, and there are no
+    /// checkpoints.
     pub fn new(
         name: impl Into<String>,
         kind: ResourceKind,
@@ -267,13 +270,13 @@ impl ResourceConfig {
 }
 
 impl ClusterConfig {
-    /// The resource whose disk the quorum is on, if it is on one.
+    /// Returns the quorum's disk resource, or `None` if the quorum is not on a disk.
     pub fn quorum_resource(&self) -> Option<&ResourceConfig> {
         let QuorumKind::Disk(resource) = self.quorum else { return None };
         self.resources.get(usize::from(resource.0))
     }
 
-    /// The disk the quorum is on, if it is on one.
+    /// Returns the quorum disk, or `None` if the quorum is not on a disk.
     pub fn quorum_disk(&self) -> Option<DiskId> {
         match self.quorum_resource()?.kind {
             ResourceKind::PhysicalDisk { disk, .. } => Some(disk),
@@ -281,17 +284,17 @@ impl ClusterConfig {
         }
     }
 
-    /// A node by its number.
+    /// Returns the node with the given ID.
     pub fn node(&self, id: NodeId) -> Option<&NodeConfig> {
         self.nodes.get((id.0 as usize).checked_sub(1)?)
     }
 
-    /// The numbers of all nodes.
+    /// Returns the IDs of all nodes.
     pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.nodes.len() as u8).map(NodeId)
     }
 
-    /// Networks that carry traffic between nodes, the first with the highest priority.
+    /// Returns the networks that carry traffic between nodes, highest priority first.
     pub fn internal_networks(&self) -> impl Iterator<Item = NetworkId> + '_ {
         let carries =
             |n: &NetworkConfig| matches!(n.role, NetworkRole::Internal | NetworkRole::All);

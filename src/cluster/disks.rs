@@ -1,12 +1,14 @@
-//! The cluster disk driver: takes disks, keeps them by renewal, gives them back (KB 309186).
+//! The cluster disk driver, which reserves disks, renews the reservations and releases them (KB
+//! 309186).
 //!
-//! A disk of the shared bus belongs to the node whose reservation stands on it. The owner renews every
-//! reservation each [`reservation_renewal`](super::ClusterProfile::reservation_renewal): a bus reset drops
-//! them all, and the next renewal puts them back. A refused renewal means that another node has taken the
-//! disk meanwhile: [`Notice::ReservationLost`], and for the quorum the end of the service at once.
+//! A disk on the shared bus belongs to the node that holds its reservation. The owner renews every
+//! reservation at the interval [`reservation_renewal`](super::ClusterProfile::reservation_renewal).
+//! A bus reset clears all reservations, and the next renewal restores them. A refused renewal means
+//! that another node has taken the disk, which raises [`Notice::ReservationLost`] and, for the
+//! quorum disk, halts the service immediately.
 //!
-//! All disks of a node are renewed together, so an owner with many disks wakes no more often than one with
-//! a single disk. A disk is on the list from its first reservation to its release or its loss.
+//! All disks of a node are renewed together, so an owner of many disks wakes no more often than an
+//! owner of one. A disk is renewed from its first reservation until it is released or lost.
 
 use super::step::{Notice, Turn};
 use crate::{
@@ -16,49 +18,51 @@ use crate::{
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 
-/// How often the reservation of a dead owner is broken before a disk counts as not to be had. A live owner
-/// takes it back within a renewal each time, so more would only disturb the bus (Q234544).
+/// The number of attempts to break another node's reservation before the disk counts as
+/// unavailable. A live owner restores its reservation at the next renewal, so more attempts would
+/// only disturb the bus (Q234544).
 const BREAKS_MAX: u8 = 3;
 
-/// Bits of a ticket's number that name the disk; the rest counts commands, so that a late answer to an older
-/// command is known as such.
+/// The number of low bits in a ticket number that hold the disk ID. The other bits count commands,
+/// so that a late reply to an older command is recognized.
 const DISK_BITS: u32 = 16;
 
 /// The cluster disk driver of a node.
 #[derive(Debug, Default)]
 pub(super) struct DiskDriver {
-    /// Disks somebody has asked for since the start.
+    /// The disks that have been requested since the service started.
     disks: BTreeMap<DiskId, ManagedDisk>,
-    /// When the reservations are renewed next; `None` if this node holds no disk.
+    /// The time of the next renewal, or `None` if this node holds no disk.
     renewal: Option<SimTime>,
-    /// Commands sent.
+    /// The number of commands sent, used to number tickets.
     commands: u32,
-    /// When the last reset was sent that nobody but this driver asked for.
+    /// The time at which this driver last sent a bus reset of its own.
     reset_sent: Option<SimTime>,
 }
 
-/// One disk as this node deals with it.
+/// This node's state for one disk.
 #[derive(Debug, Default)]
 struct ManagedDisk {
     held: bool,
     mounted: bool,
-    /// Not renewed for now: its owner yields it to whoever challenges (KB 286342), and only looks, as often
-    /// as it would renew, whether somebody has taken it.
+    /// Whether the disk is yielded to challengers (KB 286342). Instead of renewing it, the owner
+    /// only tests at each renewal whether another node has taken it.
     yielded: bool,
-    /// When the last renewal that succeeded was sent.
+    /// The time at which the last successful renewal was sent.
     renewed: SimTime,
-    /// The renewal under way.
+    /// The ticket number and send time of the renewal in progress.
     renewing: Option<(u32, SimTime)>,
-    /// The command under way, and when it was sent.
+    /// The ticket number, kind and send time of the command in progress.
     busy: Option<(u32, DiskActivity, SimTime)>,
     wish: Wish,
-    /// Reservations broken for the present wish.
+    /// The number of times a reservation was broken for the current goal.
     breaks: u8,
-    /// A broken reservation is left alone until then: an owner that lives takes it back.
+    /// The time until which a broken reservation is left alone, so that a live owner can restore
+    /// it.
     wait: Option<SimTime>,
 }
 
-/// What somebody wants of a disk.
+/// The state that a disk has been requested to reach.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum Wish {
     #[default]
@@ -81,7 +85,8 @@ enum DiskActivity {
     Release,
 }
 
-/// The disk that decides who is the cluster, if a disk does, and how it is to be mounted.
+/// Returns the quorum disk with its `skip_chkdsk` and `conditional_mount` settings, or `None` if
+/// the quorum is not on a disk.
 pub(super) fn quorum_mount(config: &ClusterConfig) -> Option<(DiskId, bool, bool)> {
     match config.quorum_resource()?.kind {
         ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
@@ -92,17 +97,18 @@ pub(super) fn quorum_mount(config: &ClusterConfig) -> Option<(DiskId, bool, bool
 }
 
 impl DiskDriver {
-    /// Whether this node holds a disk, mounted.
+    /// Returns `true` if this node holds the disk and has mounted it.
     pub fn is_mounted(&self, disk: DiskId) -> bool {
         self.disks.get(&disk).is_some_and(|d| d.mounted)
     }
 
-    /// Whether this node holds the reservation of a disk, as far as it knows.
+    /// Returns `true` if this node believes that it holds the disk's reservation.
     pub fn is_held(&self, disk: DiskId) -> bool {
         self.disks.get(&disk).is_some_and(|d| d.held)
     }
 
-    /// Reserves and mounts a disk; one that is reserved already is only mounted. Ends in `DiskOnline`.
+    /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
+    /// `DiskOnline` notice.
     pub fn take(&mut self, disk: DiskId, skip: bool, conditional: bool, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.wish = Wish::Take { skip_chkdsk: skip, conditional_mount: conditional };
@@ -110,7 +116,9 @@ impl DiskDriver {
         self.advance(disk, step);
     }
 
-    /// Gives a disk back; ends in `DiskOffline`. `orderly` false leaves what is not yet written to its fate.
+    /// Releases a disk. Completes with a `DiskOffline` notice.
+    ///
+    /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
     pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         it.wish = Wish::Give { orderly };
@@ -118,7 +126,7 @@ impl DiskDriver {
         self.advance(disk, step);
     }
 
-    /// The arbitration has reserved a disk by a command sent then: it is kept from now on.
+    /// Takes over the renewal of a disk that arbitration reserved with a command sent at `sent`.
     pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
@@ -128,7 +136,8 @@ impl DiskDriver {
         self.held(disk, step);
     }
 
-    /// Stops renewing a disk, so that whoever challenges gets it; [`DiskDriver::adopt`] takes it back.
+    /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
+    /// renewal.
     pub fn yield_to_others(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && !std::mem::replace(&mut it.yielded, true)
@@ -137,7 +146,8 @@ impl DiskDriver {
         }
     }
 
-    /// The reservation of a disk is gone: another node holds it, or the disk does not answer.
+    /// Handles the loss of a reservation, because another node holds the disk or the disk does not
+    /// respond.
     pub fn lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
@@ -157,7 +167,7 @@ impl DiskDriver {
         self.rest_if_idle();
     }
 
-    /// A command of its own has ended.
+    /// Handles the completion of one of the driver's SCSI commands.
     pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut Turn<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         let Some(it) = self.disks.get_mut(&disk) else { return };
@@ -170,8 +180,9 @@ impl DiskDriver {
         }
     }
 
-    /// Gives up everything at once, without a word to the disks: what the node has not written is not
-    /// written any more, and its reservations stand until somebody breaks them.
+    /// Drops all disks immediately without sending any command.
+    ///
+    /// Unwritten data is lost, and the reservations remain until another node breaks them.
     pub fn halt(&mut self, step: &mut Turn<'_>) {
         for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
             step.observe(Sighting::DiskHeld { disk: *disk, held: false });
@@ -179,7 +190,7 @@ impl DiskDriver {
         *self = DiskDriver { commands: self.commands, ..DiskDriver::default() };
     }
 
-    /// Acts on what is due.
+    /// Retries the disks whose wait has ended, and renews the reservations if that is due.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         let is_due = |it: &ManagedDisk| it.wait.is_some_and(|wait| wait <= now);
@@ -197,7 +208,7 @@ impl DiskDriver {
         }
     }
 
-    /// When it next wants to act.
+    /// Returns the time of the next retry or renewal.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.disks.values().filter_map(|it| it.wait).chain(self.renewal).min()
     }
@@ -212,7 +223,8 @@ impl DiskDriver {
                 continue;
             }
 
-            // Whoever slept longer than a challenger waits may have lost the disk, even if it is free again.
+            // A node that stalled for longer than a challenger waits may have lost the disk, even
+            // if it is free again.
             let slept = now.since(it.renewed) >= profile.challenge_wait;
             if profile.late_renewal_is_loss && slept && !it.yielded {
                 late.push(*disk);
@@ -243,8 +255,9 @@ impl DiskDriver {
             ScsiResult::Conflict => {
                 let is_quorum = step.config.quorum_disk() == Some(disk);
                 if step.config.profile.loser_breaks_reservation && !is_quorum {
-                    // Q289863: it takes the disk back by force, and writes on what another has mounted. Only
-                    // this disk: the owner of the quorum defends that, and wins.
+                    // Q289863: the node takes the disk back by force and writes to a volume that
+                    // another node has mounted. Only this disk is reset; the quorum owner would
+                    // defend the quorum disk and win.
                     let reset = next_ticket(&mut self.commands, disk);
                     step.scsi(reset, disk, ScsiCommand::ResetDisk);
                     let reserve = next_ticket(&mut self.commands, disk);
@@ -300,7 +313,7 @@ impl DiskDriver {
         self.advance(disk, step);
     }
 
-    /// Sends what comes next for a disk, if nothing is under way.
+    /// Sends the next command for a disk, unless one is in progress.
     fn advance(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if it.busy.is_some() {
@@ -334,8 +347,10 @@ impl DiskDriver {
         step.scsi(ticket, disk, command);
     }
 
-    /// The disk is reserved by another node, which is no member any more: its reservation is broken. Disks
-    /// that met the same conflict before the reset share it, unless the version resets for each (Q234544).
+    /// Breaks the reservation of a node that is no longer a member.
+    ///
+    /// Disks that hit the conflict before the same reset share that reset, unless the version
+    /// resets once per disk (Q234544).
     fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         let Some(it) = self.disks.get_mut(&disk) else { return };
@@ -356,7 +371,8 @@ impl DiskDriver {
         step.scsi(ticket, disk, ScsiCommand::Reset);
     }
 
-    /// A disk cannot be had, or cannot be mounted. One that is reserved is given back for another to try.
+    /// Handles a failure to reserve or mount a disk. A reserved disk is released so that another
+    /// node can try.
     fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut Turn<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         match why {

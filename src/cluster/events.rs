@@ -1,9 +1,10 @@
-//! Entries of the event log, under their documented numbers.
+//! Event log entries, with their documented event IDs.
 
 use crate::{ClusterError, DiskId, NetworkId, NodeId, ResourceId};
 use winstorm_registry::KeyPath;
 
-/// One line an event: its number, its name, what it is about, and what it says.
+/// Defines `ClusterEvent` from one line per event: the ID, the variant name, the fields and the
+/// message.
 macro_rules! events {
     ($($(#[$more:meta])* $id:literal $name:ident $({ $($field:ident: $type:ty),* })? $words:literal)*) => {
         /// An entry of the event log (source ClusSvc).
@@ -15,12 +16,14 @@ macro_rules! events {
         )*}
 
         impl ClusterEvent {
-            /// Every number there is, in order. Of those that the articles name only 1012 is missing, a node
-            /// with the wrong version of the system: the nodes of a cluster have one version here.
+            /// All event IDs in ascending order.
+            ///
+            /// Of the events that the articles name, only 1012 (a node with the wrong OS version)
+            /// is missing, because all nodes of a simulated cluster have the same version.
             pub const IDS: [u16; [$($id),*].len()] = [$($id),*];
 
-            /// What the entry with this number says, in a sentence without its end; `None` for numbers not in
-            /// [`ClusterEvent::IDS`].
+            /// Returns the message of the event with this ID, without a final full stop, or `None`
+            /// if the ID is not in [`ClusterEvent::IDS`].
             pub const fn words(id: u16) -> Option<&'static str> {
                 match id {
                     $($id => Some($words),)*
@@ -28,7 +31,7 @@ macro_rules! events {
                 }
             }
 
-            /// The event's number.
+            /// Returns the event ID.
             pub fn id(&self) -> u16 {
                 match self {
                     $(ClusterEvent::$name { .. } => $id,)*
@@ -51,7 +54,7 @@ events! {
         "a registry checkpoint could not be restored"
     1034 DiskMissing { disk: DiskId } "no disk has the signature that a resource expects"
     1035 DiskNotMounted { disk: DiskId } "a disk could not be mounted"
-    /// A renewal was not answered.
+    /// A reservation renewal was not answered.
     1036 DiskSilent { disk: DiskId } "a disk does not answer"
     1038 ReservationLost { disk: DiskId } "the reservation of a disk is lost"
     1042 GenericServiceFailed { resource: ResourceId } "a generic service failed"
@@ -73,10 +76,10 @@ events! {
     1107 JoinConnectionFailed { network: NetworkId } "a joining node lost its connection on a network"
     1122 InterfaceHeard { node: NodeId, network: NetworkId } "an interface is heard again"
     1123 InterfaceLost { node: NodeId, network: NetworkId } "an interface is not heard any more"
-    /// Its node is lost.
+    /// The interface's node has been lost.
     1126 InterfaceUnreachable { node: NodeId, network: NetworkId } "an interface cannot be reached"
     1135 NodeRemoved { node: NodeId } "a node was removed from the cluster"
-    /// The resource is one that ran in it.
+    /// `resource` is one of the resources that ran in the monitor.
     1146 ResourceMonitorDied { resource: ResourceId } "a resource monitor died, and another is started"
     1148 LogFatal "the quorum log is damaged or missing, and the cluster service does not start without"
 }

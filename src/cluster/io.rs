@@ -1,9 +1,9 @@
-//! What goes into a node's cluster service and what comes out of it.
+//! Inputs and outputs of a node's cluster service.
 //!
-//! The service is one machine ([`super::ClusterNode`]). It asks the world for datagrams, SCSI commands,
-//! files, registry work and calls of resource DLLs; every request that has an answer carries a [`Ticket`],
-//! and the answer comes back, at once or later, as an input with the same ticket. An answer to a ticket that
-//! is no longer known (the service was restarted meanwhile) is ignored.
+//! The service is one state machine ([`super::ClusterNode`]). It asks its host to send datagrams,
+//! issue SCSI commands, access files and the registry, and call resource DLLs. Every request that
+//! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
+//! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
 use crate::{
     ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
@@ -12,25 +12,25 @@ use std::net::Ipv4Addr;
 use winstorm_base::{ByteRange, SimDuration};
 use winstorm_registry::{KeyPath, RegistryError};
 
-/// Which part of the service asked, and its own number of the request.
+/// Identifies a request by the part of the service that made it and a number chosen by that part.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket {
-    /// Who asked.
+    /// The part that made the request.
     pub part: Part,
-    /// The part's number.
+    /// The request number within that part.
     pub number: u32,
 }
 
 /// A part of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Part {
-    /// Start, join, form.
+    /// The logic that starts the service and joins or forms a cluster.
     Node,
     /// The cluster disk driver: reservations, mounts.
     Disks,
     /// Arbitration and the quorum log.
     Quorum,
-    /// The database's file on the node itself.
+    /// The node's local copy of the cluster database.
     Database,
     /// Registry checkpoints.
     Checkpoints,
@@ -38,351 +38,344 @@ pub enum Part {
     Failover,
 }
 
-/// What the service is started with (KB 258078).
+/// The command-line switches that the service is started with (KB 258078).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct StartSwitches {
-    /// Without the quorum resource.
+    /// Whether to start without the quorum resource.
     pub fix_quorum: bool,
-    /// Without logging changes of the database.
+    /// Whether to skip logging database changes to the quorum log.
     pub no_quorum_logging: bool,
-    /// Make a new quorum log if it is missing or damaged.
+    /// Whether to create a new quorum log if it is missing or damaged.
     pub reset_quorum_log: bool,
-    /// A majority node set consists of these nodes.
+    /// The nodes that a majority node set is forced to consist of.
     pub force_quorum: Option<NodeSet>,
-    /// Stands for the token of the service's account at its start: another one after each new password.
+    /// Identifies the service account's token at startup. The value changes with each new password.
     pub account: u32,
 }
 
-/// What can happen to the service.
+/// An input to the cluster service.
 #[derive(Debug)]
 pub enum ClusterInput<'a> {
-    /// The service control manager starts the service. The world has read the node's own copy of the
-    /// database (CLUSDB): its bytes, or nothing if there is none.
+    /// The service control manager starts the service.
     Start {
-        /// CLUSDB.
+        /// The contents of the node's copy of the database (CLUSDB), or `None` if there is none.
         hive: Option<&'a [u8]>,
-        /// Switches of this start.
+        /// The switches for this start.
         switches: StartSwitches,
     },
-    /// The service is to stop in order.
+    /// The service is asked to stop gracefully.
     Stop {
-        /// Because the system shuts down: heartbeats end first, and resources have a budget (Q252974).
+        /// Whether the system is shutting down. Heartbeats then stop first, and resources have a
+        /// time limit (Q252974).
         shutting_down: bool,
     },
-    /// A datagram to the cluster's port.
+    /// A datagram arrived on the cluster port.
     Datagram {
-        /// The network it came by.
+        /// The network that the datagram arrived on.
         network: NetworkId,
-        /// Who sent it.
+        /// The sender's address.
         from: Ipv4Addr,
-        /// What it says.
+        /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// The adapter on a network works, or does not any more, as far as this version can see.
+    /// The adapter on a network came up or went down, as far as this version can detect.
     Interface {
-        /// The network.
+        /// The adapter's network.
         network: NetworkId,
-        /// Whether it works.
+        /// Whether the adapter is working.
         works: bool,
     },
-    /// The end of a SCSI command.
+    /// A SCSI command completed.
     Scsi {
         /// The command's ticket.
         ticket: Ticket,
-        /// How it ended.
+        /// The command's result.
         result: ScsiResult,
     },
-    /// The end of a file operation.
+    /// A file operation completed.
     File {
         /// The operation's ticket.
         ticket: Ticket,
-        /// How it ended.
+        /// The operation's result.
         result: FileResult,
     },
-    /// An answer of the registry.
+    /// The registry replied to a request.
     Registry {
         /// The request's ticket.
         ticket: Ticket,
-        /// The answer.
         reply: RegistryReply,
     },
-    /// Something happened to a resource on this node.
-    Resource {
-        /// Which.
-        resource: ResourceId,
-        /// What.
-        event: ResourceEvent,
-    },
-    /// An administrator, or a program that knows the cluster, asks for something.
+    /// An event occurred on a resource on this node.
+    Resource { resource: ResourceId, event: ResourceEvent },
+    /// A request from an administrator or a cluster-aware program.
     Control {
-        /// The asker's number: the answer carries it.
+        /// A request ID chosen by the caller and returned in the answer.
         request: u32,
-        /// What for.
+        /// The requested operation.
         control: &'a Control,
     },
 }
 
-/// What the service asks of the world. Byte ranges are in the same outbox.
+/// An action or event that the service passes to its host. Byte ranges refer to the same outbox.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClusterOutput {
-    /// Send a datagram from the node's adapter on a network to the cluster's port.
+    /// Send a datagram from the node's adapter on a network to the cluster port of a peer.
     Send {
-        /// The network.
+        /// The network to send on.
         network: NetworkId,
-        /// To whom.
+        /// The destination address.
         to: Ipv4Addr,
-        /// What.
+        /// The UDP payload.
         bytes: ByteRange,
     },
-    /// A SCSI command.
+    /// Issue a SCSI command.
     Scsi {
-        /// For the answer.
+        /// The ticket to return with the result.
         ticket: Ticket,
-        /// The disk.
         disk: DiskId,
-        /// The command.
         command: ScsiCommand,
     },
-    /// A file operation.
+    /// Perform a file operation.
     File {
-        /// For the answer.
+        /// The ticket to return with the result.
         ticket: Ticket,
-        /// Where.
+        /// The location that `path` is relative to.
         place: FilePlace,
-        /// Path below it, with backslashes: `MSCS\quolog.log`.
+        /// The relative path with backslashes, such as `MSCS\quolog.log`.
         path: String,
-        /// What.
         operation: FileOperation,
     },
-    /// Something with the node's registry.
+    /// Perform an operation on the node's registry.
     Registry {
-        /// For the answer.
+        /// The ticket to return with the reply.
         ticket: Ticket,
-        /// What.
         action: RegistryAction,
     },
-    /// A call of a resource DLL.
-    Resource {
-        /// Which resource.
-        resource: ResourceId,
-        /// Which call.
-        call: ResourceCall,
-    },
-    /// An entry of the event log.
+    /// Call an entry point of a resource DLL.
+    Resource { resource: ResourceId, call: ResourceCall },
+    /// Write an event log entry.
     Log(ClusterEvent),
     /// The answer to a [`ClusterInput::Control`].
     Answer {
-        /// The asker's number.
+        /// The request ID from the input.
         request: u32,
-        /// Nothing, or the error's Windows number.
+        /// Success, or the Windows error code.
         result: Result<(), ClusterError>,
     },
-    /// The service ends by itself: resources left on the node are to be terminated at once, their disks and
-    /// addresses taken away.
+    /// The service halted itself. The host must terminate the resources left on the node
+    /// immediately and remove their disks and addresses.
     Halted(HaltReason),
-    /// The service has stopped in order.
+    /// The service has stopped gracefully.
     Stopped,
-    /// Something to measure or to judge; no effect.
+    /// An observation for metrics and invariants. It requires no action.
     Observe(Sighting),
 }
 
-/// A SCSI command, or a step of the file system above it.
+/// A SCSI command, or a file system operation on the disk's volume.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ScsiCommand {
-    /// Take or keep the disk.
+    /// Reserve the disk, or renew its reservation.
     Reserve,
-    /// Take the disk, unless another node has reset the bus since this one did last: then the answer is
-    /// [`ScsiResult::Disturbed`]. (A target tells each initiator of a reset by a unit attention, SCSI-2 7.9.)
+    /// Reserve the disk, unless another node has reset the bus since this node last did. In that
+    /// case the result is [`ScsiResult::Disturbed`].
+    ///
+    /// A target notifies each initiator of a reset with a unit attention (SCSI-2 section 7.9).
     ReserveUndisturbed,
-    /// Give it back.
+    /// Release the reservation.
     Release,
     /// Break every reservation on the bus.
     Reset,
     /// Break the reservation of this disk only (a bus device reset, SCSI-2 6.6.3).
     ResetDisk,
-    /// Ask whether this node may use the disk (test unit ready): nothing is reserved.
+    /// Check whether this node may use the disk, without reserving it (TEST UNIT READY).
     Test,
-    /// Mount the volume, checking it as the resource's properties say.
+    /// Mount the volume, checking it as the resource's properties specify.
     Mount {
-        /// Do not check a dirty volume.
+        /// Whether a dirty volume is mounted without a check.
         skip_chkdsk: bool,
-        /// Mount only what the check found clean.
+        /// Whether the volume is mounted only if the check finds it clean.
         conditional_mount: bool,
     },
     /// Flush and dismount the volume.
     Dismount,
 }
 
-/// How a SCSI command ended.
+/// The result of a SCSI command.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ScsiResult {
-    /// Well.
+    /// The command succeeded.
     Done,
     /// Another node holds the disk.
     Conflict,
-    /// Another node has reset the bus meanwhile; nothing was done.
+    /// Another node has reset the bus in the meantime, and the command had no effect.
     Disturbed,
     /// No disk with the expected signature answers (event 1034).
     Missing,
-    /// The disk or the bus does not work.
+    /// The disk or the bus has failed.
     Failed,
     /// The volume is damaged (event 1066).
     Corrupt,
 }
 
-/// The node's own copy of the cluster database, below `%SystemRoot%\Cluster`.
+/// The file name of the node's own copy of the cluster database, in `%SystemRoot%\Cluster`.
 pub const CLUSDB: &str = "CLUSDB";
 
-/// Where a file is.
+/// The location of a file.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FilePlace {
     /// On the node's own system disk, below `%SystemRoot%\Cluster`.
     Own,
     /// On a disk of the shared bus that this node has mounted.
     Disk(DiskId),
-    /// In the folder that a node's host shares for the quorum of a majority node set (KB 258750), this
-    /// node's own included. It is reached while that host runs and a network of the cluster leads there,
-    /// whether its cluster service runs or not; otherwise operations fail.
+    /// In the folder that the given node's host shares for a majority node set (KB 258750). The
+    /// node may be this one.
+    ///
+    /// The folder is reachable while that host is running and connected by a cluster network,
+    /// whether or not its cluster service runs. Otherwise operations fail.
     Replica(NodeId),
 }
 
-/// What is done with a file.
+/// An operation on a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum FileOperation {
-    /// Read it whole.
+    /// Read the whole file.
     Read,
-    /// Put these bytes in its place, all or nothing.
+    /// Replace the contents atomically.
     Replace(Vec<u8>),
-    /// Overwrite it in place; a power cut can leave a mixture.
+    /// Overwrite the contents in place. A power cut can leave a mixture of old and new bytes.
     Overwrite(Vec<u8>),
-    /// Add these bytes to its end, durable when answered.
+    /// Append bytes. They are durable once the operation completes.
     Append(Vec<u8>),
-    /// Remove it, if it is there.
+    /// Delete the file if it exists.
     Delete,
     /// Remove every file below this path.
     DeleteTree,
-    /// Name the files whose path begins with this path.
+    /// List the files whose paths begin with this path.
     List,
-    /// Open the file for this node alone, making it if need be. It stays so until `Unlock`, or until this
-    /// node's service ends, its host stops or cannot be reached from the host of the file any more.
+    /// Open the file exclusively, creating it if necessary.
+    ///
+    /// The lock lasts until `Unlock`, or until this node's service ends, its host stops, or it
+    /// becomes unreachable from the file's host.
     Lock,
-    /// Let others open it.
+    /// Release the exclusive lock.
     Unlock,
 }
 
 impl FileOperation {
-    /// Puts bytes in a file's place: all or nothing if `atomic`.
+    /// Returns the operation that writes `bytes` as the new contents: `Replace` if `atomic`,
+    /// otherwise `Overwrite`.
     pub(super) fn put(bytes: Vec<u8>, atomic: bool) -> FileOperation {
         if atomic { FileOperation::Replace(bytes) } else { FileOperation::Overwrite(bytes) }
     }
 }
 
-/// How a file operation ended.
+/// The result of a file operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum FileResult {
-    /// Well.
+    /// The operation succeeded.
     Done,
-    /// What it holds; `None` if there is no such file.
+    /// The file's contents, or `None` if it does not exist.
     Content(Option<Vec<u8>>),
-    /// Names, sorted.
+    /// The matching file names, sorted.
     Names(Vec<String>),
-    /// Another node has opened the file for itself alone (error 32).
+    /// Another node has opened the file exclusively (error 32).
     Locked,
     /// The disk is full (error 112).
     Full,
-    /// The disk does not work, or is not this node's any more.
+    /// The disk has failed or no longer belongs to this node.
     Failed,
 }
 
-/// What is asked of the node's registry.
+/// An operation on the node's registry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RegistryAction {
-    /// Save a subtree; answered with its bytes.
+    /// Save a subtree. The reply contains its bytes.
     Save(KeyPath),
-    /// Put a saved subtree in the place of a key.
+    /// Replace a key with a saved subtree.
     Restore {
-        /// The key.
+        /// The key to replace.
         key: KeyPath,
         /// The saved bytes.
         bytes: Vec<u8>,
-        /// Whether a file whose checksum is wrong is refused; NT 4.0 loads what it can read.
+        /// Whether a file with a wrong checksum is rejected. NT 4.0 loads whatever it can read.
         checked: bool,
     },
-    /// Watch a subtree: the next change is told once. Arming anew replaces the watch of this ticket.
+    /// Watch a subtree and report the next change once. Replaces any earlier watch with the same
+    /// ticket.
     Watch(KeyPath),
-    /// Watch no longer.
+    /// Cancel the watch with this ticket.
     Unwatch,
-    /// The cluster hive (`HKLM\Cluster`) has changed so: for those who look at it there.
+    /// Apply these changes to the cluster hive (`HKLM\Cluster`), for programs that read it there.
     ClusterHive(Vec<DbChange>),
-    /// The cluster hive is another one altogether: these bytes.
+    /// Replace the whole cluster hive with these bytes.
     LoadClusterHive(Vec<u8>),
 }
 
-/// An answer of the node's registry.
+/// A reply from the node's registry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RegistryReply {
-    /// The saved subtree, or why it cannot be saved.
+    /// The saved subtree, or the reason it could not be saved.
     Saved(Result<Vec<u8>, RegistryError>),
-    /// Whether the subtree was restored.
+    /// The result of a restore.
     Restored(Result<(), RegistryError>),
-    /// The watched subtree has changed; the watch has to be armed again.
+    /// The watched subtree has changed. The watch must be re-armed.
     Changed,
 }
 
 /// An entry point of a resource DLL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ResourceCall {
-    /// Start it. Answered by [`ResourceEvent::Online`] or [`ResourceEvent::Failed`].
+    /// Start the resource. Answered by [`ResourceEvent::Online`] or [`ResourceEvent::Failed`].
     Online,
-    /// Stop it in order. Answered by [`ResourceEvent::Offline`].
+    /// Stop the resource gracefully. Answered by [`ResourceEvent::Offline`].
     Offline,
-    /// Stop it at once; not answered.
+    /// Stop the resource immediately. There is no answer.
     Terminate,
 }
 
-/// What happens to a resource.
+/// An event reported for a resource.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ResourceEvent {
-    /// It is online.
+    /// The resource is online.
     Online,
-    /// It is offline.
+    /// The resource is offline.
     Offline,
-    /// It could not be brought online, or an event it watches told that it failed.
+    /// The resource could not be brought online, or signalled a failure.
     Failed,
-    /// The same, with an entry for the event log that says why.
+    /// The resource failed for a cause that has its own event log entry.
     FailedFor(FailureCause),
-    /// It is still busy going online or offline.
+    /// The resource is still going online or offline.
     StillPending,
-    /// What the next polls will find, told when it changes: polls in between would find the same. Each call
-    /// of Online begins with a healthy resource.
+    /// The results that future polls will return. Reported only on a change, because the polls in
+    /// between would be identical. A resource is healthy at each Online call.
     Health {
-        /// The cheap poll.
+        /// The result of the quick LooksAlive poll.
         looks_alive: bool,
-        /// The thorough poll.
+        /// The result of the thorough IsAlive poll.
         is_alive: bool,
     },
-    /// The resource monitor it ran in has died.
+    /// The resource monitor that hosted the resource has died.
     MonitorDied,
 }
 
-/// Why a resource failed, where the event log has an entry of its own for it.
+/// A cause of resource failure that has its own event log entry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FailureCause {
-    /// 1044: no NetBIOS interface could be made for an address (Q248605).
+    /// Event 1044: no NetBIOS interface could be created for an address (Q248605).
     NetbiosInterface,
-    /// 1045: no TCP/IP interface could be made (Q240271).
+    /// Event 1045: no TCP/IP interface could be created (Q240271).
     TcpIpInterface,
-    /// 1048: the adapter's parameters are not those of the network (Q228480).
+    /// Event 1048: the adapter's parameters do not match those of the network (Q228480).
     AdapterParameter,
-    /// 1052: the name could not be registered, or is somebody else's (Q217199).
+    /// Event 1052: the name could not be registered or belongs to another host (Q217199).
     NameNotRegistered,
-    /// 1058: the resource DLL could not be loaded (Q218922).
+    /// Event 1058: the resource DLL could not be loaded (Q218922).
     DllNotLoaded,
-    /// 1068: the share could not be made (Q250274).
+    /// Event 1068: the share could not be created (Q250274).
     ShareNotMade,
 }
 
-/// What an administrator, or a program that knows the cluster, asks for (the cluster API).
+/// A cluster API request from an administrator or a cluster-aware program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Control {
     /// OnlineClusterResource.
@@ -395,11 +388,11 @@ pub enum Control {
     OnlineGroup(GroupId),
     /// OfflineClusterGroup.
     OfflineGroup(GroupId),
-    /// MoveClusterGroup; `None` lets the cluster choose.
+    /// MoveClusterGroup.
     MoveGroup {
-        /// The group.
+        /// The group to move.
         group: GroupId,
-        /// Where to.
+        /// The destination node, or `None` to let the cluster choose.
         to: Option<NodeId>,
     },
     /// PauseClusterNode.
@@ -408,212 +401,207 @@ pub enum Control {
     ResumeNode(NodeId),
     /// EvictClusterNode.
     EvictNode(NodeId),
-    /// CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT, or the page "Registry Replication".
+    /// CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT, or the "Registry Replication" property page.
     AddCheckpoint {
-        /// The resource.
         resource: ResourceId,
         /// The key, relative to HKLM.
         key: KeyPath,
     },
     /// CLUSCTL_RESOURCE_DELETE_REGISTRY_CHECKPOINT.
     DeleteCheckpoint {
-        /// The resource.
         resource: ResourceId,
         /// The key, relative to HKLM.
         key: KeyPath,
     },
-    /// CreateClusterResource with these keys of the database.
+    /// CreateClusterResource, expressed as the database changes that create the resource.
     CreateResource(Vec<DbChange>),
     /// DeleteClusterResource.
     DeleteResource(ResourceId),
-    /// ClusterRegSetValue and its kin, or a property: changes of the cluster hive, paths below HKLM\Cluster.
+    /// Changes to the cluster hive, made with ClusterRegSetValue, a related function or a property.
+    /// Paths are relative to `HKLM\Cluster`.
     ChangeDatabase(Vec<DbChange>),
-    /// SetClusterQuorumResource: the largest size of the quorum log, in bytes.
+    /// SetClusterQuorumResource: sets the maximum size of the quorum log, in bytes.
     SetQuorumLogMax(u32),
-    /// Make every checkpoint file anew from the registry of its resource's owner (ClusterRecovery).
+    /// Recreates every checkpoint file from the registry of its resource's owner (ClusterRecovery).
     RecoverCheckpoints,
 }
 
-/// Why the service ended by itself.
+/// The reason that the service halted itself.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum HaltReason {
-    /// Its partition does not survive the regroup.
+    /// The node's partition did not survive the regroup.
     LostRegroup,
-    /// It was pruned: others cannot talk with it.
+    /// The node was pruned because other nodes cannot communicate with it.
     Pruned,
-    /// It lost the arbitration for the quorum.
+    /// The node lost the arbitration for the quorum.
     LostArbitration,
-    /// Its reservation of the quorum disk was broken.
+    /// The node's reservation of the quorum disk was broken.
     LostQuorum,
-    /// A member told it that it is none (error 5907).
+    /// A member told the node that it is no longer a member (error 5907).
     Poisoned,
-    /// It could not apply a global update.
+    /// The node could not apply a global update.
     UpdateFailed,
-    /// It could neither join nor form (event 1009).
+    /// The node could neither join nor form a cluster (event 1009).
     CannotStart,
-    /// It could not read or write the quorum log (event 1073).
+    /// The node could not read or write the quorum log (event 1073).
     Inconsistent,
-    /// It was evicted.
+    /// The node was evicted.
     Evicted,
 }
 
-/// Why a failed resource is not started again (SDK: RestartAction, RestartThreshold, FailoverThreshold).
+/// The reason that a failed resource is not restarted (SDK: RestartAction, RestartThreshold,
+/// FailoverThreshold).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum GaveUp {
-    /// Its RestartAction says so.
+    /// The resource's RestartAction forbids restarts.
     NeverRestarted,
-    /// It has failed more often within this time than its RestartThreshold allows.
+    /// The resource failed more often within its RestartPeriod than its RestartThreshold allows.
     Restarts {
-        /// The threshold.
+        /// The RestartThreshold.
         allowed: u32,
         /// The RestartPeriod.
         within: SimDuration,
     },
-    /// The same, and its group has gone to other nodes more often than its FailoverThreshold allows.
+    /// The restart threshold is exceeded, and the group has failed over more often than its
+    /// FailoverThreshold allows.
     Failovers {
-        /// The threshold.
+        /// The FailoverThreshold.
         allowed: u32,
         /// The FailoverPeriod.
         within: SimDuration,
     },
-    /// The same, and no other node can take its group.
+    /// The restart threshold is exceeded, and no other node can take the group.
     NoOtherNode,
-    /// The resource monitors have no room (error 5076).
+    /// The resource monitors are at capacity (error 5076).
     NoRoom,
 }
 
-/// Why the subtree of a checkpoint is saved (Q174070).
+/// The reason that a checkpoint's subtree is saved (Q174070).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum SaveCause {
     /// The key was added to the resource's list.
     Added,
-    /// It has changed while the resource is online.
+    /// The subtree changed while the resource was online.
     Changed,
-    /// The resource goes offline.
+    /// The resource is going offline.
     Offline,
-    /// An administrator has every file made anew (ClusterRecovery).
+    /// An administrator is recreating all checkpoint files (ClusterRecovery).
     Recovered,
 }
 
-/// What those who measure and judge are told.
+/// An event that the service reports for metrics and invariants.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Sighting {
     /// The node has formed a cluster.
     Formed,
-    /// The node has joined one.
+    /// The node has joined a cluster.
     Joined,
-    /// A node that forms has loaded a checkpoint of the hive, and applies the changes after this number from
-    /// the quorum log.
+    /// The forming node has loaded a hive checkpoint and starts to replay later updates from the
+    /// quorum log.
     ReplayBegan {
-        /// The number of the last update in the checkpoint.
+        /// The sequence number of the last update in the checkpoint.
         sequence: u64,
     },
-    /// Such a change; `digest` is that of the update's bytes.
+    /// An update from the quorum log was replayed.
     Replayed {
-        /// Its number.
+        /// The update's sequence number.
         sequence: u64,
-        /// Of its bytes.
+        /// The digest of the update's bytes.
         digest: u64,
     },
     /// The members as this node now sees them.
     Members(NodeSet),
-    /// These members have been silent for too long.
+    /// The given members have been silent for too long.
     Silent(NodeSet),
     /// This node is the locker after a regroup, and every member has reported to it.
     Repairs {
-        /// The highest number of an update that one has.
+        /// The highest sequence number among the members' latest updates.
         newest: u64,
-        /// The lowest.
+        /// The lowest sequence number among the members' latest updates.
         oldest: u64,
     },
     /// A regroup has begun.
     RegroupBegan,
-    /// Global update number `sequence` was applied here; `digest` is that of its bytes.
+    /// A global update was applied on this node.
     Applied {
-        /// Its number.
+        /// The update's sequence number.
         sequence: u64,
-        /// Of its bytes.
+        /// The digest of the update's bytes.
         digest: u64,
     },
-    /// A change of the database that this node asked for is applied by every member.
+    /// A database change that this node requested has been applied by every member.
     Committed {
-        /// Its number.
+        /// The update's sequence number.
         sequence: u64,
-        /// Of its bytes.
+        /// The digest of the update's bytes.
         digest: u64,
     },
-    /// This node owns a group from now on.
+    /// This node has become the owner of a group.
     GroupTaken(GroupId),
-    /// This node does not own it any more.
+    /// This node no longer owns a group.
     GroupGiven(GroupId),
     /// A resource changed its state on this node.
     Resource {
-        /// Which.
         resource: ResourceId,
-        /// Its state.
+        /// The new state.
         state: super::ResourceState,
     },
-    /// The node has read groups, resources and checkpoints anew from its database: some may be new, gone or
-    /// changed.
+    /// The node has reloaded its groups, resources and checkpoints from the database. Any of them
+    /// may have been added, removed or changed.
     Reloaded,
-    /// A resource has failed, and is not started again for now.
+    /// A resource has failed and will not be restarted for now.
     GaveUp {
-        /// Which.
         resource: ResourceId,
-        /// Why.
+        /// The reason that the resource is not restarted.
         why: GaveUp,
     },
-    /// A checkpoint file is being written: until `CheckpointSaved` it may hold this or what it held before.
+    /// A checkpoint file is being written. Until `CheckpointSaved`, the file may hold the old or
+    /// the new contents.
     CheckpointSaving {
-        /// The resource.
         resource: ResourceId,
-        /// The number of the checkpoint.
+        /// The checkpoint's number in the resource's list.
         number: u32,
-        /// Why it is saved.
+        /// The reason for the save.
         cause: SaveCause,
-        /// Of the bytes that are written.
+        /// The digest of the bytes being written.
         digest: u64,
     },
-    /// A checkpoint file was written: the subtree's digest.
+    /// A checkpoint file was written.
     CheckpointSaved {
-        /// The resource.
         resource: ResourceId,
-        /// The number of the checkpoint.
+        /// The checkpoint's number in the resource's list.
         number: u32,
-        /// Of the saved bytes.
+        /// The digest of the saved bytes.
         digest: u64,
     },
     /// A checkpoint was restored into the registry.
     CheckpointRestored {
-        /// The resource.
         resource: ResourceId,
-        /// The number of the checkpoint.
+        /// The checkpoint's number in the resource's list.
         number: u32,
-        /// Of the restored bytes; `None` if the restore failed (event 1024).
+        /// The digest of the restored bytes, or `None` if the restore failed (event 1024).
         digest: Option<u64>,
     },
-    /// A checkpoint is watched, or is not any more.
+    /// The node started or stopped watching a checkpoint's key.
     CheckpointWatched {
-        /// The resource.
         resource: ResourceId,
-        /// The number of the checkpoint.
+        /// The checkpoint's number in the resource's list.
         number: u32,
-        /// Whether it is.
+        /// Whether the key is now watched.
         watched: bool,
     },
-    /// A disk is reserved by this node, or is not any more.
+    /// This node gained or lost a disk's reservation.
     DiskHeld {
-        /// Which.
         disk: DiskId,
-        /// Whether it is.
+        /// Whether this node now holds the disk.
         held: bool,
     },
     /// An arbitration for the quorum has begun.
     ArbitrationBegan {
-        /// Whether this node challenges a holder; otherwise it defends.
+        /// Whether this node is the challenger rather than the defender.
         challenge: bool,
     },
-    /// It has ended.
+    /// The arbitration has ended.
     ArbitrationEnded {
         /// Whether this node won.
         won: bool,

@@ -1,24 +1,26 @@
-//! The cluster service (MSCS): membership, quorum, global updates, failover, registry checkpoints.
+//! The cluster service (MSCS): membership, quorum, global updates, failover and registry
+//! checkpoints.
 //!
-//! [`ClusterNode`] is the service of one node, a sans-IO machine: datagrams, ends of disk commands and
-//! calls of administrators go in; datagrams, SCSI commands, files, registry work, calls of resource DLLs and
-//! entries of the event log come out (`io`). It is made of parts that do not know each other and talk by
-//! notices (`step`):
+//! [`ClusterNode`] is the service on one node, written as a sans-IO state machine. Its inputs are
+//! datagrams, disk command completions and administrator calls. Its outputs are datagrams, SCSI
+//! commands, file and registry operations, resource DLL calls and event log entries (`io`). It
+//! consists of independent parts that communicate through notices (`step`):
 //!
-//! | part | does |
+//! | part | purpose |
 //! | --- | --- |
-//! | `membership` | heartbeats, the regroup and its stages, leave, poison; reliable messages between nodes |
-//! | `disks` | the cluster disk driver: reservations kept by renewal, mounts |
-//! | `quorum` | arbitration, the quorum log, checkpoints of the hive, replay by the node that forms |
-//! | `global_update` | one order of updates for all members, repaired when sender or locker dies |
-//! | `database` | the cluster database: a registry hive, and its typed view |
-//! | `failover` | resources and groups: states, polls, restarts, failover, failback |
+//! | `membership` | heartbeats, regroup and its stages, leave and poison messages; reliable messaging between nodes |
+//! | `disks` | the cluster disk driver: reservation renewal and mounts |
+//! | `quorum` | arbitration, the quorum log, hive checkpoints, and log replay by the forming node |
+//! | `global_update` | a single update order for all members, with recovery when the sender or locker fails |
+//! | `database` | the cluster database: a registry hive and its typed view |
+//! | `failover` | resources and groups: states, polling, restarts, failover and failback |
 //! | `checkpoint` | registry checkpoints of resources (Q174070) |
-//! | `node` | start, join, form, stop; passes notices |
+//! | `node` | start, join, form and stop; routing of notices |
 //!
-//! Sources: Q174070, Q217147, KB 309186, MS-CMRP, the SDK's pages on server clusters, FTCS-28 (1998) on the
-//! design, US6163855 (global updates), US6449734 (duplicate numbers in the log), US6279032 (arbitration).
-//! The wire format between nodes was never published; [`crate::wire`] is our own.
+//! Sources: Q174070, Q217147, KB 309186, MS-CMRP, the SDK pages on server clusters, FTCS-28 (1998)
+//! on the design, US6163855 (global updates), US6449734 (duplicate sequence numbers in the log) and
+//! US6279032 (arbitration). The wire format between nodes was never published, so [`crate::wire`]
+//! is winstorm's own.
 
 mod checkpoint;
 mod config;

@@ -1,8 +1,9 @@
-//! What differs between versions of the cluster service, as values: timers, limits, switches, and the
-//! documented faults ("quirks") under their article's number.
+//! The differences between versions of the cluster service, expressed as values: timers, limits,
+//! switches, and documented defects ("quirks") with their article numbers.
 //!
-//! A profile starts as the row of a version and service pack; every field can then be set alone. Where the
-//! sources disagree, or the value is not published, the field says which value was taken.
+//! A profile starts with the defaults of a version and service pack, and each field can then be
+//! overridden. Where sources disagree or a value is not published, the field's comment states the
+//! choice made.
 
 use crate::wire::errors;
 use winstorm_base::{SimDuration, profile};
@@ -19,209 +20,237 @@ pub enum ClusterVersion {
     W2k3,
 }
 
-/// What happens at start when the quorum log is missing or damaged.
+/// The behaviour at startup when the quorum log is missing or damaged.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum BadLog {
-    /// It is rebuilt from the node's own copy without a word (NT 4.0).
+    /// The log is silently rebuilt from the node's own copy of the database (NT 4.0).
     Rebuild,
     /// The service does not start: events 1019 and 1148 (Windows 2000, KB 257905).
     Refuse,
 }
 
-/// What lets a partition live when members were lost (for clusters with a quorum resource).
+/// The rule that decides which partition survives when members are lost, in clusters with a quorum
+/// resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Survival {
-    /// The one whose node wins the quorum (KB 309186): what was sold.
+    /// The partition whose node wins the quorum survives (KB 309186). The shipped product works
+    /// this way.
     QuorumOwner,
-    /// The majority of the previous members; the quorum decides only between two (FTCS-28 1998): for studies
-    /// of larger clusters.
+    /// The partition with a majority of the previous members survives, and the quorum decides only
+    /// between two nodes (FTCS-28 1998). Intended for studies of larger clusters.
     PreviousMajority,
 }
 
 profile! {
-    /// Values of one version.
+    /// The behaviour of one version of the cluster service.
     struct ClusterProfile;
 
-    /// The row of this release and service pack.
+    /// Returns the default profile of a release and service pack.
     fn new(version: ClusterVersion, service_pack: u8) {
         use ClusterVersion::*;
         let from = |first: ClusterVersion, pack: u8| (version, service_pack) >= (first, pack);
     }
 
-    /// The version.
+    /// The release that the defaults were taken from.
     version: ClusterVersion = version;
-    /// Its service pack.
+    /// The service pack that the defaults were taken from.
     service_pack: u8 = service_pack;
-    /// Nodes it supports; larger clusters are studies.
+    /// The maximum number of supported nodes. Larger clusters can be simulated as studies.
     nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8 };
 
-    /// Time between two heartbeats of an interface (KB 892422).
+    /// The interval between heartbeats on an interface (KB 892422).
     heartbeat: SimDuration = SimDuration::from_millis(1200);
-    /// Heartbeats missed until an interface is suspect: event 1123.
+    /// The number of missed heartbeats after which an interface is suspect (event 1123).
     interface_lost_after: u32 = 2;
-    /// Heartbeats missed on every interface until a node counts as dead.
-    /// NT 4.0: one silent check interval of 2.4 s, found after 2.4 to 3.6 s. Remembered, not published.
+    /// The number of heartbeats missed on every interface after which a node counts as dead.
+    ///
+    /// NT 4.0 uses one silent check interval of 2.4 s, so detection takes 2.4 to 3.6 s. This is
+    /// from recollection and is not published.
     node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
     /// The clock tick of the regroup (FTCS-28 1998; 300 ms not published for these versions).
     regroup_tick: SimDuration = SimDuration::from_millis(300);
-    /// Longest stay in the opening stages of a regroup. Published for 2008: 5 s.
+    /// The maximum duration of the opening stages of a regroup. The value published for Server 2008
+    /// is 5 s.
     regroup_stage_timeout: SimDuration = SimDuration::from_secs(5);
 
-    /// A node that says nothing for so long during a regroup makes it begin again. Not published.
+    /// The silence of a node during a regroup after which the regroup restarts. Not published.
     regroup_silence: SimDuration = SimDuration::from_secs(3);
-    /// Which partition survives.
+    /// The rule that decides which partition survives.
     survival: Survival = Survival::QuorumOwner;
 
-    /// A joiner asks all nodes for a cluster this often. Not published.
+    /// The interval at which a joining node probes all nodes for a cluster. Not published.
     join_probe: SimDuration = SimDuration::from_secs(1);
-    /// If none has answered after this time there is no cluster to join. Not published.
+    /// How long a joining node waits for an answer before it concludes that there is no cluster.
+    /// Not published.
     join_wait: SimDuration = SimDuration::from_secs(6);
-    /// Longest stay in one step of a join, and longest wait for a cluster that is busy. Not published.
+    /// The timeout for each step of a join, and for waiting on a busy cluster. Not published.
     join_timeout: SimDuration = SimDuration::from_secs(30);
-    /// Attempts to join before the service gives up. Not published.
+    /// The number of join attempts before the service gives up. Not published.
     join_tries: u32 = 5;
-    /// Whether a sponsor compares the joiner's account token with the one of its own start (Q317232).
+    /// Whether a sponsor compares the joiner's account token with the token from its own startup
+    /// (Q317232).
     sponsor_keeps_token: bool = !from(W2k3, 0);
-    /// Quirk Q238009: after a join through a node has failed, that node takes the joiner never again, until
-    /// its own service is restarted.
+    /// Quirk Q238009: after a failed join, the sponsor refuses that joiner until the sponsor's
+    /// service is restarted.
     stale_sponsor: bool = !from(Nt40, 6);
 
-    /// A reliable message between nodes is sent again after this time, which doubles. Not published.
+    /// The initial retransmission timeout of reliable messages between nodes. It doubles on each
+    /// attempt. Not published.
     rpc_retransmit: SimDuration = SimDuration::from_millis(250);
-    /// Longest time until it is sent again.
+    /// The maximum retransmission timeout of reliable messages.
     rpc_retransmit_max: SimDuration = SimDuration::from_secs(2);
-    /// An acknowledgement waits so long for a message to ride on.
+    /// How long an acknowledgement waits for a message to piggyback on.
     rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
 
-    /// How often a service tries to join, and then to form, before it gives up with event 1009. That a
-    /// node which loses the arbitration while it starts tries to join the winner is not published.
+    /// The number of join-then-form attempts before the service gives up with event 1009.
+    ///
+    /// A starting node that loses the arbitration tries to join the winner; this behaviour is not
+    /// published.
     start_tries: u32 = 3;
 
-    /// How often the owner of a disk renews its reservation (KB 309186).
+    /// The interval at which a disk's owner renews its reservation (KB 309186).
     reservation_renewal: SimDuration = SimDuration::from_secs(3);
-    /// A challenger waits so long between its bus reset and its reservation (KB 309186).
+    /// How long a challenger waits between its bus reset and its reservation (KB 309186).
     challenge_wait: SimDuration = SimDuration::from_secs(7);
-    /// Shortest time that an arbitration takes for every node, the quorum's owner included, so that all
-    /// have decided before anyone takes data disks. Zero is the unsafe way of NT 4.0 (Q289863).
+    /// The minimum duration of an arbitration on every node, including the quorum owner, so that
+    /// all nodes have decided before any takes data disks. Zero gives the unsafe behaviour of NT
+    /// 4.0 (Q289863).
     arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
-    /// Longest time of an arbitration.
+    /// The maximum duration of an arbitration.
     arbitration_max: SimDuration = SimDuration::from_secs(20);
-    /// A challenger whose wait was disturbed by another challenger's bus reset waits anew: that reset took
-    /// the reservation of an owner that may live. Not published; with two nodes it cannot come about.
+    /// Whether a challenger restarts its wait after another challenger's bus reset, which may have
+    /// cleared a live owner's reservation. Not published; cannot occur with two nodes.
     challenger_minds_resets: bool = from(W2k, 0);
-    /// Whoever takes over a data disk waits so long between breaking a dead owner's reservation and making
-    /// its own; longer than a renewal, a live owner keeps the disk. Not published. NT 4.0 takes it at once.
+    /// The wait between breaking a dead owner's reservation on a data disk and reserving it. If it
+    /// exceeds the renewal interval, a live owner keeps the disk. Not published. NT 4.0 does not
+    /// wait.
     data_disk_wait: SimDuration = SimDuration::from_secs(if from(W2k, 0) { 4 } else { 0 });
-    /// A node that meets another's reservation on a data disk it thinks its own breaks it and goes on
-    /// (Q289863).
+    /// Whether a node that finds another node's reservation on a data disk it believes it owns
+    /// breaks the reservation and continues (Q289863).
     loser_breaks_reservation: bool = version == Nt40;
-    /// A node that forms takes the quorum without waiting for a defender: with a dead interconnect it takes
-    /// it from a running cluster (Q248663, mended after service pack 6).
+    /// Whether a forming node takes the quorum without waiting for a defender. With a failed
+    /// interconnect it then takes the quorum from a running cluster (Q248663, fixed after service
+    /// pack 6).
     booting_node_takes_quorum: bool = version == Nt40;
-    /// A node that could not renew for as long as a challenger waits gives up the disk even if it is free
-    /// again: somebody may have had it meanwhile. Events say that an owner paused so long loses (Windows
-    /// 2000 event help); how it learns that is not published.
+    /// Whether a node that could not renew for as long as a challenger waits gives up the disk even
+    /// if it is free, because another node may have used it.
+    ///
+    /// The Windows 2000 event help states that an owner paused that long loses the disk; how it
+    /// detects this is not published.
     late_renewal_is_loss: bool = from(W2k, 0);
-    /// One bus reset for each disk to take over, instead of one for all (Q234544, before SP5).
+    /// Whether the bus is reset once per disk to be taken over, instead of once for all (Q234544,
+    /// before SP5).
     reset_for_each_disk: bool = !from(Nt40, 5);
-    /// The owner of the quorum does not wait for a challenge by a node that announced its shutdown
-    /// (KB 309186).
+    /// Whether the quorum owner skips waiting for a challenge from a node that announced its
+    /// shutdown (KB 309186).
     trusts_announced_shutdown: bool = from(W2k3, 0);
-    /// An owner of the quorum none of whose networks for clients works yields to a challenger (KB 286342;
-    /// details not published: it leaves the reservation alone for the longest arbitration, and takes it back
-    /// if nobody wanted it). It learns that somebody did when it next would renew: so long at most, less the
-    /// winner's regroup, both may run what needs no disk.
+    /// Whether a quorum owner with no working client network yields to a challenger (KB 286342).
+    ///
+    /// The details are not published. In this model the owner stops renewing for the maximum
+    /// arbitration time and resumes if no node took the disk. It notices a takeover at its next
+    /// renewal, so for at most one renewal interval, less the winner's regroup, both nodes may run
+    /// resources that need no disk.
     isolated_owner_yields: bool = from(W2k3, 0);
 
-    /// Size of the quorum log from which on it is reset (Q225081).
+    /// The size in bytes at which the quorum log is reset (Q225081).
     quorum_log_max: u32 = 64 * 1024;
-    /// Time between two checkpoints of the cluster hive; zero for none (NT 4.0 before SP5).
+    /// The interval between checkpoints of the cluster hive. Zero disables them (NT 4.0 before
+    /// SP5).
     hive_checkpoint_interval: SimDuration = SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
-    /// Whether the log holds a checksum of its checkpoint, and checks it.
+    /// Whether the log stores and verifies a checksum of its checkpoint.
     checkpoint_checksum: bool = from(Nt40, 5);
-    /// A missing or damaged quorum log.
-    /// KB 258078: later builds make a new log by themselves; the checkpoint must exist before 2003 SP1.
+    /// The response to a missing or damaged quorum log.
+    ///
+    /// Later builds create a new log automatically, but the checkpoint must exist before 2003 SP1
+    /// (KB 258078).
     bad_log: BadLog = if version == W2k { BadLog::Refuse } else { BadLog::Rebuild };
-    /// A missing or damaged checkpoint of the hive, where it is checked.
+    /// The response to a missing or damaged hive checkpoint, in versions that verify it.
     bad_checkpoint: BadLog = if from(W2k, 0) && !from(W2k3, 1) { BadLog::Refuse } else { BadLog::Rebuild };
-    /// A quorum resource with no file of the cluster at all is a new one: the node's own copy is used
-    /// (Q217147, Q243195). Otherwise its log is missing.
+    /// Whether a quorum resource without any cluster files counts as new, so that the node's own
+    /// copy is used (Q217147, Q243195). Otherwise its log counts as missing.
     empty_quorum_is_new: bool = true;
-    /// Checkpoint and log replace the node's own copy even where that is newer (Q216064). Otherwise the newer
-    /// one is used: no version did that.
+    /// Whether the checkpoint and log replace the node's own copy even if that copy is newer
+    /// (Q216064). Otherwise the newer one is used, which no real version did.
     log_always_wins: bool = true;
-    /// Whether log and checkpoint are replaced as a whole; otherwise they are overwritten in place, and a
-    /// power cut can tear them.
+    /// Whether the log and checkpoint are replaced atomically. Otherwise they are overwritten in
+    /// place, and a power cut can tear them.
     quorum_files_atomic: bool = from(W2k, 0);
-    /// A checkpoint whenever a node goes down. Otherwise only when that turns logging on: the duplicate
-    /// numbers of US6449734 cannot come about with the first.
+    /// Whether a checkpoint is taken whenever a node goes down, rather than only when that turns
+    /// logging on. If set, the duplicate sequence numbers of US6449734 cannot occur.
     checkpoint_at_every_node_down: bool = false;
-    /// A checkpoint when the service stops on the node that holds the quorum (Q238173; for versions after
-    /// NT 4.0 not published).
+    /// Whether a checkpoint is taken when the service stops on the quorum owner (Q238173; not
+    /// published for versions after NT 4.0).
     checkpoint_at_shutdown: bool = true;
-    /// That checkpoint ignores errors of the registry and leaves a damaged file (Q238173, before SP6).
+    /// Whether the shutdown checkpoint ignores registry errors and leaves a damaged file (Q238173,
+    /// before SP6).
     shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
-    /// When the log is full, the change that did not fit is not in the new one (Q225081, Q257897: what is
-    /// lost was not published; the articles name Windows 2000 too).
+    /// Whether the change that overflows a full log is missing from the new log (Q225081, Q257897).
+    /// The articles do not state what is lost, and they also name Windows 2000.
     full_log_drops_change: bool = version == Nt40;
-    /// The periodic checkpoint reports a missing one each time, event 1015 (Q233349, SP5).
+    /// Whether every periodic checkpoint falsely reports a missing checkpoint with event 1015
+    /// (Q233349, SP5).
     false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
 
-    /// From a change of the database to its writing into the node's own copy, CLUSDB: a background thread
-    /// flushes it (Q262832 shows the thread; its period is not published).
+    /// The delay before a background thread flushes a database change to the node's own copy,
+    /// CLUSDB. Q262832 shows the thread; its period is not published.
     database_flush: SimDuration = SimDuration::from_secs(5);
-    /// Whether CLUSDB is replaced as a whole; otherwise a power cut can tear it (Q216064).
+    /// Whether CLUSDB is replaced atomically. Otherwise a power cut can tear it (Q216064).
     database_atomic: bool = from(W2k, 0);
 
-    /// Time between two cheap polls of a resource.
+    /// The default interval of a resource's quick LooksAlive poll.
     looks_alive: SimDuration = SimDuration::from_secs(5);
-    /// Time between two thorough polls.
+    /// The default interval of a resource's thorough IsAlive poll.
     is_alive: SimDuration = SimDuration::from_secs(60);
-    /// Longest silence of a resource that goes online or offline.
+    /// The default limit on the time without a status report while a resource goes online or
+    /// offline.
     pending_timeout: SimDuration = SimDuration::from_secs(180);
-    /// Restarts tolerated within the period; the next failure affects the group.
+    /// The number of restarts allowed within `restart_period`. The next failure affects the group.
     restart_threshold: u32 = 3;
-    /// That period.
+    /// The period over which restarts are counted.
     restart_period: SimDuration = SimDuration::from_secs(900);
-    /// Pause before a restart.
+    /// The delay before a failed resource is restarted.
     restart_delay: SimDuration = SimDuration::from_millis(500);
-    /// A failed resource is tried again after this time; zero for never.
+    /// The delay before a resource that was left failed is tried again. Zero means never.
     retry_period: SimDuration = SimDuration::from_hours(1);
-    /// Time all resources get at an orderly shutdown (Q252974).
+    /// The total time that resources get to go offline at a graceful shutdown (Q252974).
     shutdown_budget: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 15 } else { 9 });
-    /// A generic service that does not stop within this time while the system shuts down is killed; zero for
-    /// never (Q252974, fixed builds).
+    /// The time after which a generic service that has not stopped during system shutdown is
+    /// killed. Zero means never (Q252974, fixed builds).
     service_kill: SimDuration = SimDuration::from_secs(if from(W2k, 2) { 3 } else { 0 });
-    /// Resources a node can monitor.
+    /// The maximum number of resources that a node can monitor.
     resources_max: u32 = if from(Nt40, 4) { 1674 } else { 930 };
-    /// More are refused (error 5076). Otherwise they flap (Q277550).
+    /// Whether resources beyond `resources_max` are refused with error 5076. Otherwise they flap
+    /// (Q277550).
     resources_max_enforced: bool = from(W2k, 0);
-    /// The restart threshold counts failures, the last of which leads to the failover (Q260527). Otherwise it
-    /// counts the restarts that are tolerated (SDK).
+    /// Whether the restart threshold counts failures, the last of which causes the failover
+    /// (Q260527). Otherwise it counts the restarts allowed (SDK).
     threshold_counts_failures: bool = false;
-    /// When a group has failed over too often all of it goes offline, not only the resource that failed (2003
-    /// only; only an excerpt of the page could be read).
+    /// Whether the whole group, rather than only the failed resource, goes offline after too many
+    /// failovers (2003 only; based on an excerpt of the page).
     failover_threshold_takes_group_offline: bool = from(W2k3, 0);
-    /// A failed resource's group goes from the last node of its list to the first. Stated for groups without
-    /// preferred owners only (KB 299631).
+    /// Whether a failed resource's group wraps from the last node of its list to the first.
+    /// Documented only for groups without preferred owners (KB 299631).
     preferred_list_wraps: bool = true;
-    /// When a node dies its groups without preferred owners go to random nodes (KB 299631, 2003; switched
-    /// off by DisableGroupPreferredOwnerRandomization). Here: by a hash of cluster, group and its moves.
+    /// Whether a dead node's groups without preferred owners go to random nodes (KB 299631, 2003;
+    /// disabled by DisableGroupPreferredOwnerRandomization).
+    ///
+    /// The model picks the node by a hash of the cluster, the group and its moves.
     random_owner_on_node_failure: bool = from(W2k3, 0);
-    /// The Windows error of requests about a group that is moving.
+    /// The Windows error code returned for requests on a group that is moving.
     moving_error: u32 = if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
-    /// A monitor that dies leaves no entry in the event log (Q242386, before SP6).
+    /// Whether a resource monitor's death leaves no event log entry (Q242386, before SP6).
     monitor_death_silent: bool = !from(Nt40, 6);
 
-    /// From the change of a checkpointed key to the beginning of its save. Not published.
+    /// The delay from a change of a checkpointed key to the start of its save. Not published.
     checkpoint_save_delay: SimDuration = SimDuration::from_millis(500);
-    /// Whether a checkpoint file is replaced as a whole; otherwise it is overwritten in place, and a power
-    /// cut can tear it (NT 4.0: not published, see Q216064 for the hive's own files).
+    /// Whether a checkpoint file is replaced atomically. Otherwise it is overwritten in place, and
+    /// a power cut can tear it (not published for NT 4.0; see Q216064 for the hive's own files).
     checkpoint_atomic: bool = from(W2k, 0);
-    /// Whether a checkpoint file whose checksum is wrong is refused. NT 4.0 loads what it can read of it.
+    /// Whether a checkpoint file with a wrong checksum is rejected. NT 4.0 loads whatever it can
+    /// read.
     checkpoint_checked: bool = from(W2k, 0);
-    /// Whether the keys of a resource that failed or was terminated are saved too. Not documented; the
-    /// pessimistic reading, no, matches a crash.
+    /// Whether the keys of a failed or terminated resource are also saved. Not documented; the
+    /// default is the pessimistic `false`, which matches a crash.
     checkpoint_save_on_failure: bool = false;
 
     /// Whether WINS and DHCP are resource types (Q174956).
@@ -229,48 +258,56 @@ profile! {
     /// Whether a failed link fails an adapter's IP Address resources (Q257925).
     detects_link_failure: bool = from(W2k, 0);
 
-    /// Mistakes to plant, so that the invariants can be seen to catch them.
+    /// The bugs to inject, to show that the invariants catch them.
     planted: Planted = Planted::default();
 }
 
-/// Mistakes that no version made. Each is caught by an invariant; a sweep measures how soon.
+/// Injected bugs that no real version had. An invariant catches each of them, and a sweep measures
+/// how soon.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Planted {
-    /// The watcher is armed again only after the save is done: changes in between are missed.
+    /// The registry watch is re-armed only after the save completes, so changes in between are
+    /// missed.
     pub late_rearm: bool,
     /// Keys are restored after the resource has been started.
     pub restore_after_online: bool,
-    /// Of two log records with one sequence number, replay keeps the earlier.
+    /// Replay keeps the earlier of two log records that have the same sequence number.
     pub keeps_earlier_record: bool,
-    /// A challenger waits less than the defender's renewal.
+    /// A challenger waits for less than the defender's renewal interval.
     pub hasty_challenger: bool,
     /// When the locker dies, the next locker does not finish its update.
     pub no_locker_succession: bool,
 }
 
 impl ClusterProfile {
-    /// When Windows starts a cluster service again that ended by itself: after a minute, as setup configures
-    /// the service control manager from Windows 2000 on.
+    /// Returns the delay after which Windows restarts a cluster service that halted, or `None` if
+    /// it does not.
+    ///
+    /// From Windows 2000 on, Setup configures the service control manager to restart it after one
+    /// minute.
     pub fn service_restarts_after(&self) -> Option<SimDuration> {
         (self.version > ClusterVersion::Nt40).then_some(SimDuration::from_secs(60))
     }
 
-    /// What a hive can lose to restores over names of another length; mended with NT 4.0 SP4 (Q189061).
+    /// Returns the most storage that a hive can leak through restores over names of a different
+    /// length, or `None` from NT 4.0 SP4 on, which fixed the leak (Q189061).
     pub fn storage_lost_max(&self) -> Option<u64> {
         ((self.version, self.service_pack) < (ClusterVersion::Nt40, 4)).then_some(STORAGE_LOST_MAX)
     }
 
-    /// Windows NT 4.0 Enterprise Edition with this service pack, 3 to 6.
+    /// Returns the profile of Windows NT 4.0 Enterprise Edition with the given service pack, 3 to
+    /// 6.
     pub fn nt40(service_pack: u8) -> ClusterProfile {
         ClusterProfile::new(ClusterVersion::Nt40, service_pack)
     }
 
-    /// Windows 2000 Advanced and Datacenter Server with this service pack.
+    /// Returns the profile of Windows 2000 Advanced and Datacenter Server with the given service
+    /// pack.
     pub fn w2k(service_pack: u8) -> ClusterProfile {
         ClusterProfile::new(ClusterVersion::W2k, service_pack)
     }
 
-    /// Windows Server 2003 with this service pack.
+    /// Returns the profile of Windows Server 2003 with the given service pack.
     pub fn w2k3(service_pack: u8) -> ClusterProfile {
         ClusterProfile::new(ClusterVersion::W2k3, service_pack)
     }

@@ -3,15 +3,15 @@
 /// The state of a resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum ResourceState {
-    /// Not running, as somebody wished or because something it depends on is not there.
+    /// The resource is not running, either on request or because a dependency is unavailable.
     #[default]
     Offline,
-    /// On its way online.
+    /// The resource is going online.
     OnlinePending,
-    /// Running.
+    /// The resource is running.
     Online,
-    /// On its way offline.
+    /// The resource is going offline.
     OfflinePending,
-    /// It failed, and is not tried again by itself for now.
+    /// The resource has failed and is not being restarted automatically for now.
     Failed,
 }

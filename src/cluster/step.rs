@@ -1,8 +1,7 @@
-//! What a part of the cluster service is handed while it acts: the time, the outbox, and a place for what
-//! the other parts are to hear.
+//! The context in which a part of the cluster service runs, and the notices that parts exchange.
 //!
-//! The parts do not know each other. A part leaves a [`Notice`]; the node's machine passes each on, in
-//! order, until there is none.
+//! The parts do not reference each other. A part queues a [`Notice`], and the node's state machine
+//! dispatches the notices in order until the queue is empty.
 
 use crate::wire::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{
@@ -14,125 +13,129 @@ use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox};
 use winstorm_registry::KeyPath;
 
-/// What a part is handed while it acts.
+/// The time, configuration, outbox and notice queue that a part uses while it handles one input.
 pub(super) struct Turn<'a> {
-    /// Now.
     pub now: Now,
-    /// The cluster as set up.
+    /// The cluster's initial configuration.
     pub config: &'a ClusterConfig,
-    /// This node.
+    /// The ID of this node.
     pub me: NodeId,
-    /// Outputs to the world.
+    /// The outputs for the host.
     pub out: &'a mut Outbox<ClusterOutput>,
-    /// Notices to other parts.
+    /// The notices queued for other parts.
     pub notices: &'a mut VecDeque<Notice>,
 }
 
-/// What one part tells the others.
+/// A message from one part of the cluster service to the others on the same node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Notice {
     // From the membership.
-    /// Send this to a node, reliably and in order.
+    /// Send a message to a node, reliably and in order.
     Rpc { to: NodeId, kind: RpcKind, body: Vec<u8> },
-    /// A message of another part of the service on another node.
+    /// A message arrived from a part of the service on another node.
     RpcArrived { from: NodeId, kind: RpcKind, body: Vec<u8> },
-    /// The regroup needs to know who holds the quorum: arbitrate, and answer `Arbitrated`.
+    /// The regroup needs to know which node holds the quorum. Arbitrate and reply with
+    /// `Arbitrated`.
     Arbitrate,
-    /// The membership is decided. `left` were members before. `quorum_owner` is the member that won the
-    /// arbitration on the way, as every survivor knows from the regroup, else the owner until now if it is
-    /// still a member.
+    /// A new membership is decided, and the nodes in `left` are no longer members.
+    ///
+    /// `quorum_owner` is the member that won the arbitration during the regroup, as every survivor
+    /// knows. Without an arbitration it is the previous owner, if that is still a member.
     MembersChanged { members: NodeSet, left: NodeSet, quorum_owner: Option<NodeId>, epoch: u64 },
-    /// A member has announced that its system shuts down.
+    /// A member has announced that its system is shutting down.
     ShutdownAnnounced { node: NodeId },
-    /// Nobody who is in a cluster answers: form one.
+    /// No member of a cluster answered, so this node should form one.
     NoSponsor,
-    /// A sponsor refuses for good (error 5075, 5, ...), or the join failed too often.
+    /// A sponsor refused permanently (error 5075, 5, ...), or the join failed too often.
     JoinRefused { error: ClusterError },
-    /// A node joins through this one: it needs the database and what the parts remember.
+    /// A node is joining through this one and needs the database and the state of the parts.
     SnapshotWanted { joiner: NodeId },
-    /// The sponsor's snapshot has come: load it, then call `Membership::loaded`.
+    /// The sponsor's snapshot has arrived. Load it, then call `Membership::loaded`.
     SnapshotArrived { members: NodeSet, sequence: u64, bytes: Vec<u8> },
 
     // From the disk driver and the quorum.
     /// The arbitration has ended.
     Arbitrated { won: bool },
-    /// A disk was reserved and mounted for its resource, or could not be.
+    /// A disk was reserved and mounted for its resource, or the attempt failed if `ok` is `false`.
     DiskOnline { disk: DiskId, ok: bool },
     /// A disk was dismounted and released.
     DiskOffline { disk: DiskId },
-    /// A renewal was refused: the disk is not this node's any more.
+    /// A renewal was refused, so this node no longer owns the disk.
     ReservationLost { disk: DiskId },
-    /// The forming node has the newest database: the quorum log was replayed onto it.
+    /// The forming node has replayed the quorum log and has the newest database.
     DatabaseReady { epoch: u64, sequence: u64, hive: Vec<u8> },
-    /// The forming node cannot have it.
+    /// The forming node cannot obtain the newest database.
     CannotForm { error: ClusterError },
-    /// The change of the database with this number is in the quorum log, or needs not be; or could not be
-    /// written there.
+    /// Logging of the database change with this sequence number has finished. `Ok` means that it is
+    /// in the quorum log or does not need to be.
     Logged { sequence: u64, result: Result<(), ClusterError> },
-    /// The quorum's files are closed: the service may give up the quorum resource and stop.
+    /// The quorum's files are closed, so the service may release the quorum resource and stop.
     QuorumClosed,
-    /// Do something with a file of the quorum resource, wherever that is mounted now; answered by
-    /// `QuorumFileDone`. Paths are relative to its root: `MSCS\{resource}\00000001.CPT`.
+    /// Perform an operation on a file of the quorum resource, wherever it is mounted. Answered by
+    /// `QuorumFileDone`.
+    ///
+    /// Paths are relative to the resource's root, such as `MSCS\{resource}\00000001.CPT`.
     QuorumFile { ticket: Ticket, path: String, operation: QuorumFileOperation },
-    /// How it ended.
+    /// The result of a `QuorumFile` operation.
     QuorumFileDone { ticket: Ticket, result: QuorumFileResult },
 
     // From the global updates.
-    /// Apply this now; every member does, in this order.
+    /// Apply this update now. Every member applies the updates in the same order.
     Apply { sequence: u64, update: Update },
-    /// Put this change into the quorum log, if this node holds the quorum and logging is on; answered by
-    /// `Logged`.
+    /// Write this change to the quorum log, if this node holds the quorum and logging is on.
+    /// Answered by `Logged`.
     WriteLog { sequence: u64, changes: Vec<DbChange> },
-    /// What this node proposed is applied everywhere, or will never be.
+    /// An update that this node proposed has been applied on all members, or never will be.
     Proposed { asker: Asker, result: Result<(), ClusterError> },
 
     // From the failover manager.
     /// Propose a global update.
     Propose { asker: Asker, update: Update },
-    /// Restore the resource's keys, then answer `Restored`.
+    /// Restore the resource's keys, then reply with `Restored`.
     RestoreKeys { resource: ResourceId },
-    /// The keys are restored, or could not be (event 1024): the resource may start.
+    /// The restore of the keys has succeeded or failed (event 1024), and the resource may start.
     Restored { resource: ResourceId },
     /// The resource is online: watch its keys.
     WatchKeys { resource: ResourceId },
-    /// The resource is offline, or failed: save its keys if `save`, watch them no longer, then answer
-    /// `Saved`.
+    /// The resource is offline or has failed. Save its keys if `save` is set, stop watching them,
+    /// then reply with `Saved`.
     SaveKeys { resource: ResourceId, save: bool },
-    /// The keys are saved, or could not be.
+    /// The save of the keys has succeeded or failed.
     Saved { resource: ResourceId },
     /// Reserve and mount the disk of a Physical Disk resource.
     TakeDisk { disk: DiskId, skip_chkdsk: bool, conditional_mount: bool },
-    /// Dismount and release it. `orderly` false: give it up as it is.
+    /// Dismount and release a disk. If `orderly` is `false`, release it without dismounting.
     GiveDisk { disk: DiskId, orderly: bool },
     /// All resources of this node are offline.
     AllOffline,
-    /// This node owns a group, or does not any more.
+    /// Ownership of a group has passed to the node `to`.
     GroupMoved { group: GroupId, to: NodeId },
-    /// Nothing of a resource of this node runs: take it out of the database for whoever asks.
+    /// A resource of this node has fully stopped. Remove it from the database on behalf of `asker`.
     DeleteResource { asker: Asker, resource: ResourceId },
-    /// This node owns the resource: put the key on its list and save it for whoever asks.
+    /// Add the key to the checkpoint list of a resource that this node owns, and save it, on behalf
+    /// of `asker`.
     AddCheckpoint { asker: Asker, resource: ResourceId, key: KeyPath },
 
-    // From anyone.
-    /// The service must end at once.
+    // From any part.
+    /// The service must halt immediately.
     Halt(HaltReason),
 }
 
-/// Who proposed a global update, so that the result finds its way back.
+/// The originator of a global update, used to route the result back.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Asker {
-    /// The failover manager, with a number of its own.
+    /// The failover manager, with its own request number.
     Failover(u32),
-    /// The registry checkpoints, with a number of their own.
+    /// The registry checkpoint part, with its own request number.
     Checkpoints(u32),
-    /// Join and form.
+    /// The logic that joins or forms a cluster.
     Node(u32),
-    /// A control request, by its number.
+    /// A control request, with its request ID.
     Control(u32),
 }
 
 impl Turn<'_> {
-    /// Tells the other parts.
+    /// Queues a notice for the other parts.
     pub fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
     }
@@ -142,27 +145,27 @@ impl Turn<'_> {
         self.notice(Notice::Rpc { to, kind, body: message.to_bytes() });
     }
 
-    /// Tells those who watch.
+    /// Emits an observation for metrics and invariants.
     pub fn observe(&mut self, observation: Sighting) {
         self.out.push(ClusterOutput::Observe(observation));
     }
 
-    /// Writes an entry into the event log.
+    /// Writes an entry to the event log.
     pub fn log(&mut self, event: ClusterEvent) {
         self.out.push(ClusterOutput::Log(event));
     }
 
-    /// Tells those who watch that a resource has another state.
+    /// Emits an observation that a resource has changed state.
     pub fn resource_state(&mut self, resource: ResourceId, state: ResourceState) {
         self.observe(Sighting::Resource { resource, state });
     }
 
-    /// Asks for a SCSI command.
+    /// Issues a SCSI command.
     pub fn scsi(&mut self, ticket: Ticket, disk: DiskId, command: ScsiCommand) {
         self.out.push(ClusterOutput::Scsi { ticket, disk, command });
     }
 
-    /// Asks for a file operation.
+    /// Requests a file operation.
     pub fn file(
         &mut self,
         ticket: Ticket,
@@ -173,12 +176,12 @@ impl Turn<'_> {
         self.out.push(ClusterOutput::File { ticket, place, path, operation });
     }
 
-    /// Asks the node's registry.
+    /// Requests an operation on the node's registry.
     pub fn registry(&mut self, ticket: Ticket, action: RegistryAction) {
         self.out.push(ClusterOutput::Registry { ticket, action });
     }
 
-    /// Changes of the database for the node's `HKLM\Cluster`.
+    /// Applies database changes to `HKLM\Cluster` in the node's registry.
     pub fn cluster_hive(&mut self, changes: Vec<DbChange>) {
         let ticket = Ticket { part: Part::Database, number: 0 };
         self.registry(ticket, RegistryAction::ClusterHive(changes));

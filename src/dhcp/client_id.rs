@@ -1,28 +1,32 @@
-//! Who a client is to a server.
+//! The identity of a DHCP client.
 
 use super::message::{DhcpMessage, HardwareAddress};
 use super::options::CLIENT_ID_MAX;
 use dhcproto::v4::OptionCode;
 use std::fmt;
 
-/// What a server knows a client by: option 61, or else the adapter's kind and address (RFC 2131 4.2).
+/// The key by which a server identifies a client: option 61, or else the hardware type and address
+/// (RFC 2131 4.2).
 ///
-/// Windows sends an option 61 that is just that, so that both are the same client.
+/// Windows sends exactly the hardware type and address as option 61, so both forms identify the
+/// same client.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClientId(Box<[u8]>);
 
 impl ClientId {
-    /// The client with this adapter.
+    /// Returns the identifier of a client with the given hardware address.
     pub fn from_hardware(hardware: HardwareAddress) -> ClientId {
         ClientId([&[hardware.kind()], hardware.as_bytes()].concat().into())
     }
 
-    /// The client that sends this option 61: 1 to 255 bytes.
+    /// Creates an identifier from the value of option 61. Returns `None` unless `bytes` is 1 to 255
+    /// bytes long.
     pub fn from_bytes(bytes: &[u8]) -> Option<ClientId> {
         (1..=CLIENT_ID_MAX).contains(&bytes.len()).then(|| ClientId(bytes.into()))
     }
 
-    /// Who sent this message; `None` if it has neither option 61 nor a hardware address.
+    /// Returns the identifier of the sender of `message`, or `None` if it has neither option 61 nor
+    /// a hardware address.
     pub fn of(message: &DhcpMessage) -> Option<ClientId> {
         match message.options.get(OptionCode::ClientIdentifier) {
             Some(id) => ClientId::from_bytes(id),
@@ -31,7 +35,7 @@ impl ClientId {
         }
     }
 
-    /// The bytes of option 61.
+    /// Returns the identifier as the value of option 61.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

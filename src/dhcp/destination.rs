@@ -1,28 +1,30 @@
-//! Where an answer goes.
+//! The choice of destination for DHCP replies.
 
 use super::message::{CLIENT_PORT, DhcpMessage, HardwareAddress, SERVER_PORT};
 use dhcproto::v4::MessageType;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// Where a message of a server or relay goes.
+/// The destination of a message from a server or relay agent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Destination {
-    /// To a host that has its address: a server, a relay, a client that renews.
+    /// A host that already has an address: a server, a relay agent or a renewing client.
     Host(SocketAddrV4),
-    /// To a client on the subnet that does not have its address yet: the frame goes to the adapter, the
-    /// datagram to the address, port 68. Who cannot send so may broadcast it.
+    /// A client on the local subnet that has no address yet.
+    ///
+    /// The frame goes to the hardware address, and the datagram to port 68 at the offered address.
+    /// A sender that cannot do this may broadcast instead.
     Adapter {
-        /// The client's adapter.
+        /// The client's hardware address.
         hardware: HardwareAddress,
-        /// The address it is about to get.
+        /// The address being assigned to the client.
         address: Ipv4Addr,
     },
-    /// To everybody on the subnet: 255.255.255.255, port 68.
+    /// Every host on the subnet: a broadcast to 255.255.255.255, port 68.
     Subnet,
 }
 
 impl Destination {
-    /// Where a server sends this answer (RFC 2131 4.1).
+    /// Returns the destination to which a server sends `reply` (RFC 2131 4.1).
     pub(super) fn of_reply(reply: &DhcpMessage) -> Destination {
         if !reply.relay.is_unspecified() {
             return Destination::Host(SocketAddrV4::new(reply.relay, SERVER_PORT));
@@ -33,8 +35,10 @@ impl Destination {
         Destination::on_subnet(reply)
     }
 
-    /// How an answer reaches a client on the subnet (RFC 2131 4.1, RFC 1542 4.1.2). A client that is refused
-    /// its address cannot be reached at it.
+    /// Returns the destination of `reply` for a client on the local subnet (RFC 2131 4.1, RFC 1542
+    /// 4.1.2).
+    ///
+    /// A NAK is broadcast, because the client cannot be reached at the refused address.
     pub(super) fn on_subnet(reply: &DhcpMessage) -> Destination {
         if reply.broadcast || reply.yours.is_unspecified() || reply.kind == MessageType::Nak {
             return Destination::Subnet;

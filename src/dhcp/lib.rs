@@ -1,12 +1,15 @@
-//! DHCP (RFC 2131, 2132): how hosts get their addresses, and learn of their WINS servers.
+//! DHCP (RFC 2131, RFC 2132), through which hosts obtain their addresses and learn their WINS
+//! servers.
 //!
-//! Three machines that know each other only as bytes: [`DhcpServer`] with its lease file, [`DhcpClient`] with
-//! the habits of the Windows versions, and [`RelayAgent`] between subnets. `docs/dhcp.md` says what is
-//! modelled, from which sources, and what is not.
+//! Three state machines communicate only through bytes: [`DhcpServer`] with its lease file,
+//! [`DhcpClient`] with the behavior of each Windows version, and [`RelayAgent`] between subnets.
+//! `docs/dhcp.md` lists what is modeled, from which sources, and what is not.
 //!
-//! Promised: an address has one holder at a time as far as the server can know; a client hears of its lease
-//! when the lease is on the disk; no bytes whatever make a machine panic. Not done: authorisation in Active
-//! Directory, classes of options, BOOTP, updates of DNS, DHCPv6.
+//! Guarantees: as far as the server can know, an address has one holder at a time. A lease is
+//! acknowledged only once it is on disk. No input makes a state machine panic.
+//!
+//! Not implemented: authorization in Active Directory, option classes, BOOTP, DNS updates and
+//! DHCPv6.
 
 mod client;
 mod client_id;

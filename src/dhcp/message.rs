@@ -1,8 +1,9 @@
-//! DHCP messages (RFC 2131 2): bytes to a checked value and back.
+//! Encoding and validated decoding of DHCP messages (RFC 2131 section 2).
 //!
-//! The codec is `dhcproto`; it stops silently at the first damaged option. This layer reads every option
-//! before it, so that damage is an error value: a message is understood as a whole or not at all. Options may
-//! go on in the fields `file` and `sname` (option 52) and in several pieces (RFC 3396).
+//! The underlying codec, `dhcproto`, stops silently at the first malformed option. This layer
+//! parses every option itself, so that a message is either understood completely or rejected with
+//! an error. Options may continue in the `file` and `sname` fields (option 52) and may be split
+//! into several pieces (RFC 3396).
 
 use super::options::{DamagedOption, Options};
 use dhcproto::v4::{Encoder, Flags, MessageType, Opcode, OptionCode, borrowed};
@@ -11,12 +12,13 @@ use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::SimDuration;
 
-/// UDP port of servers and relays.
+/// The UDP port of servers and relay agents.
 pub const SERVER_PORT: u16 = 67;
 /// UDP port of clients.
 pub const CLIENT_PORT: u16 = 68;
 
-/// Shorter messages are padded: relays may drop them otherwise (RFC 1542 2.1).
+/// The minimum message length in bytes. Shorter messages are padded, because relay agents may drop
+/// them (RFC 1542 2.1).
 pub const MESSAGE_MIN: usize = 300;
 
 /// Offsets of fields (RFC 2131 2, figure 1).
@@ -25,25 +27,25 @@ const FILE: usize = 108;
 const MAGIC: usize = 236;
 const OPTIONS: usize = 240;
 
-/// Why bytes are no DHCP message.
+/// An error from decoding a DHCP message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DamagedMessage {
-    /// It ends before its options.
+    /// The message, whose length is given, ends before the options field.
     #[error("{0} bytes, a message has 240 at least")]
     Short(usize),
-    /// The first byte says neither request nor reply.
+    /// The `op` field is neither request nor reply.
     #[error("operation {0} is neither request nor reply")]
     Operation(u8),
-    /// A hardware address has 16 bytes at most.
+    /// The hardware address is longer than 16 bytes.
     #[error("hardware address of {0} bytes, 16 fit")]
     HardwareLength(u8),
-    /// BOOTP of other vendors.
+    /// The magic cookie is missing, as in BOOTP with other vendor extensions.
     #[error("no DHCP options: the magic cookie is missing")]
     Magic,
-    /// BOOTP (RFC 951): there is no message type.
+    /// The message type option is missing, as in plain BOOTP (RFC 951).
     #[error("no message type: BOOTP")]
     NoType,
-    /// An option is damaged.
+    /// An option is malformed.
     #[error(transparent)]
     Option(#[from] DamagedOption),
 }
@@ -51,26 +53,26 @@ pub enum DamagedMessage {
 /// The address of a network adapter.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct HardwareAddress {
-    /// 1 is Ethernet.
+    /// The hardware type; 1 is Ethernet.
     kind: u8,
     len: u8,
     bytes: [u8; 16],
 }
 
 impl HardwareAddress {
-    /// An Ethernet address.
+    /// Creates an Ethernet address.
     pub fn ethernet(address: [u8; 6]) -> HardwareAddress {
         let mut bytes = [0; 16];
         bytes[..6].copy_from_slice(&address);
         HardwareAddress { kind: 1, len: 6, bytes }
     }
 
-    /// The kind of hardware; 1 is Ethernet.
+    /// Returns the hardware type; 1 is Ethernet.
     pub fn kind(&self) -> u8 {
         self.kind
     }
 
-    /// The address itself.
+    /// Returns the address bytes, without the hardware type.
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes[..self.len.into()]
     }
@@ -91,37 +93,38 @@ impl fmt::Debug for HardwareAddress {
     }
 }
 
-/// A DHCP message. `sname` and `file` are for machines that boot from the network and are left out.
+/// A DHCP message. The `sname` and `file` fields, which are only needed for network boot, are
+/// omitted.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpMessage {
-    /// Whether it goes to a server.
+    /// `true` for a message to a server, `false` for a reply.
     pub is_request: bool,
-    /// Its type, option 53.
+    /// The message type (option 53).
     pub kind: MessageType,
-    /// Relays it went through (`hops`).
+    /// The number of relay agents that the message has passed (`hops`).
     pub hops: u8,
-    /// Ties an answer to its request.
+    /// The transaction id, which matches a reply to its request.
     pub xid: u32,
-    /// Seconds since the client began.
+    /// The seconds since the client began to acquire or renew its address.
     pub secs: u16,
-    /// The client cannot take unicast before it has an address.
+    /// Whether the client needs broadcast replies until it has an address.
     pub broadcast: bool,
-    /// The address the client has (`ciaddr`).
+    /// The client's current address (`ciaddr`).
     pub client: Ipv4Addr,
-    /// The address the client gets (`yiaddr`).
+    /// The address assigned to the client (`yiaddr`).
     pub yours: Ipv4Addr,
-    /// The next server of a boot (`siaddr`).
+    /// The next server to use in a network boot (`siaddr`).
     pub next_server: Ipv4Addr,
-    /// The first relay's address on the client's side (`giaddr`).
+    /// The first relay agent's address on the client's subnet (`giaddr`).
     pub relay: Ipv4Addr,
-    /// The client's adapter (`chaddr`).
+    /// The client's hardware address (`chaddr`).
     pub hardware: HardwareAddress,
-    /// All other options.
+    /// All options except the message type.
     pub options: Options,
 }
 
 impl DhcpMessage {
-    /// A request of a client without address.
+    /// Creates a request from a client that has no address.
     pub fn request(kind: MessageType, xid: u32, hardware: HardwareAddress) -> DhcpMessage {
         DhcpMessage {
             is_request: true,
@@ -139,7 +142,7 @@ impl DhcpMessage {
         }
     }
 
-    /// An answer to this message, still without options (RFC 2131 4.3.1, table 3).
+    /// Creates a reply to this message, without options (RFC 2131 4.3.1, table 3).
     pub fn reply(&self, kind: MessageType) -> DhcpMessage {
         DhcpMessage {
             is_request: false,
@@ -154,7 +157,12 @@ impl DhcpMessage {
         }
     }
 
-    /// Reads a message.
+    /// Decodes a message.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the header or any option is malformed, or if the message is BOOTP rather
+    /// than DHCP.
     pub fn decode(bytes: &[u8]) -> Result<DhcpMessage, DamagedMessage> {
         let Ok(header) = borrowed::Message::new(bytes) else {
             return Err(DamagedMessage::Short(bytes.len()));
@@ -164,7 +172,7 @@ impl DhcpMessage {
             Opcode::BootReply => false,
             Opcode::Unknown(code) => return Err(DamagedMessage::Operation(code)),
         };
-        // The codec would panic for longer ones.
+        // The codec would panic on a longer hardware address.
         if header.hlen() > 16 {
             return Err(DamagedMessage::HardwareLength(header.hlen()));
         }
@@ -172,7 +180,7 @@ impl DhcpMessage {
             return Err(DamagedMessage::Magic);
         }
         let mut options = Options::decode(&[&bytes[OPTIONS..]])?;
-        // RFC 2131 4.1: first what the options field holds, then `file`, then `sname`.
+        // RFC 2131 4.1: read the options field first, then `file`, then `sname`.
         let (file, sname) = (&bytes[FILE..MAGIC], &bytes[SNAME..FILE]);
         match options.byte(OptionCode::OptionOverload) {
             None => {}
@@ -203,8 +211,9 @@ impl DhcpMessage {
         })
     }
 
-    /// Appends the message's bytes, at most `options_max` bytes of options. Options are written in their
-    /// order; returned is how many no room was left for.
+    /// Appends the encoded message to `out`, with at most `options_max` bytes of options.
+    ///
+    /// Options are written in order. Returns the number of options that did not fit.
     pub fn encode(&self, options_max: usize, out: &mut Vec<u8>) -> usize {
         let mut bytes = Vec::with_capacity(MESSAGE_MIN);
         let left_out = self.write(options_max, &mut bytes);
@@ -238,22 +247,23 @@ impl DhcpMessage {
         left_out
     }
 
-    /// The server that an answer comes from, or that a request is meant for (option 54).
+    /// Returns the server that sent a reply, or that a request is meant for (option 54).
     pub fn server(&self) -> Option<Ipv4Addr> {
         self.options.address(OptionCode::ServerIdentifier)
     }
 
-    /// The address a client asks for (option 50).
+    /// Returns the address that the client requests (option 50).
     pub fn requested(&self) -> Option<Ipv4Addr> {
         self.options.address(OptionCode::RequestedIpAddress)
     }
 }
 
-/// Offsets of what a relay changes.
+/// The offsets of the fields that a relay agent changes.
 pub(super) const HOPS: usize = 3;
 pub(super) const RELAY: usize = 24;
 
-/// A number of seconds as options hold it; all ones mean without end (RFC 2132 9.2).
+/// Converts `duration` to seconds for use in an option, saturating at all ones, which means
+/// infinite (RFC 2132 9.2).
 pub(super) fn seconds(duration: SimDuration) -> u32 {
     u32::try_from(duration.secs()).unwrap_or(u32::MAX)
 }

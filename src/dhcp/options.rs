@@ -1,66 +1,67 @@
-//! The options of a message or of a configuration (RFC 2132), in their order, as bytes and typed.
+//! An ordered list of DHCP options (RFC 2132), for messages and configurations, with raw and typed
+//! accessors.
 
 use dhcproto::v4::{Encoder, OptionCode, encode_long_opt_bytes};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
-/// Why options cannot be read.
+/// An error from decoding DHCP options.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DamagedOption {
-    /// An option goes on behind the end of its field.
+    /// The option with this code extends past the end of its field.
     #[error("option {0} is cut off")]
     CutOff(u8),
-    /// Options end with 255 (RFC 2131 4.1).
+    /// The end option, 255, is missing (RFC 2131 4.1).
     #[error("the options have no end")]
     NoEnd,
-    /// The option cannot have this length.
+    /// An option has an invalid length.
     #[error("option {code} has {length} bytes")]
     Length {
-        /// Which.
+        /// The option code.
         code: u8,
-        /// Its length.
+        /// The length of the value, in bytes.
         length: usize,
     },
-    /// The option cannot have this value.
+    /// The option with this code has an invalid value.
     #[error("option {0} has a value without meaning")]
     Value(u8),
 }
 
-/// Options in their order, each code once.
+/// An ordered list of options in which each code occurs at most once.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Options {
-    /// Code, length in two bytes, value; one after the other.
+    /// The entries, concatenated. Each is a code, a two-byte length and the value.
     bytes: Vec<u8>,
 }
 
-/// The longest identifier of a client that is accepted: what one option holds.
+/// The maximum length of a client identifier in bytes: the capacity of a single option.
 pub(super) const CLIENT_ID_MAX: usize = 255;
 
-/// Bytes before each value.
+/// The number of bytes that precede each value.
 const HEAD: usize = 3;
 
 impl Options {
-    /// No options.
+    /// The empty list.
     pub(super) const NONE: Options = Options { bytes: Vec::new() };
 
-    /// Whether there are none.
+    /// Returns `true` if the list has no options.
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
-    /// The options with their values, in order.
+    /// Returns the options and their values, in order.
     pub fn iter(&self) -> impl Iterator<Item = (OptionCode, &[u8])> {
         self.places().map(|(code, start, end)| (code.into(), &self.bytes[start + HEAD..end]))
     }
 
-    /// An option's value.
+    /// Returns the raw value of an option, if present.
     pub fn get(&self, code: OptionCode) -> Option<&[u8]> {
         self.place(code).map(|(start, end)| &self.bytes[start + HEAD..end])
     }
 
-    /// Sets an option: in its place if it is there, else behind all others.
+    /// Sets an option. An existing option keeps its position; a new one is appended.
     pub fn set(&mut self, code: OptionCode, value: &[u8]) -> &mut Options {
-        // No value of a configuration or message comes near the length that two bytes can say.
+        // No real value comes close to the limit of the two-byte length.
         let value = &value[..value.len().min(usize::from(u16::MAX))];
         let length = (value.len() as u16).to_be_bytes();
         let entry = [code.into(), length[0], length[1]].into_iter().chain(value.iter().copied());
@@ -69,70 +70,71 @@ impl Options {
         self
     }
 
-    /// Takes an option out.
+    /// Removes an option, if present.
     pub fn remove(&mut self, code: OptionCode) {
         if let Some((start, end)) = self.place(code) {
             self.bytes.drain(start..end);
         }
     }
 
-    /// Sets an option that is one address.
+    /// Sets an option to a single address.
     pub fn set_address(&mut self, code: OptionCode, address: Ipv4Addr) -> &mut Options {
         self.set(code, &address.octets())
     }
 
-    /// Sets an option that is a list of addresses.
+    /// Sets an option to a list of addresses.
     pub fn set_addresses(&mut self, code: OptionCode, addresses: &[Ipv4Addr]) -> &mut Options {
         let bytes: Vec<u8> = addresses.iter().flat_map(|address| address.octets()).collect();
         self.set(code, &bytes)
     }
 
-    /// Sets an option that is a number of 32 bits, such as seconds.
+    /// Sets an option to a 32-bit number, such as a time in seconds.
     pub fn set_number(&mut self, code: OptionCode, number: u32) -> &mut Options {
         self.set(code, &number.to_be_bytes())
     }
 
-    /// An option that is one address.
+    /// Returns an option as a single address, or `None` if it is absent or has another length.
     pub fn address(&self, code: OptionCode) -> Option<Ipv4Addr> {
         get_address(self.get(code)?)
     }
 
-    /// An option that is a list of addresses; without the option an empty one.
+    /// Returns an option as a list of addresses, which is empty if the option is absent.
     pub fn addresses(&self, code: OptionCode) -> impl Iterator<Item = Ipv4Addr> {
         self.get(code).unwrap_or_default().chunks_exact(4).filter_map(get_address)
     }
 
-    /// An option that is a number of 32 bits.
+    /// Returns an option as a 32-bit number, or `None` if it is absent or has another length.
     pub fn number(&self, code: OptionCode) -> Option<u32> {
         self.get(code)?.try_into().ok().map(u32::from_be_bytes)
     }
 
-    /// An option of one byte.
+    /// Returns an option as a single byte, or `None` if it is absent or has another length.
     pub fn byte(&self, code: OptionCode) -> Option<u8> {
         <[u8; 1]>::try_from(self.get(code)?).ok().map(|[byte]| byte)
     }
 
-    /// An option that is text, without the zeros that some put behind it (RFC 2132 2).
+    /// Returns a text option without the trailing zeros that some senders add (RFC 2132 section 2).
     pub fn text(&self, code: OptionCode) -> Option<&[u8]> {
         let text = self.get(code)?;
         let end = text.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
         Some(&text[..end])
     }
 
-    /// Sets Microsoft's vendor option 1 (MS-DHCPE 2.2.2.1), which Windows asks for from 2000 on.
+    /// Sets Microsoft's vendor option 1, which enables or disables NetBIOS (MS-DHCPE 2.2.2.1).
+    /// Windows 2000 and later request it.
     pub fn set_netbios(&mut self, on: bool) -> &mut Options {
         self.set(OptionCode::VendorExtensions, &[1, 4, 0, 0, 0, if on { 0 } else { 2 }])
     }
 
-    /// Whether that option says to switch NetBIOS off.
+    /// Returns `true` if Microsoft's vendor option 1 disables NetBIOS.
     pub fn switches_netbios_off(&self) -> bool {
         let mut inner = Options::default();
-        // They need no end (RFC 2132 8.4): what could be read counts.
+        // Vendor options need no end option (RFC 2132 8.4), so use whatever could be read.
         let _ = inner.read(self.get(OptionCode::VendorExtensions).unwrap_or_default());
         inner.number(1.into()) == Some(2)
     }
 
-    /// Reads the options of several fields as one list. Pieces of one option are joined (RFC 3396).
+    /// Decodes the options in several fields as one list, concatenating split options (RFC 3396).
     pub(super) fn decode(fields: &[&[u8]]) -> Result<Options, DamagedOption> {
         let mut options = Options::default();
         for field in fields {
@@ -171,7 +173,7 @@ impl Options {
         }
     }
 
-    /// Writes as many options as fit into `room` bytes. Returned is how many do not.
+    /// Writes as many options as fit into `room` bytes. Returns the number that did not fit.
     pub(super) fn encode(&self, mut room: usize, to: &mut Encoder<'_>) -> usize {
         let mut left_out = 0;
         for (code, value) in self.iter() {
@@ -183,7 +185,7 @@ impl Options {
             }
             room -= length;
             let written = match value {
-                // The codec writes no piece at all for an empty value.
+                // The codec would write nothing for an empty value.
                 [] => to.write([code.into(), 0]),
                 _ => encode_long_opt_bytes(code, value, to),
             };
@@ -197,7 +199,7 @@ impl Options {
         place.map(|(_, start, end)| (start, end))
     }
 
-    /// Code, start and end of every entry.
+    /// Returns the code, start offset and end offset of every entry.
     fn places(&self) -> impl Iterator<Item = (u8, usize, usize)> {
         let mut start = 0;
         std::iter::from_fn(move || {
@@ -210,12 +212,13 @@ impl Options {
     }
 }
 
-/// The address in these four bytes.
+/// Returns `bytes` as an address, or `None` unless it is four bytes long.
 pub(super) fn get_address(bytes: &[u8]) -> Option<Ipv4Addr> {
     <[u8; 4]>::try_from(bytes).ok().map(Ipv4Addr::from)
 }
 
-/// Whether an option may have this length (RFC 2132). Options that nobody here reads may have any.
+/// Returns `true` if `length` is valid for the option (RFC 2132). Options that this crate does not
+/// interpret may have any length.
 pub(super) fn length_fits(code: OptionCode, length: usize) -> bool {
     use OptionCode as Code;
     match code {
@@ -226,8 +229,8 @@ pub(super) fn length_fits(code: OptionCode, length: usize) -> bool {
         }
         Code::MessageType | Code::OptionOverload | Code::NetBiosNodeType => length == 1,
         Code::MaxMessageSize => length == 2,
-        // One byte says the kind of the rest (RFC 2132 9.14); longer ones would only fill the server's
-        // memory.
+        // A type byte is followed by the identifier (RFC 2132 9.14). The upper limit protects the
+        // server's memory.
         Code::ClientIdentifier => (2..=CLIENT_ID_MAX).contains(&length),
         _ => true,
     }

@@ -1,21 +1,22 @@
-//! Mistakes that only a scenario can plant, for rules to find. No version has them.
+//! Bugs that a scenario can inject to test that the invariants catch them. No Windows version has
+//! these bugs.
 
-/// A mistake of a DHCP server.
+/// A bug that can be injected into a DHCP server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DhcpServerMistake {
-    /// A new lease stays in memory until it is renewed.
+    /// A new lease is not written to disk until it is renewed.
     LeaseNotWritten,
-    /// The DHCPACK does not wait for the disk.
+    /// The DHCPACK is sent before the lease is on disk.
     AcksBeforeWrite,
-    /// A client gets the address it asks for, though that is another's.
+    /// A client is granted the address it requests even if another client holds it.
     AcksTakenAddress,
-    /// An address that was found in use is free again at once.
+    /// An address that was found to be in use is immediately available again.
     ForgetsDecline,
 }
 
-/// A mistake of a DHCP client.
+/// A bug that can be injected into a DHCP client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DhcpClientMistake {
-    /// At the end of its lease it keeps the address, and goes on asking.
+    /// The client keeps its address after the lease expires, and continues to request it.
     KeepsExpiredAddress,
 }

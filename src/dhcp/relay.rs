@@ -1,66 +1,66 @@
-//! The relay agent (RFC 1542 4, RFC 2131 4.1): carries requests of a subnet to servers elsewhere, and answers
-//! back.
+//! The relay agent (RFC 1542 section 4, RFC 2131 4.1), which forwards requests to servers on other
+//! subnets and returns their replies.
 //!
-//! It changes two fields and nothing else, and remembers nothing: the answer's `giaddr` says on which subnet
-//! the client is.
+//! The agent changes only `hops` and `giaddr`, and keeps no state: the `giaddr` of a reply
+//! identifies the client's subnet.
 
 use super::Destination;
 use super::message::{DhcpMessage, HOPS, RELAY, SERVER_PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Machine, Now, Outbox, SimTime};
 
-/// What an administrator sets.
+/// The configuration of a relay agent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RelayConfig {
-    /// The servers; each one gets every request.
+    /// The DHCP servers, each of which receives every request.
     pub servers: Vec<Ipv4Addr>,
-    /// Requests that went through so many relays go no further (RFC 1542 4.1.1).
+    /// The hop count at which requests are no longer forwarded (RFC 1542 4.1.1).
     pub hops_max: u8,
-    /// Requests of clients that have been asking for less than so many seconds are left to a server on the
-    /// subnet (Q130929, Q148412).
+    /// The number of seconds a client must have been trying before its requests are forwarded.
+    /// Until then they are left to a local server (Q130929, Q148412).
     pub secs_min: u16,
 }
 
 impl RelayConfig {
-    /// The defaults of Windows: 4 relays, 4 seconds.
+    /// Creates a configuration with the Windows defaults of 4 hops and 4 seconds.
     pub fn new(servers: Vec<Ipv4Addr>) -> RelayConfig {
         RelayConfig { servers, hops_max: 4, secs_min: 4 }
     }
 }
 
-/// What can happen to a relay agent: something arrived on UDP port 67.
+/// The input of a relay agent: a datagram received on UDP port 67.
 #[derive(Copy, Clone, Debug)]
 pub struct RelayInput<'a> {
-    /// The relay's own address on the subnet where it came in.
+    /// The agent's address on the subnet where the datagram arrived.
     pub interface: Ipv4Addr,
-    /// The payload.
+    /// The UDP payload.
     pub bytes: &'a [u8],
 }
 
-/// What a relay agent asks of the world.
+/// An output of a relay agent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RelayOutput {
     /// Send a datagram from UDP port 67.
     Send {
-        /// The relay's own address on the client's subnet; to servers the route decides.
+        /// The agent's address on the client's subnet. For datagrams to servers, routing selects
+        /// the interface.
         interface: Ipv4Addr,
-        /// Where to.
         to: Destination,
-        /// The payload.
+        /// The UDP payload.
         bytes: ByteRange,
     },
 }
 
-/// A relay agent.
+/// The state machine of a relay agent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RelayAgent {
     config: RelayConfig,
-    /// Its own addresses, one on each subnet.
+    /// The agent's addresses, one per subnet.
     interfaces: Vec<Ipv4Addr>,
 }
 
 impl RelayAgent {
-    /// A relay agent on a machine with these addresses.
+    /// Creates a relay agent on a host with the given addresses.
     pub fn new(config: RelayConfig, interfaces: Vec<Ipv4Addr>) -> RelayAgent {
         RelayAgent { config, interfaces }
     }
@@ -97,7 +97,7 @@ impl RelayAgent {
         input: RelayInput<'_>,
         out: &mut Outbox<RelayOutput>,
     ) {
-        // An answer to another relay, seen by chance, goes nowhere.
+        // Drop replies that are addressed to another relay agent.
         let Some(&interface) = self.interfaces.iter().find(|&&own| own == message.relay) else {
             return;
         };

@@ -1,10 +1,13 @@
-//! DNS, as far as short names live on it: how a host finds one, and what a server can do for it.
+//! The parts of DNS that matter for short names: how a host resolves one, and how a server supports
+//! that.
 //!
-//! [`Resolver`] is the part of a host that programs ask. It goes through the hosts file, DNS with its
-//! suffixes, LLMNR, mDNS and NetBIOS in the order of its version, answers neighbours, and registers its host.
-//! NetBIOS is somebody else's: the resolver asks for it by an output. [`DnsServer`] has zones, dynamic
-//! update, forwarders, the GlobalNames zone and WINS look-up records. Both are sans-IO machines;
-//! `docs/dns.md` has the sources.
+//! [`Resolver`] is the part of a host that programs query. It tries the hosts file, DNS with its
+//! suffixes, LLMNR, mDNS and NetBIOS in the order of its Windows version, answers link-local
+//! queries, and registers its host. It does not implement NetBIOS, but requests NetBIOS lookups
+//! through an output.
+//!
+//! [`DnsServer`] supports zones, dynamic update, forwarders, the GlobalNames zone and WINS lookup
+//! records. Both are sans-IO state machines; `docs/dns.md` lists the sources.
 
 mod cache;
 mod client;
@@ -24,11 +27,11 @@ pub use server::{
     DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, WinsLookup, Zone, ZoneData,
 };
 
-/// Where servers listen (RFC 1035 4.2).
+/// The port on which DNS servers listen (RFC 1035 4.2).
 pub const PORT: u16 = 53;
-/// Where hosts answer LLMNR (RFC 4795 2).
+/// The port on which hosts answer LLMNR queries (RFC 4795 section 2).
 pub const LLMNR_PORT: u16 = 5355;
-/// Where they answer mDNS (RFC 6762 3).
+/// The port on which hosts answer mDNS queries (RFC 6762 section 3).
 pub const MDNS_PORT: u16 = 5353;
-/// From where resolvers ask. Real ones take any dynamic port.
+/// The source port of simulated resolvers. Real resolvers use any dynamic port.
 pub const CLIENT_PORT: u16 = 49153;

@@ -1,5 +1,4 @@
-//! The messages that the machines exchange, over the codec of `hickory-proto`. LLMNR and mDNS have the same
-//! form.
+//! DNS messages, encoded with `hickory-proto`. LLMNR and mDNS use the same format.
 
 use super::name::{CONTROLLERS, DnsName};
 use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
@@ -7,34 +6,34 @@ use hickory_proto::rr::rdata::{A, CNAME, SOA, SRV};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use std::net::Ipv4Addr;
 
-/// What service records of domain controllers point at.
+/// The port in the SRV records of domain controllers.
 const LDAP_PORT: u16 = 389;
 
-/// A message about one name.
+/// A DNS message about a single name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsMessage {
-    /// The same in a request and its response.
+    /// The transaction id, which matches a response to its request.
     pub id: u16,
-    /// The name; of the response to an update, its zone.
+    /// The name queried or updated. In the response to an update, this is the zone.
     pub name: DnsName,
-    /// What is said of it.
     pub body: DnsBody,
 }
 
-/// What a message says.
+/// The type and contents of a DNS message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DnsBody {
-    /// Where is it? A question for A records, or for the SRV records of domain controllers.
+    /// A query for A records, or for the SRV records of domain controllers.
     Query,
-    /// The response.
+    /// The response to a query.
     Answer(DnsAnswer),
-    /// These addresses take the place of those it has, with this time to live in seconds (RFC 2136 2.5).
+    /// An update that replaces the name's addresses with these, with a TTL in seconds (RFC 2136
+    /// 2.5).
     Update(Vec<Ipv4Addr>, u32),
-    /// The response.
+    /// The response to an update.
     Updated(DnsStatus),
 }
 
-/// How a request came out (RFC 1035 4.1.1).
+/// The response code of a request (RFC 1035 4.1.1).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DnsStatus {
     /// NOERROR.
@@ -47,39 +46,40 @@ pub enum DnsStatus {
     Failed,
 }
 
-/// What is known of a name.
+/// The result of a DNS query.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsAnswer {
-    /// Whether anything is.
+    /// The response code.
     pub status: DnsStatus,
-    /// The names that it leads to, one after the other.
+    /// The chain of names that the queried name leads to, in order.
     pub aliases: Vec<DnsName>,
-    /// The addresses of the last.
+    /// The addresses of the last name in the chain.
     pub addresses: Vec<Ipv4Addr>,
-    /// Seconds for which the answer may be kept, a negative one too (RFC 2308 5).
+    /// The seconds for which the answer may be cached, even if it is negative (RFC 2308 section 5).
     pub ttl: u32,
 }
 
 impl DnsAnswer {
-    /// The name has these addresses; without any, there is no such name.
+    /// Creates an answer with `addresses`, or an NXDOMAIN answer if there are none.
     pub fn of(addresses: Vec<Ipv4Addr>, ttl: u32) -> DnsAnswer {
         let status = if addresses.is_empty() { DnsStatus::NoSuchName } else { DnsStatus::Done };
         DnsAnswer { status, aliases: Vec::new(), addresses, ttl }
     }
 
-    /// The server could not find out.
+    /// Creates a SERVFAIL answer.
     pub fn failed() -> DnsAnswer {
         DnsAnswer { status: DnsStatus::Failed, ..DnsAnswer::of(Vec::new(), 0) }
     }
 
-    /// Whether it settles the question, so that no other server is asked.
+    /// Returns `true` if the answer is conclusive, so that no other server is queried.
     pub fn is_final(&self) -> bool {
         matches!(self.status, DnsStatus::Done | DnsStatus::NoSuchName)
     }
 }
 
 impl DnsMessage {
-    /// Its bytes. `on_link`: for LLMNR and mDNS, where the bits of recursion mean something else or nothing.
+    /// Encodes the message. Set `on_link` for LLMNR and mDNS, where the recursion bits are unused
+    /// or have another meaning.
     pub fn encode(&self, on_link: bool) -> Vec<u8> {
         let (name, zone) =
             (on_wire(&self.name), self.name.parent().as_ref().map_or_else(Name::root, on_wire));
@@ -124,7 +124,8 @@ impl DnsMessage {
         message.to_vec().expect("names are valid, and the codec cuts what is too long")
     }
 
-    /// Reads a message; `None` for what is damaged, or none of those above.
+    /// Decodes a message. Returns `None` if it is malformed or of a type that [`DnsBody`] does not
+    /// cover.
     pub fn decode(bytes: &[u8]) -> Option<DnsMessage> {
         let message = Message::from_vec(bytes).ok()?;
         let question = message.queries.first()?;
@@ -194,7 +195,7 @@ fn add_answer(
     let section = if is_service { &mut message.additionals } else { &mut message.answers };
     section.extend(a_records(&name, &answer.addresses, answer.ttl));
     if answer.status == DnsStatus::NoSuchName {
-        // Only its time to live says anything here.
+        // Only the TTL of the SOA record matters here.
         let start = SOA::new(zone.clone(), zone.clone(), 1, 0, 0, 0, answer.ttl);
         message.authorities.push(Record::from_rdata(zone, answer.ttl, RData::SOA(start)));
     }

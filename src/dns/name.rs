@@ -7,14 +7,14 @@ use std::sync::Arc;
 const LABEL_MAX: usize = 63;
 const NAME_MAX: usize = 253;
 
-/// Below a domain, where its controllers are listed (MS-ADTS 6.3.2.3).
+/// The prefix under which a domain lists its domain controllers (MS-ADTS 6.3.2.3).
 pub const CONTROLLERS: &str = "_ldap._tcp.dc._msdcs";
 
-/// A name of one label or more, in small letters and without the final dot.
+/// A domain name of one or more labels, in lower case and without the trailing dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct DnsName(Arc<str>);
 
-/// Why a text is no domain name.
+/// An error from parsing a [`DnsName`]: the text, and the reason why it is invalid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("`{0}` is no DNS name: {1}")]
 pub struct BadDnsName(String, &'static str);
@@ -22,7 +22,8 @@ pub struct BadDnsName(String, &'static str);
 impl FromStr for DnsName {
     type Err = BadDnsName;
 
-    /// Takes what Microsoft's servers take: beyond RFC 1123 also underscores and letters of any language.
+    /// Accepts what Microsoft's servers accept: RFC 1123 names, plus underscores and letters of any
+    /// script.
     fn from_str(text: &str) -> Result<DnsName, BadDnsName> {
         let name = text.strip_suffix('.').unwrap_or(text).to_lowercase();
         let why = if name.len() > NAME_MAX {
@@ -39,33 +40,33 @@ impl FromStr for DnsName {
 }
 
 impl DnsName {
-    /// As it is written.
+    /// Returns the name as dotted text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Its first label.
+    /// Returns the first label.
     pub fn label(&self) -> DnsName {
         self.0.split_once('.').map_or_else(|| self.clone(), |(first, _)| DnsName(first.into()))
     }
 
-    /// What follows its first label.
+    /// Returns the name without its first label, or `None` if it has only one.
     pub fn parent(&self) -> Option<DnsName> {
         self.0.split_once('.').map(|(_, rest)| DnsName(rest.into()))
     }
 
-    /// Whether it is a single label.
+    /// Returns `true` if the name is a single label.
     pub fn is_short(&self) -> bool {
         !self.0.contains('.')
     }
 
-    /// With a suffix behind it, unless that makes it too long.
+    /// Appends `suffix` to the name. Returns `None` if the result would be too long.
     pub fn under(&self, suffix: &DnsName) -> Option<DnsName> {
         (self.0.len() + suffix.0.len() < NAME_MAX)
             .then(|| DnsName([&*self.0, &suffix.0].join(".").into()))
     }
 
-    /// Whether it is a zone's own name, or one below it.
+    /// Returns `true` if the name is `zone` or lies below it.
     pub fn is_in(&self, zone: &DnsName) -> bool {
         self.0.strip_suffix(&*zone.0).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
     }

@@ -1,8 +1,8 @@
-//! What each occurrence of a fault did to those who look names up.
+//! Measures the effect of each fault occurrence on name lookups.
 //!
-//! Each counts for itself what began while it lasted, and of single answers those of the hour after it too,
-//! whatever other faults did meanwhile: a second fault never takes away what the first one has done. Only
-//! the same fault does, when it comes again.
+//! An occurrence is charged with the outages that began while it lasted, and with the bad answers
+//! of that time and of the following hour. Other faults do not affect this attribution: only a
+//! recurrence of the same fault ends it early.
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::slug;
@@ -11,17 +11,19 @@ use winstorm_scenario::metrics::lookups::{LookupResult, Outage};
 use winstorm_scenario::metrics::{Measure, faults};
 use winstorm_scenario::{Occurrence, Plan};
 
-/// A failed look-up or a wrong answer counts against a fault that ended less than this ago.
+/// The time after a fault's end during which failed lookups and wrong answers still count against
+/// it.
 const AFTERMATH: SimDuration = SimDuration::from_hours(1);
-/// Occurrences of faults that get measures of their own; a fault every second has too many to read.
+/// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
+/// second would produce too many to read.
 const MEASURED_MAX: usize = 200;
 
-/// What one occurrence did.
+/// The effect of one fault occurrence on lookups.
 #[derive(Clone, Default, Debug)]
 struct Damage {
     from: SimTime,
     until: SimTime,
-    /// The last moment at which a single answer counts.
+    /// The latest start time of a lookup that counts against the occurrence.
     aftermath: SimTime,
     detect: Distribution,
     unresolved: Distribution,
@@ -31,7 +33,7 @@ struct Damage {
     stale: u64,
 }
 
-/// What the first occurrences of a run did, in their order.
+/// The effects of the first fault occurrences of a run, in order.
 #[derive(Clone, Debug)]
 pub(super) struct Damages(Vec<Damage>);
 
@@ -48,14 +50,14 @@ impl Damages {
         Damages(occurrences.iter().enumerate().take(MEASURED_MAX).map(damage).collect())
     }
 
-    /// A client has turned from a server that this occurrence hit.
+    /// Records that a client gave up on a server affected by the occurrence `index`.
     pub(super) fn detected(&mut self, index: usize, at: SimTime) {
         if let Some(damage) = self.0.get_mut(index) {
             damage.detect.record_duration(at.since(damage.from));
         }
     }
 
-    /// A look-up that began then came out so.
+    /// Records the result of a lookup that started at `began`.
     pub(super) fn answered(&mut self, began: SimTime, answer: LookupResult) {
         let (failed, stale) = match answer {
             LookupResult::Failed => (1, 0),
@@ -68,7 +70,8 @@ impl Damages {
         }
     }
 
-    /// A client could not resolve a name for a while, or still cannot at the end of the run.
+    /// Records a period in which a client could not resolve a name. The outage may be ongoing at
+    /// the end of the run.
     pub(super) fn outage(&mut self, outage: Outage) {
         let Outage { since, until, is_over } = outage;
         for damage in self.0.iter_mut().filter(|d| d.from <= since && since <= d.until) {
@@ -78,7 +81,8 @@ impl Damages {
         }
     }
 
-    /// The measures of one of them about clients; `lookups` tells whether anybody looked a name up.
+    /// Appends the client metrics of the occurrence `index` to `out`. `lookups` is whether the run
+    /// had any lookups.
     pub(super) fn measures(
         &self,
         index: usize,
@@ -101,13 +105,14 @@ impl Damages {
         }
     }
 
-    /// How many occurrences have measures.
+    /// Returns the number of occurrences that have metrics.
     pub(super) fn measured(&self) -> usize {
         self.0.len()
     }
 }
 
-/// Each occurrence's label: the fault's, numbered if it happens more than once.
+/// Returns the label of each occurrence: the fault's label, numbered if the fault occurs more than
+/// once.
 pub(super) fn labels(plan: &Plan, occurrences: &[Occurrence]) -> Vec<String> {
     let mut total = vec![0usize; plan.faults.len()];
     occurrences.iter().for_each(|o| total[o.fault.index()] += 1);

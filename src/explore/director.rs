@@ -1,8 +1,9 @@
-//! The director: has faults, workloads and steps come at their times, as events of the run. What they do
-//! stands with each of them.
+//! The driver, which schedules faults, workloads and steps as events of the run. Their effects are
+//! defined with their keywords.
 //!
-//! Each fault, each workload and the operator are actors with lanes and streams of their own. What a host
-//! does of itself (its next look-up, its next outage) is an event of that host, drawn from its own stream.
+//! Each fault, each workload and the operator is an actor with its own lane and random number
+//! stream. A host's own activity (its next lookup or outage) is an event of that host, drawn from
+//! the host's stream.
 
 use super::swarm::Budgets;
 use super::timeline::Timeline;
@@ -16,17 +17,17 @@ use winstorm_scenario::{
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{World, kind};
 
-/// Has what the plan says beyond the hosts' own doing come at its time.
+/// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
 pub(super) struct Director {
     pub(super) plan: Arc<Plan>,
     streams: Streams,
     pub(super) lasting: Lasting,
-    /// All occurrences of faults, by begin.
+    /// All fault occurrences, in order of start time.
     pub(super) occurrences: Vec<Occurrence>,
     pub(super) budgets: Budgets,
-    /// By workload: the stream of each of its hosts, in the workload's order.
+    /// For each workload, the random number stream of each of its hosts, in the workload's order.
     chances: Vec<ManyStreams>,
-    /// What has no effect in this run.
+    /// The scenario entry that is disabled in this run, if any.
     pub(super) without: Option<EntryRef>,
     pub(super) skipped: Vec<usize>,
 }
@@ -61,8 +62,8 @@ impl Director {
         }
     }
 
-    /// Schedules everything that is known before the run: boots, faults, steps, first look-ups. Each event
-    /// belongs to the actor that causes it.
+    /// Schedules everything that is known before the run: boots, faults, steps and first lookups.
+    /// Each event belongs to the actor that causes it.
     pub(super) fn schedule(&mut self, sched: &mut Kernel, fork: Fork) {
         let (plan, places) = (self.plan.clone(), &self.lasting.places);
         for (index, host) in plan.hosts.iter().enumerate() {
@@ -102,7 +103,7 @@ impl Director {
         }
     }
 
-    /// Takes one of the director's events, and tells the timeline.
+    /// Handles one of the driver's events and records it in the timeline.
     pub(super) fn on_event(
         &mut self,
         event: Event,
@@ -165,7 +166,10 @@ impl Director {
             kind::WORK => {
                 let workload = &self.plan.workloads[index].what;
                 let Some(place) = host.place_in(&workload.hosts) else { return };
-                let Some(work) = &workload.work else { return };
+                let work = workload
+                    .work
+                    .as_ref()
+                    .expect("work is scheduled only for workloads that have any");
                 if let Some(drawn) = &mut stage.lasting.drawn {
                     drawn.turn_to(WorkloadRef(index as u32));
                 }
@@ -192,7 +196,7 @@ impl Director {
         }
     }
 
-    /// Whether an event is to have no effect in this run.
+    /// Returns whether `event` is suppressed in this run.
     pub(super) fn leaves_out(&self, event: Event) -> bool {
         let index = (event.payload & kind::INDEX) as usize;
         if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()
@@ -203,8 +207,8 @@ impl Director {
         self.entry_of(event).is_some_and(|entry| [entry, self.plan.whole(entry)].contains(&without))
     }
 
-    /// The entry of the scenario that an event carries out; `None` for what hosts and probes do anyway, and
-    /// for what only ends something.
+    /// Returns the scenario entry that `event` executes. Returns `None` for the routine events of
+    /// hosts and probes, and for events that only end something.
     fn entry_of(&self, event: Event) -> Option<EntryRef> {
         let index = event.payload & kind::INDEX;
         match event.payload & !kind::INDEX {

@@ -1,9 +1,10 @@
-//! Which expectations depend on what happens: a scenario runs once more for each of its entries, and that
-//! entry has no effect. An expectation that passes all the same says nothing about it.
+//! Finds which expectations depend on which entries, by running a scenario once more per entry with
+//! that entry disabled. An expectation that still passes does not test the entry.
 //!
-//! Only the effect is taken out; the moments of the entry stay, so that `after = "heal"` still has its time.
-//! "Not judged" is no failure. Nor does an expectation count that is an echo: one that asks the place where a
-//! step writes for the very thing it writes, before anything else has happened (see [`is_echo`]).
+//! Only the effect of the entry is removed. Its moments remain, so that `after = "heal"` keeps its
+//! time. An inconclusive verdict does not count as a failure. Nor does the failure of an echo: an
+//! expectation that reads back exactly what a step wrote, before anything else has happened (see
+//! [`is_echo`]).
 
 use super::pool::in_order;
 use super::run::{RunOptions, run};
@@ -14,37 +15,39 @@ use winstorm_scenario::{
     Edits, EntryRef, ExpectKind, ExpectPlan, FaultRef, FaultSchedule, Moment, Plan, StepRef,
 };
 
-/// What becomes of a scenario's expectations without each of its entries.
+/// The result of running a scenario without each of its entries in turn.
 #[derive(Clone, PartialEq, Debug)]
 pub struct WithoutEach {
-    /// Expectations that do not hold with everything in place: nothing can be said of them.
+    /// The expectations that do not pass even with every entry enabled, about which nothing can be
+    /// concluded.
     pub unsound: Vec<ExpectationResult>,
-    /// Every entry, in the order of [`Plan::entries`].
+    /// The result for each entry, in the order of [`Plan::entries`].
     pub entries: Vec<Missed>,
 }
 
-/// An entry, and who misses it.
+/// A scenario entry and the expectations that depend on it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Missed {
-    /// The entry.
+    /// The disabled entry.
     pub entry: EntryRef,
-    /// Expectations that fail without it and hold with it, by their place in [`Plan::expects`].
+    /// The indices in [`Plan::expects`] of the expectations that pass with the entry and fail
+    /// without it.
     pub by: Vec<usize>,
 }
 
 impl Missed {
-    /// Whether the file is wrong about it: nothing fails without it and no reason is given, or there is a
-    /// reason and something fails.
+    /// Returns whether the entry's `background` key is wrong: absent although nothing depends on
+    /// the entry, or present although something does.
     pub fn is_wrong(&self, plan: &Plan) -> bool {
         self.by.is_empty() == plan.background_of(self.entry).is_none()
     }
 }
 
-/// Runs each scenario as it is, and once for each entry without it, on so many threads. `take` gets the
-/// scenarios in their order, each as soon as it and those before it are done.
+/// Runs each scenario unchanged, and once without each of its entries, on `threads` threads.
 ///
-/// # Errors
-/// Of a scenario: a plan that does not hold together, or what a panic said.
+/// `take` receives the index and result of each scenario in order, as soon as that scenario and all
+/// earlier ones are done. The result is an error message if the plan cannot be built or a run
+/// panics.
 pub fn without_each_entry(
     scenarios: &[(String, Arc<Plan>)],
     threads: usize,
@@ -60,7 +63,7 @@ pub fn without_each_entry(
         let (index, without) = jobs[job as usize];
         let (name, plan) = &scenarios[index];
         let result = run(name, plan, RunOptions { without, ..RunOptions::default() });
-        // Without what the rules of protocols add to them.
+        // Drop the results that the protocols' built-in invariants append.
         Some(result.map(|run| run.expectations.into_iter().take(plan.expects.len()).collect()))
     };
     let mut outcomes: Vec<Vec<ExpectationResult>> = Vec::new();
@@ -78,7 +81,7 @@ pub fn without_each_entry(
     });
 }
 
-/// What the runs say: the first is that with everything in place.
+/// Compares the outcomes of a scenario's runs. The first outcome is that of the unchanged run.
 fn told(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> WithoutEach {
     let whole = outcomes.remove(0);
     let missed = |(entry, left): (EntryRef, Vec<ExpectationResult>)| {
@@ -95,7 +98,7 @@ fn told(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> WithoutEach {
     }
 }
 
-/// When an entry has its effect first.
+/// Returns the earliest time at which `entry` takes effect.
 fn time_of(plan: &Plan, entry: EntryRef) -> SimTime {
     let of_fault = |index: usize| match plan.faults[index].schedule {
         FaultSchedule::At(at) | FaultSchedule::Between(at, _) => at,
@@ -112,7 +115,7 @@ fn time_of(plan: &Plan, entry: EntryRef) -> SimTime {
     }
 }
 
-/// The faults and steps of an entry: itself, or those that share it.
+/// Returns the faults and steps of `entry`: the entry itself, or the members of a bundle.
 fn parts(plan: &Plan, entry: EntryRef) -> impl Iterator<Item = EntryRef> {
     let faults = (0..plan.faults.len() as u32).map(FaultRef).map(EntryRef::Fault);
     let steps = (0..plan.steps.len() as u32).map(StepRef).map(EntryRef::Step);
@@ -124,14 +127,17 @@ fn time_of_moment(plan: &Plan, moment: Moment) -> SimTime {
         Moment::At(at) => at,
         Moment::Step(step) => plan.steps[step.index()].at,
         Moment::FaultBegins(fault) => time_of(plan, EntryRef::Fault(fault)),
-        // Something has happened until then: the fault itself.
+        // Something has certainly happened by then: the fault itself.
         Moment::FaultHeals(_) | Moment::LastHeal => SimTime::MAX,
     }
 }
 
-/// Whether an expectation only says that a step was made: it asks for the value or record that the step
-/// writes, where it writes it, and between the step and the last moment asked about nothing else takes
-/// effect. Of a record that holds for a minute only: later its partners and its host have had their say.
+/// Returns whether an expectation merely confirms that a step was executed: it reads the value or
+/// record that the step writes, where the step writes it, and nothing else takes effect between the
+/// step and the last moment checked.
+///
+/// For a record, this applies for one minute only. After that, replication partners and the
+/// record's host may have changed it.
 fn is_echo(plan: &Plan, entry: EntryRef, expect: &ExpectPlan) -> bool {
     parts(plan, entry).any(|part| match part {
         EntryRef::Step(step) => is_echo_of(plan, step, expect),

@@ -1,4 +1,4 @@
-//! What a run leaves behind for other tools, such as registries as `.reg` files.
+//! The files that a run exports for other tools, such as registries as `.reg` files.
 
 use super::watch::witnesses;
 use std::sync::Arc;
@@ -6,9 +6,11 @@ use winstorm_registry::KeyPath;
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_sim::{HostId, World};
 
-/// Files as names relative to the output folder, and bytes: `registry/HOST.reg` for every host whose registry
-/// the scenario fills or a protocol shows, and for those `asked` for; and what protocols add. A host that is
-/// off has what its disk holds.
+/// Returns the exported files as (path relative to the output folder, contents).
+///
+/// These are `registry/HOST.reg` for each host that is in `asked` or whose registry the scenario
+/// fills or a protocol shows, plus the files that protocols add. For a host that is off, the
+/// registry on its disk is exported.
 pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(String, Vec<u8>)> {
     let (mut files, witnesses) = (Vec::new(), witnesses(plan));
     for (index, host) in plan.hosts.iter().enumerate() {
@@ -29,7 +31,7 @@ pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(Strin
     files
 }
 
-/// A name that every file system takes.
+/// Replaces the characters of `name` that some file system would reject.
 fn file_name(name: &str) -> String {
     let sound = |c: char| if c.is_alphanumeric() || "-_.".contains(c) { c } else { '-' };
     name.chars().map(sound).collect()

@@ -1,17 +1,18 @@
-//! Faults written out: every occurrence of a run, with its targets and its end, decided before it starts.
+//! Expands faults into their occurrences. The times and targets of all occurrences are drawn before
+//! the run starts.
 //!
-//! Each fault draws from streams of its own (`fault/LABEL/...`), so adding one leaves the others as they
-//! were. What is decided here is also what the charts shade and the expectations refer to.
+//! Each fault draws from its own streams (`fault/LABEL/...`), so adding a fault does not change the
+//! others. Charts shade these occurrences, and expectations refer to them.
 
 use super::swarm::thin_out;
 use winstorm_base::{Fork, SimDuration, SimTime, Stream, Streams};
 use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
-/// Occurrences of one fault at most; a schedule with more is cut off there. A fault every second of a
-/// whole day stays below.
+/// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
+/// second for a whole day stays below the limit.
 const OCCURRENCES_MAX: usize = 100_000;
 
-/// All occurrences of a run, by begin.
+/// Returns all fault occurrences of a run, in order of start time.
 pub(super) fn occurrences(plan: &Plan, streams: Streams, fork: Fork) -> Vec<Occurrence> {
     let mut all = Vec::new();
     for (index, fault) in plan.faults.iter().enumerate() {
@@ -51,7 +52,7 @@ fn begins(
             let mut at = first;
             while at < until.min(end) && times.len() < OCCURRENCES_MAX {
                 times.push(at);
-                // A gap of zero would never get anywhere.
+                // A gap of zero would never advance the time.
                 at = fork.ahead(stream, |stream| {
                     at + stream.duration(every.low, every.high).max(SimDuration(1))
                 });
@@ -61,7 +62,7 @@ fn begins(
     }
 }
 
-/// The times a moment stands for; several for a fault that repeats, none for one that never comes.
+/// Returns the times of `moment`: several for a repeating fault, none if it never occurs.
 pub(super) fn times_of(moment: Moment, plan: &Plan, occurrences: &[Occurrence]) -> Vec<SimTime> {
     let of = |fault| occurrences.iter().filter(move |o| o.fault == fault);
     match moment {
@@ -75,7 +76,8 @@ pub(super) fn times_of(moment: Moment, plan: &Plan, occurrences: &[Occurrence]) 
     }
 }
 
-/// The stretches of time a period stands for, in order: each beginning with the first end after it.
+/// Returns the intervals (start, end) of `period`, in order. Each start is paired with the first
+/// end after it.
 pub(super) fn stretches_of(
     period: &Period,
     plan: &Plan,

@@ -1,6 +1,7 @@
-//! What makes two failures the same one: what broke, among hosts of which roles, in which phase of the run.
+//! Identifies equivalent failures by what was violated, the roles of the hosts involved, and the
+//! phase of the run.
 //!
-//! Times, addresses and the numbers of hosts are no part of it: they differ from seed to seed.
+//! Times, addresses and host numbers are excluded, because they differ between seeds.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,33 +10,36 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// Hosts of a breach that count: who did it, and to whom. Those named later are examples among many.
+/// The number of hosts taken from a violation's text: the culprit and the victim. Hosts named later
+/// are only examples.
 const HOSTS_MAX: usize = 2;
 
-/// A kind of failure, shown as `one-holder/node/during-fault`; without roles if it names no host.
+/// A class of failure, displayed as `one-holder/node/during-fault`. The roles are omitted if the
+/// failure names no host.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Fingerprint {
-    /// The short name of the rule, or the title of the expectation.
+    /// The short name of the invariant, or the title of the expectation.
     pub broken: String,
-    /// The first hosts that the breach names, without their numbers or letters: `desk`, `wins`.
+    /// The first hosts that the violation names, without their distinguishing number or letter,
+    /// such as `desk` or `wins`.
     pub roles: BTreeSet<String>,
-    /// How faults stood at that moment.
+    /// The state of the faults at the time of the violation.
     pub phase: FaultPhase,
 }
 
-/// How faults stand at a moment. Taking faults out of a run can only lead to a lesser phase.
+/// The state of a run's faults at one time. Removing faults from a run can only lower the phase.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FaultPhase {
-    /// None has begun.
+    /// No fault has begun.
     NoFault,
-    /// All that have begun are over.
+    /// Every fault that has begun has ended.
     AfterHeal,
-    /// One lasts.
+    /// At least one fault is active.
     DuringFault,
 }
 
 impl Fingerprint {
-    /// That of a failure of a run of this plan.
+    /// Returns the fingerprint of `failure` in a run of `plan`.
     pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
         let breach = failure.breach.as_ref();
         let words = breach.map_or(&failure.detail, |breach| &breach.what);
@@ -70,7 +74,7 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-/// A host's name without what tells it from its like.
+/// Returns a host's name without the number or letter that distinguishes it from its peers.
 pub(super) fn role_of(name: &str) -> &str {
     let is_digit = |c: char| c.is_ascii_digit();
     match name.rsplit_once(['-', '_']) {

@@ -1,4 +1,4 @@
-//! Follows look-ups across a change, for [`Impact`].
+//! Compares lookups before and after a change, to compute an [`Impact`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -11,15 +11,15 @@ use winstorm_scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan, Ta
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupWay;
 
-/// Of more hosts than this only the entry is named.
+/// The maximum number of hosts named individually. For more, only their entry is named.
 const NAMED_MAX: usize = 3;
 
-/// A usual cache of a server, and behind it that of a client.
+/// How long caches can hide damage: a typical server cache lifetime, followed by that of a client.
 const CACHES_HIDE: SimDuration = SimDuration::from_mins(30);
 
 pub(super) struct ImpactWatch {
     since: SimTime,
-    /// When the last step has reached everybody.
+    /// The time by which the last step has taken effect on every host.
     settled: SimTime,
     needs: BTreeMap<(GroupRef, NetbiosName), FollowedNeed>,
 }
@@ -30,14 +30,14 @@ struct FollowedNeed {
     after: LookupSpell,
     is_judged: bool,
     pasts: BTreeMap<HostRef, HostPast>,
-    /// Where the name had led before the change.
+    /// The addresses that the name resolved to before the change.
     led_to: BTreeSet<Ipv4Addr>,
     harmed: BTreeMap<HostRef, HostHarm>,
-    /// When a host that had missed the name last found it again.
+    /// The latest time at which a host that had failed to resolve the name resolved it again.
     healed: SimTime,
 }
 
-/// How one host had fared before the change: those of an entry need not fare alike.
+/// The lookup history of one host before the change. Hosts of the same entry may differ.
 #[derive(Copy, Clone, Default)]
 struct HostPast {
     asked: u64,
@@ -56,7 +56,8 @@ struct HostHarm {
 impl ImpactWatch {
     pub fn new(plan: &Plan) -> Option<ImpactWatch> {
         let (since, mut needs) = (plan.impact_since?, BTreeMap::new());
-        // What nobody happens to ask for must not pass for well.
+        // Register every wanted name up front, so that a name that is never looked up is not
+        // reported as healthy.
         for workload in plan.workloads.iter().map(|it| &it.what) {
             let host = |host: &HostRef| &plan.hosts[host.index()];
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
@@ -83,8 +84,8 @@ impl ImpactWatch {
             return;
         }
         need.is_judged |= lookup.started >= self.settled && ended.way != LookupWay::Cache;
-        // A host's address may change, and any member of a domain will do; else only the address says who is
-        // meant.
+        // A host's address may change, and any member of a domain is a correct answer. For other
+        // names, only the address identifies the target.
         let is_by_address =
             lookup.target as usize >= plan.hosts.len() && !name.suffix().is_of_domain();
         match lookup.started < self.since {
@@ -153,7 +154,7 @@ impl FollowedNeed {
         let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
         before.asked += 1;
         before.missed += u64::from(!is_right);
-        // The latest, because the first ones meet a network that is still starting.
+        // Keep the latest lookup, because the first ones run while the network is still starting.
         if time_of(ended).is_some() && (is_right || before.missed == before.asked) {
             (before.took_ns, before.way) = (time_of(ended), ended.way.words().into());
         }
@@ -168,7 +169,8 @@ impl FollowedNeed {
 
     fn later(&mut self, ended: &Ended<'_>) {
         let (host, at, took) = (HostRef(ended.lookup.client), ended.lookup.started, time_of(ended));
-        // Who answered before and is right with another address tells of a machine that has moved.
+        // A correct answer with a new address, obtained by the same method as before, means that
+        // the target has moved.
         if ended.lookup.answer == LookupResult::Right
             && !self.led_to.is_empty()
             && ended.way.words() == self.before.way
@@ -217,8 +219,8 @@ impl FollowedNeed {
     }
 
     fn worst(&mut self, plan: &Plan) -> Option<HarmDone> {
-        // Who has not asked again is as well as most of his like, if nobody has missed the name since they
-        // healed.
+        // Assume that a host that has not retried has recovered like most of its peers, if no
+        // lookup has failed since they recovered.
         let healed = self.harmed.values().filter(|own| own.harm == ImpactKind::Interrupted).count();
         let mut missing = Vec::from_iter(
             self.harmed.values_mut().filter(|own| own.harm <= ImpactKind::Elsewhere),

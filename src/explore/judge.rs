@@ -1,4 +1,5 @@
-//! Judging a run: each expectation's condition is followed while the run goes and judged at its end.
+//! Evaluates expectations. Each condition is tracked during the run and gets its verdict at the
+//! end.
 
 use super::faults::{stretches_of, times_of};
 use super::narration::lookup_in_words;
@@ -18,14 +19,14 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{Happening, What, World};
 
-/// How a condition is followed.
+/// The way in which a condition is tracked during a run.
 enum Follow {
     Signal(Signal),
-    /// Counted per stretch, judged at the end.
+    /// Lookups are counted per interval and evaluated at the end.
     Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
-    /// Judged at the end from the measures alone.
+    /// The condition is evaluated at the end, from the metrics alone.
     Measure,
-    /// Judged at the end from what was seen in these stretches.
+    /// The condition is evaluated at the end, from what was observed in these intervals.
     Stretches(Vec<(SimTime, SimTime)>),
 }
 
@@ -33,28 +34,32 @@ struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
     follow: Follow,
-    /// For conditions about each of many hosts: by host, whether it is true of one of them; and of how many
-    /// it is. A change at one host then costs one look, however many hosts there are.
+    /// For a condition on each of many hosts: whether it holds, by host (`None` for other hosts).
+    /// With the count in `good`, a change on one host costs a single check, however many hosts
+    /// there are.
     members: Vec<Option<bool>>,
     good: usize,
-    /// Of a goal after a step that was made: its clock starts once all this has come.
+    /// For a goal after an executed step: the effects that must complete before the goal's clock
+    /// starts.
     awaits: Vec<Gone>,
-    /// Look-ups that may turn out to have broken it, in words: the first ones, and the latest.
+    /// Descriptions of the lookups that may turn out to have violated the expectation: the first
+    /// ones and the latest.
     telling: Vec<(SimTime, String)>,
 }
 
-/// Follows the expectations of a run.
+/// Tracks and evaluates the expectations of a run.
 pub(super) struct Judge {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
-    /// How many clocks have not started though their steps were made.
+    /// The number of goals whose step has been executed but whose clock has not started.
     awaiting: usize,
-    /// When to look what is found of which expectation: at the edges of its stretches, where it may be broken
-    /// without a change.
+    /// The times at which to record the observed state, with the index of the expectation. These
+    /// are the edges of its intervals, where it can fail without any change.
     looks: BTreeSet<(SimTime, usize)>,
 }
 
-/// Looks planned of one expectation; one of a fault that comes more often says enough.
+/// The maximum number of observations scheduled per expectation, which is enough for a fault that
+/// recurs more often.
 const LOOKS_MAX: usize = 1000;
 
 impl Judge {
@@ -69,14 +74,14 @@ impl Judge {
         Judge { plan, expectations, awaiting: 0, looks }
     }
 
-    /// When [`Judge::look`] is due.
+    /// Returns when [`Judge::look`] is next due.
     #[inline]
     pub(super) fn next_look(&self) -> SimTime {
         self.looks.first().map_or(SimTime::MAX, |&(at, _)| at)
     }
 
-    /// Notes what was found at the edges that were passed before `now`. Nothing has changed since the last
-    /// event, so looking now is looking then.
+    /// Records the observed state for the interval edges before `now`. Nothing has changed since
+    /// the last event, so the current state is also the state at those times.
     pub(super) fn look(&mut self, now: SimTime, view: &View<'_>) {
         while let Some(&(at, index)) = self.looks.first().filter(|(at, _)| *at < now) {
             self.looks.pop_first();
@@ -87,7 +92,7 @@ impl Judge {
         }
     }
 
-    /// Takes the end of a look-up.
+    /// Records a completed lookup.
     pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
         for Expectation { plan, follow, telling, .. } in &mut self.expectations {
@@ -111,7 +116,7 @@ impl Judge {
         }
     }
 
-    /// Takes a happening.
+    /// Updates the conditions that a host event affects.
     pub(super) fn happened(&mut self, happening: &Happening<'_>, view: &View<'_>) {
         let (at, host) = (happening.at, HostRef(happening.host.0));
         for Expectation { plan, follow, members, good, .. } in &mut self.expectations {
@@ -143,8 +148,8 @@ impl Judge {
         }
     }
 
-    /// A step is about to be made: what it takes away has to be gone before goals after it can be reached,
-    /// whether they name the step or its time.
+    /// Called just before a step is executed. Goals that follow the step, by label or by time,
+    /// cannot be reached until whatever it removes is gone.
     pub(super) fn step(&mut self, index: usize, world: &World) {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
@@ -172,7 +177,7 @@ impl Judge {
             if waited && expectation.awaits.is_empty() {
                 self.awaiting -= 1;
                 if let ExpectKind::Goal { within, stays, .. } = expectation.plan.kind {
-                    // The deadline stood within the run when the step was made, and stays there.
+                    // The deadline was within the run when the step was executed; keep it there.
                     let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
                     let until = (now + within).min(last).max(now);
                     expectation.follow.restart(&expectation.plan.condition.how, (now, until));
@@ -182,7 +187,7 @@ impl Judge {
         }
     }
 
-    /// What every level is before anything has happened.
+    /// Records the initial value of every level condition.
     pub(super) fn begin(&mut self, view: &View<'_>) {
         for expectation in &mut self.expectations {
             if let Follow::Signal(signal) = &mut expectation.follow {
@@ -205,7 +210,7 @@ impl Judge {
         }
     }
 
-    /// The verdicts.
+    /// Returns the verdict of each expectation.
     pub(super) fn judge(
         &self,
         end: SimTime,
@@ -227,7 +232,7 @@ impl Judge {
             let about = &condition.about;
             let never_on = !about.is_empty() && about.iter().all(|host| on[host.index()].is_none());
             if judged.0 == Verdict::Pass && !one.awaits.is_empty() {
-                // What was there before the step says nothing about the time after it.
+                // The state before the step says nothing about the time after it.
                 judged = (Verdict::NotJudged, "the step never took effect".into());
             } else if judged.0 == Verdict::Pass && never_on {
                 let hosts = hosts_by_name(&self.plan, about);
@@ -255,7 +260,7 @@ impl Judge {
     }
 }
 
-/// What made a condition true or false, in words.
+/// Describes the event that made a condition true or false.
 fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'_>) -> String {
     let me = HostRef(happening.host.0);
     let host = plan.hosts[me.index()].name.as_str();
@@ -281,7 +286,7 @@ fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'
     }
 }
 
-/// What is found of that which a condition is about.
+/// Describes the current state of the subject of a condition.
 fn found(how: &How, view: &View<'_>) -> Option<String> {
     match how {
         How::Level(level) => (level.found)(view),
@@ -324,8 +329,8 @@ fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> 
 }
 
 impl Expectation {
-    /// The verdict on those stretches that `counts` takes: it is asked for each, with whether the condition
-    /// holds there.
+    /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
+    /// interval and whether the condition holds in it.
     fn judge(
         &self,
         end: SimTime,
@@ -334,7 +339,7 @@ impl Expectation {
         counts: impl Fn((SimTime, SimTime), bool) -> bool,
     ) -> Judged {
         let (verdict, detail) = match (&self.follow, &self.plan.condition.how) {
-            // It knows by itself what it has not seen to the end.
+            // A signal handles incomplete intervals itself.
             (Follow::Signal(signal), _) => return signal.judge(end),
             (Follow::Tally(stretches, counted), How::Tally(tally)) => {
                 let all = stretches.iter().copied().zip(counted.iter().copied());
@@ -357,7 +362,7 @@ impl Expectation {
             }
             _ => return (Verdict::NotJudged, String::new()),
         };
-        // "Never" of something that is counted or measured means that it must not hold.
+        // `never` on a counted or measured condition means that the condition must not hold.
         let verdict = match (self.mode, verdict) {
             (Mode::Never, Verdict::Pass) => Verdict::Fail,
             (Mode::Never, Verdict::Fail) => Verdict::Pass,
@@ -366,7 +371,7 @@ impl Expectation {
         (verdict, detail)
     }
 
-    /// When and how it failed.
+    /// Returns when and how the expectation failed.
     fn breach(&self, end: SimTime, view: &View<'_>, detail: &str) -> Breach {
         let wanted = self.mode != Mode::Never;
         let (at, found) = match (&self.follow, &self.plan.condition.how) {
@@ -393,7 +398,7 @@ impl Expectation {
         }
     }
 
-    /// The last moment that counts.
+    /// Returns the last time that is relevant to the expectation.
     fn until(&self, plan: &Plan) -> SimTime {
         let end = SimTime::ZERO + plan.duration;
         let stretches = match &self.follow {
@@ -404,8 +409,8 @@ impl Expectation {
         stretches.iter().map(|stretch| stretch.1).max().unwrap_or(SimTime::ZERO)
     }
 
-    /// What a run that ended before the last moment that counts says: its verdict, if nothing that was still
-    /// to come could have changed it.
+    /// Returns the verdict for a run that ended before the last relevant time. The verdict is
+    /// inconclusive unless the rest of the run could not have changed it.
     fn cut_short(
         &self,
         (verdict, detail): Judged,
@@ -441,8 +446,8 @@ impl Expectation {
 }
 
 impl Follow {
-    /// When what is found may be needed without a change: where a stretch begins, and where a goal should
-    /// have been reached.
+    /// Returns the times at which the observed state may be needed without any change: the start of
+    /// an interval, or the deadline of a goal.
     fn edges(&self) -> Vec<SimTime> {
         let Follow::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
@@ -452,7 +457,8 @@ impl Follow {
         }
     }
 
-    /// Counts look-ups in these stretches, or in the windows that they are cut into.
+    /// Creates the tracking that counts lookups in `stretches`, or in the windows into which they
+    /// are divided.
     fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Follow {
         let mut stretches: Vec<_> = match tally.window {
             Some(window) => stretches.iter().flat_map(|&s| windows_of(s, window)).collect(),
@@ -463,8 +469,8 @@ impl Follow {
         Follow::Tally(stretches, counted)
     }
 
-    /// Whether it can be so already before the step that it is about. What is logged, lost or broken happens
-    /// on the way, and counts from the beginning.
+    /// Returns whether the condition can already hold before the step that it follows. Log entries,
+    /// losses and violations occur while the step takes effect, so they count from the start.
     fn can_hold_before(&self) -> bool {
         match self {
             Follow::Signal(signal) => !signal.silence_counts,
@@ -473,17 +479,18 @@ impl Follow {
         }
     }
 
-    /// Nothing before this stretch counts, and nothing after it.
+    /// Restricts the tracking to the interval `stretch`.
     fn restart(&mut self, how: &How, stretch: (SimTime, SimTime)) {
         match (&mut *self, how) {
             (Follow::Signal(signal), _) => signal.restart(stretch),
             (Follow::Tally(..), How::Tally(tally)) => *self = Follow::tally(tally, &[stretch]),
-            // What is seen of these happens on the way, and counts from the beginning.
+            // Such conditions are observed while the step takes effect, so they count from the
+            // start.
             _ => {}
         }
     }
 
-    /// How many look-ups were judged.
+    /// Returns the number of lookups evaluated.
     fn lookups(&self) -> u64 {
         match self {
             Follow::Signal(signal) => match &signal.truth {

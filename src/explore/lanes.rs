@@ -1,4 +1,4 @@
-//! Lanes of hosts over time: whether each is on, and what its protocols say that it is.
+//! Records a timeline lane for each host: its power state, and the roles that its protocols report.
 
 use std::collections::BTreeMap;
 use winstorm_base::{ActorId, SimTime};
@@ -6,9 +6,10 @@ use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
 use winstorm_scenario::{Glance, HostRef, Occurrence, Plan};
 use winstorm_sim::{Happening, Life, What, World};
 
-/// With no more hosts than this each has a lane.
+/// The host count up to which every host gets a lane.
 const ALL_UP_TO: usize = 32;
-/// Else servers and victims of faults have, and so many of each entry, up to so many in all.
+/// The number of hosts per entry that get a lane in a larger scenario, in addition to servers and
+/// fault targets. `HOSTS_MAX` limits the total.
 const OF_EACH_ENTRY: usize = 4;
 const HOSTS_MAX: usize = 64;
 
@@ -63,7 +64,8 @@ impl LaneRecorder {
         }
     }
 
-    /// The director has acted, at one host or at any. Hosts do not tell that they boot.
+    /// Updates the lanes after the driver has acted on the host `actor`, or on any host if `actor`
+    /// is not one. This is needed because hosts emit no event when they start to boot.
     pub fn look(&mut self, at: SimTime, actor: ActorId, world: &World) {
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };

@@ -1,6 +1,8 @@
-//! Running scenarios: a plan becomes a world with its faults, workloads and operators as actors; what
-//! happens is measured and judged; one seed runs once, or twice to prove that it is reproducible; a sweep
-//! runs many, on as many threads as wanted.
+//! Runs scenarios.
+//!
+//! A plan is built into a world, with its faults, workloads and operator as actors. The events of
+//! the run are measured and evaluated. A seed is run once, or twice to prove that it is
+//! reproducible. A sweep runs many seeds on any number of threads.
 
 mod damage;
 mod diagnosis;

@@ -1,4 +1,4 @@
-//! Measuring a run: happenings go in, measures and charts come out. The world is not at hand here.
+//! Computes the metrics and charts of a run from its host events, without access to the world.
 
 use super::damage::{Damages, labels};
 use super::impact::ImpactWatch;
@@ -14,25 +14,25 @@ use winstorm_scenario::{Ended, HostRef, Occurrence, Plan};
 use winstorm_sim::net::MediumCounters;
 use winstorm_sim::{Happening, LogEntry, What};
 
-/// A right answer later than this is one a user waited for.
+/// The latency above which a correct answer counts as slow, because a user had to wait for it.
 const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
 
-/// The measures that all protocols share, and those who measure for one.
+/// The metrics common to all protocols, and the protocols' own collectors.
 pub(super) struct Measuring {
     plan: Arc<Plan>,
     lookups: Lookups,
     losses: Losses,
     impact: Option<ImpactWatch>,
     pub(super) damage: Damages,
-    /// Whether each host is on; `None` if it never was.
+    /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,
-    /// By number: how many entries, and one of each meaning.
+    /// For each event ID, the number of log entries and one sample of each distinct message.
     logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
     pub(super) watchers: Watchers,
 }
 
 impl Measuring {
-    /// `is_alone`: whether watchers may have a thread of their own.
+    /// Creates the metrics of a run. `is_alone` allows the collectors to run on their own thread.
     pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> Measuring {
         let watchers =
             plan.plugins().iter().filter_map(|one| (one.watching.watcher)(&plan)).collect();
@@ -49,7 +49,8 @@ impl Measuring {
         }
     }
 
-    /// Takes a happening. The timeline gets what watchers say of it in the end, a trace at once.
+    /// Records a host event. The collectors' notes on it go to the timeline at the end of the run,
+    /// and to a trace immediately.
     pub(super) fn happened(&mut self, happening: &Happening<'_>, timeline: &mut Timeline) {
         let host = happening.host.0;
         match happening.what {
@@ -87,7 +88,8 @@ impl Measuring {
         }
     }
 
-    /// The run is over: what lasts until now counts up to now. `net` is what the network has carried.
+    /// Finishes the metrics at the end of the run; anything still in progress counts up to `end`.
+    /// `net` holds the network's traffic totals.
     pub(super) fn end(
         &mut self,
         end: SimTime,
@@ -161,7 +163,7 @@ impl Measuring {
     }
 }
 
-/// About two hundred windows a run, of a length a clock shows.
+/// Returns a round window length that divides the run into about two hundred windows.
 fn window_of(duration: SimDuration) -> SimDuration {
     const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
     let wanted = duration.secs() / 200;

@@ -1,4 +1,5 @@
-//! What can happen to any host, in words; and the way to the words that protocols have for their own.
+//! Describes the events common to all hosts, and dispatches other events and packets to the
+//! protocols' formatters.
 
 use std::sync::Arc;
 use winstorm_base::figures::some_of;
@@ -10,13 +11,13 @@ use winstorm_scenario::{Ended, HostRef, Narrator, Plan, Saying};
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 use winstorm_sim::{Happening, What, World};
 
-/// Those who tell of a plan's run.
+/// Returns the event formatters for a run of `plan`.
 pub(super) fn narrators(plan: &Arc<Plan>) -> Vec<Box<dyn Narrator>> {
     let own = plan.plugins().iter().filter_map(|protocol| (protocol.watching.narrator)(plan));
     own.chain([Box::new(HostNarrator(plan.clone())) as _]).collect()
 }
 
-/// A packet in the words of its protocol.
+/// Describes a packet in the terms of its protocol.
 pub fn packet_in_words(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketWords {
     let port = header.source.port().min(header.destination.port());
     let of_protocol = || {
@@ -74,7 +75,7 @@ impl Narrator for HostNarrator {
                     if runs { format!("runs {name}") } else { format!("runs {name} no more") };
                 return Some((Life, says, vec![name]));
             }
-            // The timeline has these, or the protocol that they matter to.
+            // The timeline or the affected protocol describes these events.
             What::Moved
             | What::Logged(_)
             | What::Registry
@@ -88,7 +89,7 @@ impl Narrator for HostNarrator {
     }
 }
 
-/// The end of a look-up.
+/// Describes a completed lookup.
 pub(super) fn lookup_in_words(Ended { lookup, name, found, .. }: &Ended<'_>) -> Saying {
     let took = lookup.ended.since(lookup.started);
     let flaw = match lookup.answer {

@@ -1,29 +1,29 @@
-//! The threads of a sweep.
+//! The thread pool of a sweep.
 //!
-//! Each job runs on one thread, as if it were alone: jobs share nothing but the counter that hands them
-//! out. What comes out is handed to the caller in the order of the jobs, whichever ends first, so nothing a
-//! sweep says depends on how many threads it had.
+//! Each job runs on one thread, and jobs share only the counter that assigns them. Results are
+//! delivered in job order, whichever job finishes first, so a sweep's output does not depend on the
+//! number of threads.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc;
 
-/// How many threads this machine runs at a time; one if it does not say.
+/// Returns the available parallelism of this computer, or 1 if it is unknown.
 pub fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, |n| n.get())
 }
 
-/// Does the same on so many threads, for work that finds its jobs itself.
+/// Runs `work` on each of `threads` threads and waits for them. `work` must obtain its own jobs.
 pub fn on_threads(threads: usize, work: impl Fn() + Sync) {
     std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(&work))));
 }
 
-/// Works through jobs `0..count` on `threads` threads.
+/// Runs the jobs `0..count` on `threads` threads.
 ///
-/// `work` gives a job's outcome, or `None` to stop: no job begins after that. `take` gets the outcomes in the
-/// order of the jobs; those that came after a gap, when it was stopped, in their order at the end. A panic
-/// in `work` is an outcome too: the message as an error.
+/// `work` returns a job's outcome, or `None` to prevent further jobs from starting. `take` receives
+/// the outcomes in job order; after a stop, those that follow a gap are delivered in order at the
+/// end. A panic in `work` is delivered as an error with the panic message.
 pub fn in_order<T: Send>(
     threads: usize,
     count: u64,
@@ -70,13 +70,17 @@ pub fn in_order<T: Send>(
     });
 }
 
-/// What a run gives, or what it said when it panicked.
+/// Calls `run` and catches any panic.
+///
+/// # Errors
+///
+/// Returns the panic message if `run` panics.
 pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
-    // Nothing of a run outlives it, so nothing half-changed is seen after a panic.
+    // No state outlives a run, so a panic cannot expose a partial update.
     catch_unwind(AssertUnwindSafe(run)).map_err(|panic| message(panic.as_ref()))
 }
 
-/// What a panic said.
+/// Returns the message of a panic payload.
 fn message(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     let text = text.or_else(|| panic.downcast_ref::<&str>().copied());

@@ -1,4 +1,4 @@
-//! Probes: lines of a chart that a scenario asks for, with a point every so often.
+//! Samples probes: the chart series that a scenario requests, with a point at each interval.
 
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
@@ -7,7 +7,7 @@ use winstorm_scenario::metrics::lookups::{JUDGED, LookupResult};
 use winstorm_scenario::{Ended, HostRef, Plan, ProbePlan, Source};
 use winstorm_sim::World;
 
-/// A probe's lines, and what it counts between two points.
+/// The series of one probe, and its lookup counts since the last sample.
 #[derive(Clone, Debug)]
 struct ProbeWatch {
     next: SimTime,
@@ -25,11 +25,11 @@ impl ProbeWatch {
     }
 }
 
-/// The probes of a run.
+/// The state of all probes of a run.
 pub(super) struct Probes {
     plan: Arc<Plan>,
     probes: Vec<ProbeWatch>,
-    /// None is due before this.
+    /// The earliest time at which a sample can be due.
     pub(super) next: SimTime,
 }
 
@@ -56,7 +56,7 @@ impl Probes {
         }
     }
 
-    /// What their charts draw.
+    /// Appends the non-empty series of all probes to `series`.
     pub(super) fn charts(&self, series: &mut Vec<Series>) {
         for (watch, probe) in self.probes.iter().zip(&self.plan.probes) {
             for (line, points) in watch.lines.iter().filter(|(_, points)| !points.is_empty()) {
@@ -71,8 +71,8 @@ impl Probes {
         }
     }
 
-    /// Takes the points of all probes that are due before `now`. Nothing has changed since the last event,
-    /// so looking now is looking then.
+    /// Takes all samples that are due before `now`. Nothing has changed since the last event, so
+    /// the current state is also the state at those times.
     pub(super) fn take(&mut self, now: SimTime, world: &World) {
         for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
             while watch.next < now {

@@ -1,4 +1,4 @@
-//! One run: a plan and a seed in, a result out.
+//! Runs a plan with one seed and returns the result.
 
 use super::director::Director;
 use super::faults::occurrences;
@@ -17,40 +17,41 @@ use winstorm_sim::net::{Capture, Postmark};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
 use winstorm_sim::{World, kernel, kind, trace};
 
-/// What a run is asked to do beyond running.
+/// The options of a single run.
 #[derive(Default)]
 pub struct RunOptions<'a> {
-    /// The seed; the scenario's own if `None`.
+    /// The seed, or `None` for the scenario's own.
     pub seed: Option<u64>,
-    /// Stop here instead of at the scenario's end.
+    /// The time at which to stop, if earlier than the scenario's end.
     pub until: Option<SimTime>,
-    /// A fault, step or workload that has no effect in this run, or an entry that stands for several. Its
-    /// moments stay, and so does what chance brings to everything else: only what follows from it is missing.
+    /// A fault, step, workload or bundle to disable. Its moments and all other random draws are
+    /// unchanged, so only its consequences are missing.
     pub without: Option<EntryRef>,
-    /// Likewise single occurrences of faults, by their places in [`RunResult::faults`], ascending.
+    /// Individual fault occurrences to disable, as ascending indices into [`RunResult::faults`].
     pub skipped: Vec<usize>,
-    /// From where on chance is not that of the seed.
+    /// The point from which random draws diverge from those of the seed.
     pub fork: Fork,
-    /// Whether [`RunResult::lanes`] are wanted.
+    /// Whether to record [`RunResult::lanes`].
     pub lanes: bool,
-    /// Whether a second processor is free for those who measure. The result is the same.
+    /// Whether a second processor is available for the metric collectors. The result is the same
+    /// either way.
     pub is_alone: bool,
-    /// Whether the program ends after this run unless it fails. The world is not taken apart then, which for
-    /// a million hosts takes seconds.
+    /// Whether the program exits after this run unless it fails. The world is then leaked, because
+    /// dropping a million hosts takes seconds.
     pub is_last: bool,
-    /// Watches every frame.
+    /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
-    /// Are shown dispatched events in words.
+    /// Tracers that receive a description of the dispatched events.
     pub tracers: Vec<&'a mut dyn Tracer>,
-    /// Is told from time to time how far the run is; ends it early by returning false.
+    /// Called periodically with the simulated time. Returning `false` ends the run early.
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
-    /// Gets what chance has made of faults, boots and workloads.
+    /// Receives the faults, boots and workload actions that were drawn at random.
     pub drawn: Option<&'a mut DrawnStory>,
-    /// Is shown the world as the run leaves it.
+    /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
 }
 
-/// Everything a run consists of, as the event loop's world.
+/// The complete state of a run, to which the kernel dispatches events.
 struct Running {
     world: World,
     director: Director,
@@ -65,7 +66,7 @@ impl kernel::Actors for Running {
         if event.time > self.watch.judge.next_look() {
             self.watch.judging(&self.world, |judge, view| judge.look(event.time, view));
         }
-        // Only what a processor has done lets a queue shrink.
+        // A queue can shrink only when a processor finishes some work.
         let worked = (event.payload == kind::CPU).then_some(HostRef(event.target.0));
         let (now, is_step) = (event.time, event.payload & !kind::INDEX == kind::STEP);
         if let Some(event) = self.world.on_event(event, kernel) {
@@ -94,22 +95,24 @@ impl kernel::Actors for Running {
     }
 }
 
-/// How much simulated time passes between two reports of progress.
+/// The number of progress reports per run.
 const PROGRESS_STEPS: u64 = 200;
 
 /// Runs a plan once.
 ///
 /// # Errors
-/// The plan does not hold together, which the loader should have found.
+///
+/// Returns an error if the plan is inconsistent, which the loader should have detected.
 pub fn run(name: &str, plan: &Arc<Plan>, options: RunOptions<'_>) -> Result<RunResult, BuildError> {
     run_observed(name, plan, options, ()).map(|(result, ())| result)
 }
 
-/// Runs a plan twice more, recording every event, and tells in words where the runs first differ; `None`
-/// if they do not.
+/// Runs a plan twice, recording every event, and describes where the runs first differ. Returns
+/// `None` if they are identical.
 ///
 /// # Errors
-/// As [`run`].
+///
+/// Fails under the same conditions as [`run`].
 pub fn first_difference(
     name: &str,
     plan: &Arc<Plan>,
@@ -202,7 +205,7 @@ fn run_observed<O: Observer>(
     if let Some(look) = &mut options.at_end {
         look(&running.world);
     }
-    // Whoever keeps the frames learns that there will be no more of them.
+    // Dropping the capture signals that no more frames will follow.
     drop(running.world.net.set_capture(None));
     let (end, missing) = (at, end.since(at));
     let Running { world, mut director, mut watch } = running;
@@ -217,7 +220,7 @@ fn run_observed<O: Observer>(
     watch.timeline.add_notes(&mut crew);
     let Readings { measures, labels, mut series, histograms, remarks, impact } =
         watch.measuring.end(end, occurrences, &world.net.totals(), &mut crew.all);
-    // Conditions about stretches of time ask them once more.
+    // Conditions on intervals still need to query the collectors.
     watch.measuring.watchers = Watchers::new(crew.all, false);
     let measures: Vec<_> = measures
         .into_values()
@@ -268,7 +271,7 @@ fn run_observed<O: Observer>(
     Ok((result, observer))
 }
 
-/// A run that somebody traces.
+/// A run with tracers attached.
 struct TracedRun<'a, 't> {
     running: &'a mut Running,
     tracers: &'a mut [&'t mut dyn Tracer],
@@ -288,7 +291,8 @@ impl kernel::Actors for TracedRun<'_, '_> {
         self.running.dispatch(event, kernel);
         let Some(incidents) = &mut self.running.watch.timeline.incidents else { return };
         let postmarks = self.running.world.net.postmarks();
-        // A host is known to have taken a packet only when it has answered; it has taken it before.
+        // The receipt of a packet is recorded only after the host has responded, so move it ahead
+        // of the response.
         postmarks.sort_by_key(|mark| !matches!(mark, Postmark::Taken { .. }));
         let line = TraceLine {
             dispatched: &Dispatched {

@@ -1,7 +1,8 @@
-//! Judging a condition over time: what was true when, held against when it must be.
+//! Evaluates a condition over time, by comparing when it was true with when it had to be.
 //!
-//! A condition is either a *level* (true or false at every moment: "the databases agree") or a series of
-//! *pulses* (each look-up is right or not). Both are collected while the run goes and judged at its end.
+//! A condition is either a *level*, which is true or false at every moment ("the databases agree"),
+//! or a series of *pulses* (each lookup is correct or not). Both are recorded during the run and
+//! evaluated at its end.
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Verdict;
@@ -11,23 +12,23 @@ use winstorm_scenario::metrics::Verdict;
 pub(super) enum Mode {
     Never,
     Always,
-    /// By the end of the stretch, then for so long.
+    /// The condition must hold by the end of the interval, and then for `stays`.
     Goal {
         stays: SimDuration,
     },
     Reach,
 }
 
-/// A condition's truth over time.
+/// The recorded values of a condition over time.
 #[derive(Clone, Debug)]
 pub(super) enum Truth {
-    /// Changes, from false at the start.
+    /// The changes of a level, which starts as `false`.
     Level(Vec<(SimTime, bool)>),
-    /// Per stretch (see [`Signal::stretches`]): what the pulses in it were.
+    /// A summary of the pulses in each interval of [`Signal::stretches`].
     Pulses(Vec<Pulses>),
 }
 
-/// Pulses within one stretch.
+/// A summary of the pulses within one interval.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pulses {
     pub good: u64,
@@ -41,7 +42,7 @@ pub(super) struct Pulses {
 }
 
 impl Pulses {
-    /// When the pulse was by which they fail, if they do.
+    /// Returns the time of the pulse that would violate an expectation with `mode`, if any.
     fn breaking(&self, mode: Mode) -> Option<SimTime> {
         match mode {
             Mode::Always => self.first_bad,
@@ -51,28 +52,29 @@ impl Pulses {
     }
 }
 
-/// A condition, when it must hold, and what was seen.
+/// The recorded history of a condition, with the intervals in which it must hold.
 #[derive(Clone, Debug)]
 pub(super) struct Signal {
     pub mode: Mode,
     pub stretches: Vec<(SimTime, SimTime)>,
     pub truth: Truth,
-    /// When there was nobody of whom a level could be true: from, until. It keeps its last truth meanwhile.
+    /// The intervals (from, until) in which a level had no subject. The level keeps its last value
+    /// during them.
     nobody: Vec<(SimTime, SimTime)>,
-    /// What made a level true or false, by time.
+    /// The cause of each change of a level, by time.
     causes: Vec<(SimTime, String)>,
-    /// What was found when it was not as it has to be, by time.
+    /// The state observed at each time when the level had the wrong value.
     found: Vec<(SimTime, String)>,
-    /// Whether pulses that do not come say something: an event that is not logged did not happen, but a
-    /// look-up that nobody makes might have gone either way.
+    /// Whether the absence of pulses is informative. An event that is not logged did not occur, but
+    /// a lookup that is never made could have had either result.
     pub silence_counts: bool,
 }
 
-/// Causes kept of one condition; one that changes more often says less about each time.
+/// The maximum number of causes kept per condition. Later changes are reported without a cause.
 const CAUSES_MAX: usize = 1000;
-/// What is said of `owner-of GROUP` where nothing can be said.
+/// The verdict detail for a target such as `owner-of GROUP` that matches no host.
 const NOBODY: &str = "there was nobody of whom it could be so";
-/// What is said of a goal that nobody had to reach; the time of the start follows.
+/// The verdict detail for a goal that held from the outset. The start time is appended.
 pub(super) const HELD_ALREADY: &str = "held already when the clock started";
 
 /// A verdict with its reason.
@@ -93,12 +95,12 @@ impl Signal {
         Signal { mode, stretches, truth, nobody, causes, found, silence_counts: false }
     }
 
-    /// Pulses of which none is news too.
+    /// Creates a pulse signal for which the absence of pulses is informative.
     pub(super) fn events(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
         Signal { silence_counts: true, ..Signal::pulses(mode, stretches) }
     }
 
-    /// The truth at the start; until somebody is there of whom it could be true, nobody is.
+    /// Sets the initial value of a level. `None` means that the condition has no subject yet.
     pub(super) fn set_first(&mut self, value: Option<bool>) {
         match value {
             Some(value) => self.set(SimTime::ZERO, value),
@@ -106,7 +108,7 @@ impl Signal {
         }
     }
 
-    /// There is nobody of whom it could be true from `now` on, until the next `set`.
+    /// Records that the condition has no subject from `now` until the next `set`.
     pub(super) fn nobody_there(&mut self, now: SimTime) {
         if matches!(self.truth, Truth::Level(_))
             && self.nobody.last().is_none_or(|&(_, until)| until != SimTime::MAX)
@@ -115,7 +117,7 @@ impl Signal {
         }
     }
 
-    /// The truth at `now`, and until the next call, with what made it so if that is news.
+    /// Sets the level from `now` on, and records `cause` if the value changed.
     pub(super) fn set_by(&mut self, now: SimTime, value: bool, cause: impl FnOnce() -> String) {
         self.set(now, value);
         if let Truth::Level(changes) = &self.truth
@@ -127,13 +129,13 @@ impl Signal {
         }
     }
 
-    /// What happened then, to be added to a sentence.
+    /// Returns the cause of the change at `at` as a suffix for a message, or an empty string.
     fn cause(&self, at: SimTime) -> String {
         let found = self.causes.binary_search_by_key(&at, |&(time, _)| time);
         found.map_or(String::new(), |place| format!(" ({})", self.causes[place].1))
     }
 
-    /// Notes what is found at `at` if a level is not what it has to be then.
+    /// Records the observed state at `at` if the level has the wrong value.
     pub(super) fn note(&mut self, at: SimTime, found: impl FnOnce() -> Option<String>) {
         let Truth::Level(changes) = &self.truth else { return };
         let wanted = self.mode != Mode::Never;
@@ -144,7 +146,7 @@ impl Signal {
         }
     }
 
-    /// The same, if it has just become so.
+    /// Records the observed state if the level has just changed to the wrong value.
     pub(super) fn note_change(&mut self, now: SimTime, found: impl FnOnce() -> Option<String>) {
         if let Truth::Level(changes) = &self.truth
             && changes.last().is_some_and(|&(at, _)| at == now)
@@ -153,13 +155,13 @@ impl Signal {
         }
     }
 
-    /// What was found then, to be added to a sentence.
+    /// Returns the state observed at `at` as a suffix for a message, or an empty string.
     fn found(&self, at: SimTime) -> String {
         let found = self.found.iter().rev().find(|(time, _)| *time == at);
         found.map_or(String::new(), |(_, found)| format!(": {found}"))
     }
 
-    /// The truth at `now`, and until the next call.
+    /// Sets the level from `now` until the next call.
     pub(super) fn set(&mut self, now: SimTime, value: bool) {
         if let Some((_, until)) = self.nobody.last_mut().filter(|(_, until)| *until == SimTime::MAX)
         {
@@ -168,7 +170,7 @@ impl Signal {
         if let Truth::Level(changes) = &mut self.truth
             && changes.last().is_some_and(|&(_, last)| last) != value
         {
-            // Several changes at one moment are one: what counts is what it came to.
+            // Merge changes at the same instant: only the final value counts.
             match changes.last() {
                 Some(last) if last.0 == now => _ = changes.pop(),
                 _ => changes.push((now, value)),
@@ -176,7 +178,7 @@ impl Signal {
         }
     }
 
-    /// It begins only now: nothing that was before counts.
+    /// Replaces the intervals with `stretch` and discards earlier pulses.
     pub(super) fn restart(&mut self, stretch: (SimTime, SimTime)) {
         if let Truth::Pulses(pulses) = &mut self.truth {
             *pulses = vec![Pulses::default()];
@@ -184,13 +186,13 @@ impl Signal {
         self.stretches = vec![stretch];
     }
 
-    /// Whether a verdict may name the pulse of this moment as that which broke it.
+    /// Returns whether a verdict could cite the pulse at `now` as the violation.
     pub(super) fn may_name(&self, now: SimTime) -> bool {
         let Truth::Pulses(pulses) = &self.truth else { return false };
         pulses.iter().any(|pulses| pulses.breaking(self.mode) == Some(now))
     }
 
-    /// One pulse.
+    /// Records a pulse in every interval that contains `now`.
     pub(super) fn pulse(&mut self, now: SimTime, good: bool) {
         let stays = match self.mode {
             Mode::Goal { stays } => stays,
@@ -215,8 +217,8 @@ impl Signal {
         }
     }
 
-    /// What is said of a goal that was reached, if nobody looked whether it stayed so: for more than half of
-    /// the time that it has to.
+    /// Returns the detail for a goal that was reached but then went unobserved for more than half
+    /// of the time for which it had to hold.
     fn silence(&self, pulses: &Pulses, end: SimTime) -> Option<String> {
         let Mode::Goal { stays } = self.mode else { return None };
         if self.silence_counts {
@@ -266,7 +268,8 @@ impl Signal {
         }
     }
 
-    /// When it failed first, if it did, and what was found then.
+    /// Returns the time of the first violation and the state observed then, or `None` if the
+    /// condition did not fail.
     pub(super) fn broken(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
         let i =
             (0..self.stretches.len()).find(|&i| self.judge_stretch(i, end).0 == Verdict::Fail)?;
@@ -277,7 +280,7 @@ impl Signal {
             (Truth::Level(changes), Mode::Always | Mode::Never) => {
                 held(changes, self.mode == Mode::Never, from, until).next().map(|run| run.0)
             }
-            // Reached in time, and broken too soon.
+            // The goal was reached in time, but did not hold long enough.
             (Truth::Level(changes), _) => {
                 held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
             }
@@ -287,7 +290,7 @@ impl Signal {
         Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))
     }
 
-    /// The verdict at the end of the run: the worst of its stretches that could be judged.
+    /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
     pub(super) fn judge(&self, end: SimTime) -> Judged {
         if self.stretches.is_empty() {
             return (Verdict::NotJudged, "the moment it refers to never came".into());
@@ -307,7 +310,7 @@ impl Signal {
     }
 }
 
-/// Runs of truth within a stretch: (from, until), clipped to it.
+/// Returns the spans (from, until) in which the level equals `value`, clipped to `from..=until`.
 fn held(
     changes: &[(SimTime, bool)],
     value: bool,
@@ -320,7 +323,7 @@ fn held(
         .zip(nexts)
         .filter(move |((_, v), _)| *v == value)
         .map(move |((at, _), next)| (at.max(from), next.min(until)))
-        // A run that ends where the stretch begins does not reach into it.
+        // A span that ends where the interval begins does not overlap it.
         .filter(move |&(a, b)| a < b || (a == b && a == until && from <= a))
 }
 
@@ -346,7 +349,7 @@ impl Signal {
             start = back;
         }
         if let (Some(&(since, SimTime::MAX)), Mode::Goal { .. }) = (self.nobody.last(), self.mode) {
-            // Nobody came back to show that it stayed so.
+            // The subject never returned, so nothing shows that the goal kept holding.
             ended = changes.to_vec();
             ended.push((since, false));
             changes = &ended;
@@ -396,7 +399,7 @@ impl Signal {
         }
     }
 
-    /// Why a goal was not reached: it never was so in time, or did not stay so.
+    /// Describes why a goal failed: it was not reached in time, or did not hold long enough.
     fn not_reached(
         &self,
         changes: &[(SimTime, bool)],
@@ -496,7 +499,7 @@ mod tests {
     #[test]
     fn while_nobody_is_there_a_condition_is_neither_broken_nor_reached() {
         use Verdict::{Fail, NotJudged, Pass};
-        // Nobody from 0 to 10, from 50 to 60, and from 90 on.
+        // No subject from 0 to 10, from 50 to 60, and from 90 on.
         let run = |mode, from, until| {
             let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
             signal.set(at(0), false);

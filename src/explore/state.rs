@@ -1,4 +1,5 @@
-//! The state of hosts at a moment: what any host has, and what each protocol adds.
+//! Tabulates the state of hosts at one time: the state common to all hosts, and that of each
+//! protocol.
 
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{StateHead, StateTable, StateTables};
@@ -9,7 +10,7 @@ use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
 const HOSTS: StateHead = ("hosts", &["state", "subnet", "address"]);
 const QUEUES: StateHead = ("queues", &["processor", "changes", "queries", "stream segments"]);
 
-/// The tables of these hosts, in a world that has run until `at`.
+/// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
     let of_protocols = plan.plugins().iter().map(|protocol| protocol.watching.state);

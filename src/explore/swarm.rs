@@ -1,5 +1,5 @@
-//! A swarm in a run: which faults this seed has, whether each keeps to the budgets, and what follows for the
-//! verdicts.
+//! Applies a swarm to a run: which faults the seed enables, whether each stays within the budgets,
+//! and how that affects the verdicts.
 
 use std::collections::BTreeSet;
 use winstorm_base::{SimTime, Streams};
@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::{
 };
 use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 
-/// Takes out what this seed has not, and ends the rest when healing begins.
+/// Removes the occurrences that this seed does not enable, and ends the others at the healing time.
 pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
@@ -21,13 +21,14 @@ pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams)
     });
 }
 
-/// Holds faults against budgets when they are about to begin: only then is it known whom a role means.
+/// Checks each fault against the budgets just before it begins, because only then are dynamic
+/// targets known.
 pub(super) struct Budgets {
     families: Vec<String>,
-    /// Faults that have begun: since when their victims have had no rest, their ends, and the victims.
+    /// The faults that have begun: (start of their victims' uninterrupted outage, end, victims).
     lasting: Vec<(SimTime, SimTime, Vec<HostRef>)>,
     withheld: u64,
-    /// When a fault first went beyond which.
+    /// The time at which a budget was first exceeded, and that budget's description.
     beyond: Option<(SimTime, String)>,
 }
 
@@ -38,7 +39,8 @@ impl Budgets {
         Budgets { families: families.collect(), lasting: Vec::new(), withheld: 0, beyond: None }
     }
 
-    /// Whether an occurrence may begin. One that may not is over at once, and says why.
+    /// Returns whether the occurrence `next` may begin. A withheld occurrence is ended at once and
+    /// marked with the reason.
     pub fn admits(&mut self, next: &mut Occurrence, plan: &Plan, victims: Vec<HostRef>) -> bool {
         let Some(swarm) = plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty()) else {
             return true;
@@ -78,7 +80,8 @@ impl Budgets {
         true
     }
 
-    /// How often each family has struck, and what became of the budgets.
+    /// Returns the metrics of the swarm: the number of faults per family, and the effect of the
+    /// budgets.
     pub fn measures(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Measure> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
         let struck =
@@ -95,8 +98,8 @@ impl Budgets {
         families.chain(budget).collect()
     }
 
-    /// Beyond a budget nothing is promised but safety: what broke later, and is neither a rule nor a `never`,
-    /// is not judged.
+    /// Marks as inconclusive each failure that occurred after a budget was exceeded, except for
+    /// invariants and `never` expectations. Beyond a budget, only safety is promised.
     pub fn excuse(&self, expectations: &mut [ExpectationResult]) {
         let Some((since, _)) = self.beyond else { return };
         for one in expectations.iter_mut().filter(|one| one.kind != Expected::Never) {

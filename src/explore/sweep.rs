@@ -1,4 +1,5 @@
-//! A sweep: every combination of what varies, times every seed, each run as if it were the only one.
+//! Runs a sweep: every combination of varied values with every seed, each run independent of the
+//! others.
 
 use super::pool::{caught, in_order};
 use super::run::{RunOptions, run};
@@ -16,43 +17,49 @@ use winstorm_scenario::metrics::sweep::{
 };
 use winstorm_scenario::{Mistakes, Plan, SweepPlan};
 
-/// Which runs of a sweep are wanted, and how.
+/// The options that select and control the runs of a sweep.
 pub struct SweepOptions<'a> {
-    /// The scenario file as the reader names it.
+    /// The path of the scenario file, as the user gave it.
     pub scenario: &'a str,
-    /// What is set in every run.
+    /// The overrides applied to every run.
     pub overrides: &'a [String],
-    /// What is tried instead of what the file varies, as `path=value,value`.
+    /// Replacements for the values that the file varies, as `path=value,value`.
     pub varied: &'a [String],
-    /// The seeds, both ends included.
+    /// The range of seeds to run.
     pub seeds: RangeInclusive<u64>,
-    /// Only every n-th run, from the i-th on: `(i, n)`, counted from 1.
+    /// The shard `(i, n)`: only every n-th run is executed, starting with the i-th (counted from
+    /// 1).
     pub shard: Option<(u32, u32)>,
-    /// Of a sweep without `shard` that may end before its last seed: whether to, asked after each run. It
-    /// goes seed by seed then, and ends with one that all combinations have.
+    /// A predicate, called after each run, that ends an unsharded sweep before its last seed. If it
+    /// is set, the sweep proceeds seed by seed, and ends with a seed that every combination has
+    /// run.
     pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
-    /// How many threads.
+    /// The number of worker threads.
     pub threads: usize,
-    /// Whether to stop; runs under way are dropped then, those done are kept.
+    /// Returns whether to stop. Runs in progress are then discarded, and completed runs are kept.
     pub stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// Why a sweep could not begin or go on.
+/// An error that prevents a sweep from starting or continuing.
 #[derive(Debug, thiserror::Error)]
 pub enum SweepError {
-    /// A scenario file, or a file it names, is not any more what it was when it was checked.
+    /// The scenario file, or a file that it names, has changed since it was checked.
     #[error("{0}")]
     Changed(Mistakes),
-    /// The plan does not hold together, which the loader should have found.
+    /// The plan is inconsistent, which the loader should have detected.
     #[error("{0}")]
     Build(String),
 }
 
-/// Runs what is missing of a sweep that [`begin`] gave and that may have got runs since. `done` is told of
-/// each run: the sweep, whose last row it is, and the faults it had.
+/// Executes the missing runs of a sweep created by [`begin`], which may already contain some.
+///
+/// `done` is called after each run with the sweep, whose last row is that run, and the run's
+/// faults.
 ///
 /// # Errors
-/// [`SweepError`]; a run that fails its expectations, or in which the program does, is no error.
+///
+/// Returns a [`SweepError`] if a plan cannot be reloaded or built. A run that fails its
+/// expectations or panics is not an error.
 pub fn sweep(
     plan: &SweepPlan,
     options: &SweepOptions<'_>,
@@ -117,11 +124,12 @@ pub fn sweep(
     Ok(sweep)
 }
 
-/// Runs some seeds of one combination of a sweep that [`begin`] gave, one after the other until they end or
-/// it is stopped. `done` is as in [`sweep`].
+/// Runs a range of seeds of one combination sequentially, until all are done or the sweep is
+/// stopped. The sweep comes from [`begin`], and `done` is called as in [`sweep`].
 ///
 /// # Errors
-/// As there.
+///
+/// Fails under the same conditions as [`sweep`].
 pub fn sweep_block(
     plan: &SweepPlan,
     options: &SweepOptions<'_>,
@@ -150,10 +158,12 @@ fn faults_of(finished: &Finished) -> Vec<FaultSpan> {
     }
 }
 
-/// A sweep without runs: what will be run, with the digest of each expanded plan.
+/// Creates a sweep without any runs. It lists the combinations, each with the digest of its
+/// expanded plan.
 ///
 /// # Errors
-/// [`SweepError::Changed`].
+///
+/// Returns [`SweepError::Changed`] if the scenario has changed since it was checked.
 pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, SweepError> {
     let mut combinations = Vec::new();
     let mut expectations: Vec<String> = Vec::new();
@@ -201,12 +211,13 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
     Ok(sweep)
 }
 
-/// A digest of everything a plan says: of the text that shows all of its fields.
+/// Returns a digest of the plan's `Debug` text, which includes all of its fields.
 fn digest_of(plan: Plan) -> u64 {
     struct Folding(Digest, Vec<u8>);
     impl fmt::Write for Folding {
         fn write_str(&mut self, text: &str) -> fmt::Result {
-            // In pieces of one length: how the text comes in parts is nobody's promise.
+            // Hash fixed-size blocks, because the formatter does not guarantee how it splits the
+            // text.
             for &byte in text.as_bytes() {
                 self.1.push(byte);
                 if self.1.len() == 4096 {
@@ -218,7 +229,8 @@ fn digest_of(plan: Plan) -> u64 {
         }
     }
     let mut folding = Folding(Digest::default(), Vec::with_capacity(4096));
-    // Notes and files are named as this command did; they and comments change nothing.
+    // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
+    // affect a run.
     let (notes, files, story, text) = Default::default();
     let plan = Plan { notes, files, story, text, ..plan };
     write!(folding, "{plan:?}").expect("memory takes every text");
@@ -226,7 +238,8 @@ fn digest_of(plan: Plan) -> u64 {
     folding.0.value()
 }
 
-/// The plans of the combinations. Only the latest one is kept where jobs come combination by combination.
+/// A cache of the plans of the combinations. If jobs are ordered by combination, only the latest
+/// plan is kept.
 struct Plans<'a> {
     plan: &'a SweepPlan,
     keeps_all: bool,
@@ -248,7 +261,7 @@ impl Plans<'_> {
     }
 }
 
-/// One run; `None` if it was stopped.
+/// Executes one run. Returns `None` if the sweep was stopped.
 fn one(
     plans: &Plans<'_>,
     options: &SweepOptions<'_>,
@@ -276,7 +289,7 @@ fn one(
         true => sample(&result.series, &result.faults, plan.duration),
         false => Vec::new(),
     };
-    // What waits for its turn to become a row is as small as one.
+    // Drop the bulky parts, because the result may wait in a queue before it becomes a row.
     (result.series, result.histograms) = (Vec::new(), Vec::new());
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
     Ok(Some(Finished::Result(Box::new(result), lines)))

@@ -1,7 +1,9 @@
-//! Conditions that are counted over stretches of time, and those about a measure: judged at the end.
+//! Evaluates, at the end of a run, the conditions that count lookups over intervals and those on a
+//! metric.
 //!
-//! With `window`, each window is judged by itself. One in which no look-up ended says nothing: of what must
-//! always hold more than half of the windows have to be judged, or the whole is not.
+//! With `window`, each window is evaluated separately. A window in which no lookup ended is
+//! inconclusive. A condition that must always hold is inconclusive unless more than half of its
+//! windows could be evaluated.
 
 use super::signal::{Judged, Mode};
 use winstorm_base::figures::value as in_words;
@@ -11,28 +13,28 @@ use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Measure, Verdict, faults};
 use winstorm_scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
 
-/// Look-ups counted within a stretch.
+/// The lookup counts within one interval.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct CountedLookups {
-    /// What the condition limits: right answers, stale ones...
+    /// The lookups that the condition limits, such as correct or stale answers.
     hits: u64,
-    /// What that is a share of.
+    /// The total of which `hits` is a share.
     pub(super) all: u64,
-    /// Addresses that were given though whoever holds the name was down, where they do not count. Nobody
-    /// could have succeeded, and the verdict says how many they were.
+    /// The answers excluded from the total because the holder of the name was down. No lookup could
+    /// have succeeded then; the verdict reports their number.
     ghosts: u64,
-    /// When the count last came to keep to the condition, or not to.
+    /// The last time at which the counts started or stopped satisfying the condition.
     pub(super) turned: Option<SimTime>,
 }
 
 impl CountedLookups {
-    /// Whether what was counted keeps to the condition.
+    /// Returns whether the counts satisfy the condition.
     pub(super) fn holds(&self, tally: &Tally) -> bool {
         (tally.holds)(self.hits, self.all)
     }
 }
 
-/// A stretch cut into windows of this length; what is left over at its end belongs to the last one.
+/// Divides an interval into windows of length `window`. The last window includes the remainder.
 pub(super) fn windows_of(
     (from, until): (SimTime, SimTime),
     window: SimDuration,
@@ -42,8 +44,8 @@ pub(super) fn windows_of(
     (0..count).map(|i| (edge(i), edge(i + 1))).collect()
 }
 
-/// Counts a look-up in the stretches that it ended in; they stand in order. Returns whether a count has
-/// turned by it.
+/// Counts a lookup in each of the sorted intervals in which it ended. Returns whether that changed
+/// the outcome of any interval.
 pub(super) fn count(
     tally: &Tally,
     (client, at): (HostRef, SimTime),
@@ -59,7 +61,8 @@ pub(super) fn count(
     }
     let end = stretches.partition_point(|&(from, _)| from <= at);
     for (&(from, until), counted) in stretches[..end].iter().zip(&mut counted[..end]).rev() {
-        // A window is less than twice as long as it was asked for: those far before need no look.
+        // A window is shorter than twice the requested length, so earlier windows cannot contain
+        // `at`.
         if tally.window.is_some_and(|window| from + window * 2 < at) {
             break;
         }
@@ -76,10 +79,10 @@ pub(super) fn count(
     has_turned
 }
 
-/// A stretch, and what was counted in it.
+/// An interval and its lookup counts.
 type CountedStretch = ((SimTime, SimTime), CountedLookups);
 
-/// The verdict on what was counted. `Never` is turned round by the caller.
+/// Returns the verdict on the lookup counts. The caller inverts it for `Never`.
 pub(super) fn judge_tallies(
     tally: &Tally,
     mode: Mode,
@@ -105,7 +108,8 @@ pub(super) fn judge_tallies(
     let failing = seen.iter().find(|(_, t)| !t.holds(tally));
     let holding = seen.iter().find(|(_, t)| t.holds(tally));
     match (mode, failing, holding) {
-        // One window that holds reaches it; a goal is reached by its deadline.
+        // A single window that satisfies the condition is enough; for a goal, the windows end at
+        // its deadline.
         (Mode::Reach | Mode::Goal { .. }, _, Some(((from, _), t))) => {
             (Verdict::Pass, format!("{} from {from} on", text(t)))
         }
@@ -124,7 +128,8 @@ pub(super) fn judge_tallies(
     }
 }
 
-/// What windows without a look-up make of a verdict that is otherwise "pass"; see the top of the file.
+/// Adjusts a passing verdict for windows without lookups. The verdict becomes inconclusive if at
+/// least half of the windows are empty.
 pub(super) fn less_silence(
     (verdict, detail): Judged,
     mode: Mode,
@@ -140,7 +145,7 @@ pub(super) fn less_silence(
     (if silent * 2 >= all { Verdict::NotJudged } else { verdict }, detail)
 }
 
-/// The verdict on what was seen in stretches of time. `Never` is turned round by the caller.
+/// Returns the verdict on what was observed in `stretches`. The caller inverts it for `Never`.
 pub(super) fn judge_stretches(
     stretch: &Stretch,
     mode: Mode,
@@ -157,14 +162,14 @@ pub(super) fn judge_stretches(
     let Some(first) = looked.first() else {
         return (Verdict::NotJudged, "the run ended before that time".into());
     };
-    // One stretch decides: that reaches it, or that breaks it.
+    // A single interval decides the verdict, by either reaching or violating the condition.
     let decides = mode != Mode::Always;
     let (holds, seen) = looked.iter().find(|(holds, _)| *holds == decides).unwrap_or(first);
     (if *holds { Verdict::Pass } else { Verdict::Fail }, seen.clone())
 }
 
-/// When the first stretch failed: the earliest end with which it would have, or its own if more time could
-/// have mended it.
+/// Returns when the first failing interval failed: the earliest end at which it would have failed,
+/// or its actual end if more time could have satisfied the condition.
 pub(super) fn stretch_broken_at(
     stretch: &Stretch,
     wanted: bool,
@@ -185,7 +190,8 @@ pub(super) fn stretch_broken_at(
     Some(broken)
 }
 
-/// Whether what a measure says of its limits now is so for good: too much is, of what cannot fall.
+/// Returns whether the current outcome `holds` of a metric's limit can no longer change. For
+/// example, a metric that cannot decrease stays above an upper limit.
 pub(super) fn measure_is_final(
     Measured { definition, figure, limit, .. }: &Measured,
     holds: bool,
@@ -198,7 +204,7 @@ pub(super) fn measure_is_final(
     grows && limit.is_final(holds)
 }
 
-/// The verdict on a measure: what was measured, how much it is, and what was wanted.
+/// Returns the verdict on a metric, with a detail that gives its name, value and limits.
 pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure]) -> Judged {
     let &Measured { definition, ref name, ref figure, ref limit } = measured;
     let found = measures.iter().find(|m| m.name == *name);
@@ -210,7 +216,7 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
         (Some(measure), Figure::P90) => (measure.p90, "p90"),
         (Some(measure), Figure::P99) => (measure.p99, "p99"),
         (Some(measure), Figure::Max) => (measure.max, "largest"),
-        // Nothing of the kind was seen, and somebody looked.
+        // The metric was collected, but nothing of its kind occurred.
         (None, Figure::Count) => (0.0, "number of values"),
         (None, _) if counted => (0.0, ""),
         (None, _) => return (Verdict::NotJudged, "there was nothing to measure".into()),
@@ -218,7 +224,8 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
     let Limit { at_least, at_most } = limit;
     let holds = at_least.is_none_or(|low| value >= in_unit(low))
         && at_most.is_none_or(|high| value <= in_unit(high));
-    // What has not recovered takes longer than that: more than enough may be too much, and too little enough.
+    // Clients that have not recovered make the true value larger. An upper limit that holds may yet
+    // be exceeded, and a lower limit that fails may yet be met.
     let open = not_recovered(measured, measures);
     let verdict = match (holds, open > 0.0) {
         (true, true) if at_most.is_some() => Verdict::NotJudged,
@@ -252,7 +259,8 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
     (verdict, format!("{name}: {which}{said}, {wanted} {}{open}", bounds.join(" and ")))
 }
 
-/// Of the time until everybody had recovered from a fault: how many had not at the end of the run.
+/// If `name` is the recovery time of a fault, returns how many (client, name) pairs had not
+/// recovered at the end of the run. Returns 0 otherwise.
 fn not_recovered(Measured { definition, name, .. }: &Measured, measures: &[Measure]) -> f64 {
     let time = definition.filter(|definition| **definition == faults::RECOVER_TIME);
     let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
@@ -260,7 +268,7 @@ fn not_recovered(Measured { definition, name, .. }: &Measured, measures: &[Measu
     measures.iter().find(|measure| measure.name == count).map_or(0.0, |measure| measure.max)
 }
 
-/// A limit in the unit of measures: seconds, a number, per cent.
+/// Converts a limit to the unit of metrics: seconds, a count or a percentage.
 fn in_unit(value: LimitValue) -> f64 {
     match value {
         LimitValue::Duration(d) => d.as_secs_f64(),

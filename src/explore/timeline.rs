@@ -1,4 +1,4 @@
-//! The moments of a run that a reader wants to see, and its faults as they were.
+//! The timeline of a run: its notable events, and its faults as they occurred.
 
 use super::watchers::{WatcherCrew, WatchersNote};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,25 +11,27 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{Happening, LogEntry, What, World};
 
-/// Notable events kept; a storm has thousands of the same.
+/// The maximum number of notable events kept. A storm produces thousands of identical ones.
 pub(super) const NOTABLE_MAX: usize = 400;
-/// A step's line grows by its outcomes up to about so many bytes; a trace has them all.
+/// The approximate length in bytes beyond which no more outcomes are appended to a step's line. A
+/// trace has all outcomes.
 const STEP_TEXT_MAX: usize = 400;
 
-/// What is told of a run.
+/// The notable events of a run, and the incidents of the current event while tracing.
 #[derive(Default)]
 pub(super) struct Timeline {
     plan: Arc<Plan>,
     pub(super) notable: Vec<NotableEvent>,
     pub(super) notable_left_out: u64,
-    /// By step: its place among the notable moments, so that its outcome can be added.
+    /// The index of each step in `notable`, so that its outcome can be appended.
     steps_told: BTreeMap<StepRef, usize>,
-    /// While somebody traces: all that happened in this event, whether the timeline has room for it or not.
+    /// While tracing, every incident of the current event, including those omitted from the
+    /// timeline.
     pub(super) incidents: Option<Vec<Incident>>,
     pub(super) operator: ActorId,
-    /// Who has logged which event, and about which server.
+    /// The (host, event ID, server concerned) of each log entry seen so far.
     logged_by: BTreeSet<(HostRef, u16, Option<String>)>,
-    /// By host.
+    /// The current address of each host.
     address: Vec<Ipv4Addr>,
 }
 
@@ -39,7 +41,7 @@ impl Timeline {
         Timeline { plan, address, ..Timeline::default() }
     }
 
-    /// Takes what can happen to any host.
+    /// Records the host events that are not specific to a protocol.
     pub(super) fn happened(
         &mut self,
         happening: &Happening<'_>,
@@ -48,7 +50,7 @@ impl Timeline {
     ) {
         let (at, host) = (happening.at, HostRef(happening.host.0));
         match happening.what {
-            // One that gets its address later has none yet, whatever the plan says.
+            // A host that obtains its address later has none yet, regardless of the plan.
             What::Up => self.address[host.index()] = world.host(happening.host).address(),
             What::Moved => {
                 let new = world.host(happening.host).address();
@@ -77,7 +79,7 @@ impl Timeline {
         }
     }
 
-    /// Faults as they were, for shading.
+    /// Returns the spans of the faults that occurred, for shading in charts.
     pub(super) fn spans(
         &self,
         end: SimTime,
@@ -110,7 +112,8 @@ impl Timeline {
         }
     }
 
-    /// For a trace: a fault begins or ends. The timeline has its faults from [`Timeline::spans`].
+    /// Traces the start or end of a fault. The timeline gets its faults from [`Timeline::spans`]
+    /// instead.
     pub(super) fn fault_moment(
         &mut self,
         at: SimTime,
@@ -127,11 +130,11 @@ impl Timeline {
         }
     }
 
-    /// For a trace alone.
+    /// Adds an incident to the trace only. Does nothing unless tracing is on.
     pub(super) fn trace(&mut self, at: SimTime, actor: ActorId, saying: impl FnOnce() -> Saying) {
         let Some(incidents) = &mut self.incidents else { return };
         let (kind, says, about) = saying();
-        // What any host can do, a protocol may tell of its own servers.
+        // Skip duplicates: a protocol may describe a generic host event for its own servers too.
         if !incidents.iter().rev().take(8).any(|known| known.actor == actor && known.says == says) {
             incidents.push(Incident { at, actor, kind, says, about });
         }
@@ -141,7 +144,7 @@ impl Timeline {
         self.note_if(true, at, host, what);
     }
 
-    /// A moment for the timeline, or for a trace alone.
+    /// Adds an event to the trace, and also to the timeline if `is_news`.
     fn note_if(&mut self, is_news: bool, at: SimTime, host: HostRef, what: String) {
         self.trace_note(at, host, &what);
         if is_news {
@@ -150,12 +153,12 @@ impl Timeline {
         }
     }
 
-    /// A moment for a trace alone.
+    /// Adds a notable event to the trace only.
     pub(super) fn trace_note(&mut self, at: SimTime, host: HostRef, what: &str) {
         self.trace(at, ActorId(host.0), || (IncidentKind::Notable, what.into(), Vec::new()));
     }
 
-    /// The run is over: what watchers have said takes its place among the other moments.
+    /// Merges the collectors' notes into the timeline at the end of the run.
     pub(super) fn add_notes(&mut self, crew: &mut WatcherCrew) {
         let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
         let mut all = Vec::new();
@@ -178,14 +181,14 @@ impl Timeline {
         self.notable_left_out += crew.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
-    /// What an operator or user has done, in words.
+    /// Records that a step was executed, with the description `what`.
     pub(super) fn stepped(&mut self, at: SimTime, step: StepRef, what: String) {
         self.trace(at, self.operator, || (IncidentKind::Step, what.clone(), Vec::new()));
         self.steps_told.insert(step, self.notable.len());
         self.tell(NotableEvent { at, who: "operator".into(), what, by: By::Step });
     }
 
-    /// What came of a step, learnt later.
+    /// Appends an outcome that became known later to the line of `step`.
     pub(super) fn came_of(&mut self, at: SimTime, step: StepRef, outcome: &str) {
         let Some(&place) = self.steps_told.get(&step) else { return };
         let says = format!("of `{}`: {outcome}", self.notable[place].what);
@@ -197,10 +200,10 @@ impl Timeline {
         }
     }
 
-    /// Every moment worth telling goes through here: into the timeline, from which summary, page, charts and
-    /// JSON have it.
+    /// Appends an event to the timeline, from which the summary, report page, charts and JSON are
+    /// generated.
     fn tell(&mut self, moment: NotableEvent) {
-        // Steps are as many as the scenario has, and never left out.
+        // The scenario bounds the number of steps, so they are never omitted.
         match moment.by == By::Step || self.notable.len() < NOTABLE_MAX + self.steps_told.len() {
             true => self.notable.push(moment),
             false => self.notable_left_out += 1,

@@ -1,22 +1,24 @@
-//! Tracing a run: each event with its messages and with what came of it, in words. Nothing flows back.
+//! Traces a run: each event with its messages and consequences, as text. Tracing never affects the
+//! run.
 
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::Incident;
 use winstorm_sim::net::Postmark;
 use winstorm_sim::trace::Dispatched;
 
-/// Who is shown the events of a run.
+/// Receives the events of a run.
 pub trait Tracer {
-    /// Before the run: the names of all actors, hosts first, and when each occurrence of a fault will begin
-    /// and end.
+    /// Called before the run with the names of all actors (hosts first) and the start and end of
+    /// each fault occurrence.
     fn begin(&mut self, _actors: &[String], _faults: &[(SimTime, Option<SimTime>)]) {}
 
-    /// Whether it wants the events of this moment. While nobody does, nothing is put into words.
+    /// Returns whether the tracer wants the events at the given time. No text is generated while no
+    /// tracer does.
     fn wants(&mut self, _now: SimTime) -> bool {
         true
     }
 
-    /// An event was dispatched.
+    /// Called after an event has been dispatched.
     fn line(&mut self, line: &TraceLine<'_>);
 }
 
@@ -26,22 +28,22 @@ impl<F: FnMut(&TraceLine<'_>)> Tracer for F {
     }
 }
 
-/// A dispatched event with names instead of numbers.
+/// A dispatched event, with its actors resolved to names.
 pub struct TraceLine<'a> {
-    /// The event and what it caused.
+    /// The event and the events that it scheduled.
     pub dispatched: &'a Dispatched,
-    /// Whose event it is.
+    /// The name of the actor that received the event.
     pub target: &'a str,
-    /// Who caused it.
+    /// The name of the actor that caused the event.
     pub cause: &'a str,
-    /// What happened to messages: first those that were taken.
+    /// The packet events of this event, with receptions first.
     pub postmarks: &'a [Postmark],
-    /// What else happened, the lines of the timeline among it.
+    /// All other incidents of this event, including the lines of the timeline.
     pub incidents: &'a [Incident],
 }
 
 impl TraceLine<'_> {
-    /// The message that a host acts on in this event.
+    /// Returns the number of the message that `host` acts on in this event, if any.
     pub fn taken_by(&self, host: ActorId) -> Option<u64> {
         self.postmarks.iter().find_map(|mark| match *mark {
             Postmark::Taken { message, by } if by == host => Some(message),

@@ -1,5 +1,5 @@
-//! Watching a run: who is told what happened, and who what witnesses make of it. Nothing flows back into the
-//! run.
+//! Dispatches the events of a run, and the findings of the oracles, to the observers. Observers
+//! never affect the run.
 
 use super::director::Director;
 use super::judge::Judge;
@@ -14,24 +14,25 @@ use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::{Audience, Ended, HostRef, Narrator, Occurrence, Plan, View, Witness};
 use winstorm_sim::{Happening, What, World};
 
-/// How many occurrences are looked at, from the latest back, to find the one that still lasts.
+/// The maximum number of fault occurrences searched, from the latest backwards, for one that is
+/// still active.
 const OVERLAPS_MAX: usize = 64;
 
-/// What watches a run.
+/// All observers of a run.
 pub(super) struct Watch {
     plan: Arc<Plan>,
     witnesses: Vec<Box<dyn Witness>>,
-    /// Nobody, unless somebody traces.
+    /// The event formatters; empty unless tracing is on.
     pub(super) narrators: Vec<Box<dyn Narrator>>,
     pub(super) measuring: Measuring,
     pub(super) timeline: Timeline,
     pub(super) probes: Probes,
-    /// Empty, unless somebody draws.
+    /// The lane recorder; empty unless lanes were requested.
     pub(super) lanes: LaneRecorder,
     pub(super) judge: Judge,
 }
 
-/// The witnesses that a plan needs.
+/// Creates the oracles that `plan` needs.
 pub(super) fn witnesses(plan: &Arc<Plan>) -> Vec<Box<dyn Witness>> {
     plan.plugins().iter().filter_map(|protocol| (protocol.watching.witness)(plan)).collect()
 }
@@ -50,7 +51,7 @@ impl Watch {
         }
     }
 
-    /// Shows the judge how things are.
+    /// Calls `act` with the evaluator and a view of the current state.
     pub(super) fn judging<T>(
         &mut self,
         world: &World,
@@ -61,7 +62,8 @@ impl Watch {
         act(&mut self.judge, &View { plan: &self.plan, world, witnesses, watchers })
     }
 
-    /// Passes on what an event has brought; `worked` is the host whose processor it was an event of.
+    /// Dispatches the host events of one kernel event. `worked` is the host, if the kernel event
+    /// came from its processor.
     pub(super) fn take_note(
         &mut self,
         now: SimTime,
@@ -83,7 +85,7 @@ impl Watch {
         self.hear(now, director, |witness, out| witness.settled(now, worked, world, out));
     }
 
-    /// The run is over: rules that witnesses saw broken.
+    /// Ends the run and returns the invariant violations that the oracles found.
     pub(super) fn end(
         &mut self,
         end: SimTime,
@@ -107,7 +109,7 @@ impl Watch {
     }
 }
 
-/// Who hears the witnesses.
+/// Forwards the findings of the oracles to the other observers.
 struct Hearing<'a> {
     at: SimTime,
     director: &'a mut Director,

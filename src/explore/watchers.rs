@@ -1,8 +1,9 @@
-//! The watchers of a run, at home or on a thread of their own.
+//! Runs the metric collectors of a run, either inline or on a worker thread.
 //!
-//! While nobody asks what they know, they are sent away, and what happens follows them in batches. Whoever
-//! asks calls them home, and they first hear all that they have missed. So they hear the same in the same
-//! order wherever they are, and a run cannot tell; one whose conditions ask all the time keeps them at home.
+//! While nothing queries the collectors, they move to a worker thread and receive events in
+//! batches. A query moves them back, after they have processed all pending events. They therefore
+//! see the same events in the same order on either thread, and the result is the same. A run whose
+//! conditions query them constantly keeps them inline.
 
 use super::timeline::NOTABLE_MAX;
 use std::cell::{Cell, OnceCell, RefCell};
@@ -13,21 +14,23 @@ use winstorm_scenario::HostRef;
 use winstorm_scenario::metrics::Watcher;
 use winstorm_sim::{Happening, Happenings};
 
-/// Happenings that travel together: enough to be worth waking a thread, few enough to stay in the cache.
+/// The number of events per batch: enough to justify waking a thread, and few enough to stay in the
+/// CPU cache.
 const BATCH: usize = 4096;
-/// Batches that may wait. Beyond them the run does: a pull of thirty thousand records fits.
+/// The maximum number of queued batches, beyond which the run blocks. A replication pull of thirty
+/// thousand records fits.
 const BATCHES_MAX: usize = 32;
 
-/// What a watcher has for the timeline.
+/// A collector's note for the timeline.
 pub(super) struct WatchersNote {
-    /// How many other moments were told before it.
+    /// The number of other timeline events that precede this note.
     pub place: usize,
     pub at: SimTime,
     pub host: HostRef,
     pub text: String,
 }
 
-/// The watchers, and what they have said.
+/// The collectors and the notes that they have produced.
 #[derive(Default)]
 pub(super) struct WatcherCrew {
     pub all: Vec<Box<dyn Watcher>>,
@@ -35,19 +38,19 @@ pub(super) struct WatcherCrew {
     pub notes_left_out: u64,
 }
 
-/// The watchers, wherever they are.
+/// The collectors of a run, on whichever thread they currently are.
 pub(super) struct Watchers {
     home: OnceCell<WatcherCrew>,
     away: RefCell<Option<CrewAway>>,
     may_leave: bool,
-    /// Happenings since somebody has asked for them.
+    /// The number of events since the collectors were last queried.
     unasked: Cell<usize>,
 }
 
 struct CrewAway {
     batch: HappeningBatch,
     to: SyncSender<HappeningBatch>,
-    /// Batches come back empty, for their memory.
+    /// Returns processed batches, so that their memory can be reused.
     spare: Receiver<HappeningBatch>,
     thread: JoinHandle<WatcherCrew>,
 }
@@ -55,7 +58,7 @@ struct CrewAway {
 #[derive(Default)]
 struct HappeningBatch {
     happenings: Happenings,
-    /// Beside each, its [`WatchersNote::place`].
+    /// The [`WatchersNote::place`] for each event.
     places: Vec<u32>,
 }
 
@@ -65,8 +68,8 @@ impl Watchers {
         Watchers { home, away: RefCell::default(), may_leave, unasked: Cell::default() }
     }
 
-    /// Takes a happening that follows so many moments of the timeline. `trace` is given what they say of it,
-    /// as long as they are at home.
+    /// Passes an event to the collectors. `place` is the current length of the timeline. `trace`
+    /// receives their notes, but only while they run inline.
     #[inline]
     pub(super) fn hear(
         &mut self,
@@ -79,7 +82,8 @@ impl Watchers {
             away.batch.places.push(place as u32);
             if away.batch.places.len() == BATCH {
                 let next = away.spare.try_recv().unwrap_or_default();
-                // If the thread has ended, that was a panic, which comes home with it.
+                // The send fails only if the worker has panicked, and joining it propagates the
+                // panic.
                 let _ = away.to.send(std::mem::replace(&mut away.batch, next));
             }
         } else if let Some(crew) = self.home.get_mut() {
@@ -90,13 +94,14 @@ impl Watchers {
         }
     }
 
-    /// They are at home now, and have heard everything.
+    /// Moves the collectors back to this thread once they have processed every event, and returns
+    /// them.
     pub(super) fn call_home(&self) -> &WatcherCrew {
         self.unasked.set(0);
         self.home.get_or_init(|| self.away.take().map(CrewAway::join).unwrap_or_default())
     }
 
-    /// The same for good.
+    /// Waits for the collectors to process every event, and takes them out.
     pub(super) fn dismiss(&mut self) -> WatcherCrew {
         self.call_home();
         self.home.take().unwrap_or_default()
@@ -150,7 +155,7 @@ mod tests {
     use winstorm_scenario::metrics::Readings;
     use winstorm_sim::{HostId, What};
 
-    /// When each happening was, and on which thread it was heard.
+    /// A collector that records the time of each event and the thread that received it.
     #[derive(Default)]
     struct Diary(Vec<(SimTime, ThreadId)>);
 
@@ -167,7 +172,7 @@ mod tests {
         &(&*crew.all[0] as &dyn Any).downcast_ref::<Diary>().expect("the only one").0
     }
 
-    /// How many of 100,000 happenings are heard on another thread.
+    /// Returns how many of 100,000 events are processed on the worker thread.
     fn heard_away(may_leave: bool, asked_every: u64) -> usize {
         let mut watchers = Watchers::new(vec![Box::<Diary>::default()], may_leave);
         for n in 1..=100_000 {

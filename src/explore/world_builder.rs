@@ -1,4 +1,4 @@
-//! From a plan to a world: every part of the plan becomes a part of the network or a host.
+//! Builds a world from a plan: every part of the plan becomes a part of the network or of a host.
 
 use thiserror::Error;
 use winstorm_base::Streams;
@@ -9,23 +9,24 @@ use winstorm_sim::net::{Network, TopologyError};
 use winstorm_sim::{HostSpec, SystemSpec, World};
 use winstorm_wire::NameError;
 
-/// Why a plan cannot be built. The loader has checked all of it, so this is a fault of the program.
+/// An error in building a world. The loader has validated the plan, so this indicates a bug in
+/// winstorm.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum BuildError {
-    /// The network refuses a part.
+    /// The network rejected a subnet, router, link or host.
     #[error("{name}: {error}")]
     Network {
-        /// The subnet, router, link or host.
+        /// The name of the subnet, router, link or host.
         name: String,
-        /// Why.
+        /// The reason for the rejection.
         error: TopologyError,
     },
-    /// A computer's or domain's name is no NetBIOS name.
+    /// A computer or domain name is not a valid NetBIOS name.
     #[error(transparent)]
     Name(#[from] NameError),
 }
 
-/// A world ready to run.
+/// A world that is ready to run, with its kernel.
 pub(super) struct Built {
     pub kernel: Kernel,
     pub world: World,
@@ -89,14 +90,14 @@ fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
     move |error| BuildError::Network { name: name.to_string(), error }
 }
 
-/// Installs the services that start first, or the others.
+/// Installs the services that start first (if `first`), or the remaining ones.
 fn install(plan: &Plan, first: bool, raw: &mut RawWorld<'_>) {
     for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
         one.hosts.iter().for_each(|&host| (one.what.install)(plan, host, raw.world, raw.sched));
     }
 }
 
-/// A host in its place, with its clock.
+/// Returns the specification of a host, drawing the offset and drift of its clock.
 fn machine(plan: &Plan, host: &HostPlan, streams: Streams) -> HostSpec {
     let clock = plan.groups[host.group.index()].clock;
     let mut stream = streams.stream(&format!("host/{}/clock", host.name));
@@ -107,7 +108,7 @@ fn machine(plan: &Plan, host: &HostPlan, streams: Streams) -> HostSpec {
     HostSpec { subnet: host.subnet, address: host.address, clock }
 }
 
-/// Its further adapters, its registry and its programs.
+/// Returns the specification of a host's additional adapters, registry and programs.
 fn system(plan: &Plan, host: HostRef) -> SystemSpec {
     let (group, mut registry) = (plan.group_of(host), Registry::with_hives());
     for file in &group.registry {

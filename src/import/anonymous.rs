@@ -1,7 +1,8 @@
-//! `--anonymous`: other names and addresses, so that a scenario can be shown to strangers.
+//! Implements `--anonymous`, which replaces names and addresses so that a scenario can be shared.
 //!
-//! It acts on the facts, before anything is written from them: no comment or message can show what it
-//! never saw. Every field of every fact is named here, so a new one does not compile until it is judged.
+//! Anonymization acts on the facts before anything is written from them, so no comment or message
+//! can reveal an original value. Every field of every fact is listed here, so a new field does not
+//! compile until it is classified.
 
 mod addresses;
 mod names;
@@ -16,8 +17,11 @@ use winstorm_base::Prefix;
 use winstorm_netbios::wire::lmhosts::{LmhostsKeywords, LmhostsMapping};
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
-/// Replaces names, addresses and the names of files, alike in all exports; of quoted lines only the shape
-/// is left. Suffixes, times, counts, the last 16 bits of addresses and the last digits of names stay.
+/// Replaces names, addresses and file names consistently across all exports, and reduces quoted
+/// lines to their shape.
+///
+/// Suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names are
+/// kept.
 pub fn disguise(exports: &mut [Export]) {
     let (addresses, files) = Default::default();
     let mut masks = Masks { is_learning: true, names: Pseudonyms::new(), addresses, files };
@@ -28,19 +32,21 @@ pub fn disguise(exports: &mut [Export]) {
 }
 
 struct Masks {
-    /// The first pass only looks, so that nothing real is given to something else.
+    /// Whether this is the first pass, which only collects the real values so that none is used as
+    /// a replacement.
     is_learning: bool,
     names: Pseudonyms,
     addresses: Renumbering,
     files: BTreeMap<Arc<str>, Arc<str>>,
 }
 
-/// What may tell whose network it is.
+/// Data that could identify the network.
 trait Telltale {
     fn hide(&mut self, masks: &mut Masks);
 }
 
-/// For each type: the fields that are hidden; those that stay.
+/// Implements the trait for structs. For each type, the fields before the semicolon are anonymized
+/// and those after it are kept.
 macro_rules! telltale {
     ($($type:ident { $($hidden:ident)* ; $($kept:ident)* })*) => {$(
         impl Telltale for $type {
@@ -81,7 +87,7 @@ impl Telltale for String {
     }
 }
 
-/// Letters in the code page. A byte that is none stays.
+/// Anonymizes the bytes that are letters or digits in the code page, and keeps all others.
 impl Telltale for [u8] {
     fn hide(&mut self, masks: &mut Masks) {
         let page = CodePage::current();
@@ -133,7 +139,7 @@ impl Telltale for Prefix {
     }
 }
 
-/// The name of a file.
+/// Anonymizes a file name.
 impl Telltale for Arc<str> {
     fn hide(&mut self, masks: &mut Masks) {
         if !masks.is_learning {

@@ -1,6 +1,7 @@
-//! What exports say, as plain data: every fact with the file and line that it is from.
+//! The contents of exports as plain data, with the file and line of every fact.
 //!
-//! Nothing is merged, weighed or filled in here: `None` is "the export does not say".
+//! Nothing is merged, weighed or filled in here. `None` means that the export does not state the
+//! value.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,323 +13,329 @@ use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Everything that one export says.
+/// All facts from one export.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Export {
-    /// The file, as it was named.
+    /// The file name as the user gave it.
     pub file: Arc<str>,
-    /// What it was read as: "WINSDMP list".
+    /// The name of the detected format, such as "WINSDMP list".
     pub format: &'static str,
-    /// The WINS server whose database `records` are of.
+    /// The WINS server whose database `records` come from.
     pub database_of: Option<MachineRef>,
-    /// Name records.
+    /// The WINS name records.
     pub records: Vec<RecordFact>,
-    /// WINS servers, each once.
+    /// The WINS servers, without duplicates.
     pub servers: Vec<WinsServerFact>,
-    /// DHCP servers, each once.
+    /// The DHCP servers, without duplicates.
     pub dhcp: Vec<DhcpServerFact>,
-    /// The mappings of an LMHOSTS file, in order. Whose file it is, it does not say.
+    /// The mappings of an LMHOSTS file, in order. The file does not identify its host.
     pub lmhosts: Vec<(Cite, LmhostsMapping)>,
-    /// DNS zones, without reverse ones.
+    /// The forward DNS zones.
     pub zones: Vec<ZoneFact>,
-    /// Machines: their own settings, or what a browse list says of them.
+    /// The hosts, from their own settings or from a browse list.
     pub clients: Vec<ClientFact>,
-    /// Who was seen to ask for what, without the noise.
+    /// The observed lookups, excluding noise.
     pub lookups: Vec<LookupFact>,
-    /// What they were told; the owner is the WINS server that answered, if one did.
+    /// The answers to `lookups`. A record's owner is the WINS server that answered, if any.
     pub answers: Vec<RecordFact>,
-    /// What was guessed, left out or not understood, in the order of lines.
+    /// Warnings about what was guessed, left out or not understood, in line order.
     pub remarks: Vec<ExportRemark>,
 }
 
-/// Where a fact is from; shown as `dump.txt:12`.
+/// The source location of a fact, displayed as `dump.txt:12`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Cite {
-    /// The file.
+    /// The file name.
     pub file: Arc<str>,
-    /// Counted from 1; 0 for the file as a whole, and in files without lines.
+    /// The 1-based line number, or 0 for the file as a whole and for files without lines.
     pub line: u32,
 }
 
-/// A machine, as an export calls it.
+/// A host as identified by an export.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum MachineRef {
-    /// By its address.
+    /// The host's address.
     Address(Ipv4Addr),
-    /// By its name: in capitals, without backslashes and DNS domain.
+    /// The host's name in upper case, without leading backslashes or DNS domain.
     Name(String),
 }
 
-/// A record of a WINS database.
+/// A record from a WINS database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordFact {
-    /// Its first line.
+    /// The record's first line.
     pub at: Cite,
-    /// All 16 bytes.
+    /// The full 16-byte name.
     pub name: NetbiosName,
-    /// Usually none.
+    /// The NetBIOS scope, which is usually empty.
     pub scope: ScopeId,
-    /// Its type.
+    /// The record type.
     pub kind: NameKind,
-    /// Active, released or tombstone.
+    /// Whether the record is active, released or a tombstone.
     pub state: RecordState,
-    /// Whether an administrator entered it.
+    /// Whether the record is a static mapping that an administrator entered.
     pub is_static: bool,
-    /// Addresses of hosts: never 0.0.0.0 or 255.255.255.255, so a normal group may have none.
+    /// The host addresses. 0.0.0.0 and 255.255.255.255 are excluded, so a normal group may have
+    /// none.
     pub addresses: Vec<Ipv4Addr>,
-    /// The holder's node type.
+    /// The node type of the name's holder.
     pub node_type: Option<NodeType>,
-    /// The server that took the registration.
+    /// The server that accepted the registration.
     pub owner: Option<Ipv4Addr>,
-    /// The owner's version id.
+    /// The version ID that the owner assigned.
     pub version: Option<u64>,
-    /// When its state ends, where that is written in a way that is the same everywhere.
+    /// The time at which the current state expires, if the export gives it in a locale-independent
+    /// form.
     pub expires: Option<WallTime>,
 }
 
-/// A WINS server.
+/// The facts about a WINS server.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WinsServerFact {
-    /// Where it is named first.
+    /// The line that first mentions the server.
     pub at: Cite,
-    /// As [`MachineRef::Name`]. With neither name nor address it is the machine that the file is from.
+    /// The server's name, in the form of [`MachineRef::Name`]. If there is neither a name nor an
+    /// address, this is the host that the file came from.
     pub name: Option<String>,
-    /// Its address.
     pub address: Option<Ipv4Addr>,
-    /// Whether it is known to be Samba.
+    /// Whether the server is known to be Samba.
     pub is_samba: bool,
-    /// Whether it was seen to be asked, and never to answer.
+    /// Whether the server was seen to receive requests but never to answer.
     pub is_silent: bool,
-    /// Settings by their keys in a scenario's `wins` table: `renewal_interval`.
+    /// The settings, by their keys in a scenario's `wins` table, such as `renewal_interval`.
     pub settings: BTreeMap<&'static str, (Cite, SettingValue)>,
-    /// Replication partners, each once.
+    /// The replication partners, without duplicates.
     pub partners: Vec<PartnerFact>,
-    /// Owners whose records it does not pull.
+    /// The owners whose records the server does not pull.
     pub persona_non_grata: Vec<Ipv4Addr>,
 }
 
-/// The value of a setting.
+/// The value of a server or partner setting.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum SettingValue {
     /// On or off.
     Flag(bool),
     /// A count.
     Number(u64),
-    /// Whole seconds, more than none.
+    /// A positive duration in whole seconds.
     Time(SimDuration),
 }
 
 /// A replication partner.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartnerFact {
-    /// Where it is named first.
+    /// The line that first mentions the partner.
     pub at: Cite,
     /// The other server.
     pub partner: MachineRef,
-    /// If it is pulled from: settings by their keys in an entry of `pull_from`. `interval` is a time,
-    /// `at` the time since midnight.
+    /// The settings of a pull partner, by their keys in a `pull_from` entry, or `None` if this is
+    /// not a pull partner. `interval` is a duration, and `at` is the time since midnight.
     pub pull: Option<BTreeMap<&'static str, SettingValue>>,
-    /// If it is notified: settings by their keys in an entry of `push_to`.
+    /// The settings of a push partner, by their keys in a `push_to` entry, or `None` if this is not
+    /// a push partner.
     pub push: Option<BTreeMap<&'static str, SettingValue>>,
 }
 
-/// A DHCP server.
+/// The facts about a DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DhcpServerFact {
-    /// Where it is named first.
+    /// The line that first mentions the server.
     pub at: Cite,
-    /// Which machine it is.
+    /// The host that runs the server.
     pub server: Option<MachineRef>,
-    /// For all scopes that do not say otherwise.
+    /// The server-wide options, which apply unless a scope overrides them.
     pub options: OptionFacts,
-    /// Its scopes.
     pub scopes: Vec<ScopeFact>,
-    /// Its reservations; they may lie outside all scopes.
+    /// The reservations, which may lie outside all scopes.
     pub reservations: Vec<ReservationFact>,
 }
 
 /// A scope of a DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScopeFact {
-    /// Its first line.
+    /// The scope's first line.
     pub at: Cite,
-    /// Its subnet.
     pub subnet: Prefix,
-    /// What people call it.
+    /// The scope's display name.
     pub name: Option<String>,
-    /// Whether it gives out addresses.
+    /// Whether the scope leases addresses.
     pub active: bool,
-    /// First and last addresses that are given out, within the subnet; there may be no range.
+    /// The first and last address of each leased range within the subnet. May be empty.
     pub ranges: Vec<(Ipv4Addr, Ipv4Addr)>,
-    /// First and last addresses that are not.
+    /// The first and last address of each excluded range.
     pub excluded: Vec<(Ipv4Addr, Ipv4Addr)>,
-    /// What goes before the server's options.
+    /// The scope's options, which override the server's.
     pub options: OptionFacts,
 }
 
-/// An address that always goes to one machine. Its hardware address is of no use and is not kept.
+/// A DHCP reservation. The hardware address is not needed and not kept.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReservationFact {
-    /// Its first line.
+    /// The reservation's first line.
     pub at: Cite,
-    /// The address.
+    /// The reserved address.
     pub address: Ipv4Addr,
-    /// As [`MachineRef::Name`].
+    /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
-    /// What goes before the scope's options.
+    /// The reservation's options, which override the scope's.
     pub options: OptionFacts,
 }
 
-/// How a machine finds names: as DHCP tells it, or as it is set by hand.
+/// A host's name resolution settings, assigned by DHCP or configured by hand.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct OptionFacts {
-    /// Option 44, the primary first; empty for "none".
+    /// The WINS servers, primary first (option 44). An empty list means explicitly none.
     pub wins: Option<Vec<Ipv4Addr>>,
-    /// Option 46.
+    /// The NetBIOS node type (option 46).
     pub node_type: Option<NodeType>,
-    /// Option 47.
+    /// The NetBIOS scope (option 47).
     pub netbios_scope: Option<ScopeId>,
-    /// Whether NetBIOS over TCP/IP is on: Microsoft's vendor option 1.
+    /// Whether NetBIOS over TCP/IP is enabled (Microsoft's vendor option 1).
     pub netbios: Option<bool>,
-    /// The first of option 3.
+    /// The first router (option 3).
     pub router: Option<Ipv4Addr>,
-    /// Option 6.
+    /// The DNS servers (option 6).
     pub dns: Option<Vec<Ipv4Addr>>,
-    /// Option 15; in small letters, without a final dot, as all names of DNS here.
+    /// The domain name (option 15). Like all DNS names in the facts, it is in lower case and has no
+    /// trailing dot.
     pub domain: Option<String>,
-    /// Option 51; [`SimDuration::MAX`] for ever.
+    /// The lease time (option 51). [`SimDuration::MAX`] means infinite.
     pub lease: Option<SimDuration>,
 }
 
-/// A forward zone of DNS.
+/// A forward DNS zone.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ZoneFact {
-    /// Its first record.
+    /// The line of the zone's first record.
     pub at: Cite,
-    /// `corp.example`, or `globalnames`.
+    /// The zone's name, such as `corp.example` or `globalnames`.
     pub name: String,
-    /// Full names of its servers, the primary first.
+    /// The fully qualified names of the zone's servers, primary first.
     pub servers: Vec<String>,
-    /// A records by their names within the zone: `files`, `a.b`; never the zone's own.
+    /// The A records, with names relative to the zone, such as `files` or `a.b`. Records at the
+    /// zone's apex are excluded.
     pub addresses: Vec<(Cite, String, Ipv4Addr)>,
-    /// CNAME records: the name within the zone, and the full name that it stands for.
+    /// The CNAME records: the name relative to the zone, and the fully qualified target.
     pub aliases: Vec<(Cite, String, String)>,
-    /// The full name of a domain controller that an SRV record names.
+    /// The fully qualified name of a domain controller from an SRV record.
     pub controller: Option<String>,
-    /// Whether a record bears the time stamp of a dynamic update.
+    /// Whether any record has the timestamp of a dynamic update.
     pub dynamic_update: bool,
-    /// Its WINS record.
+    /// The zone's WINS lookup record.
     pub wins: Option<WinsLookupFact>,
 }
 
-/// The record that makes a DNS server ask WINS (Q164176).
+/// The record that makes a DNS server query WINS (Q164176).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WinsLookupFact {
-    /// Its first line.
+    /// The record's first line.
     pub at: Cite,
-    /// Whom it asks, in order; at least one.
+    /// The WINS servers to query, in order. Never empty.
     pub servers: Vec<Ipv4Addr>,
-    /// How long it waits.
+    /// The time that the DNS server waits for an answer.
     pub timeout: Option<SimDuration>,
-    /// How long it keeps an answer.
+    /// The time for which the DNS server caches an answer.
     pub cache: Option<SimDuration>,
 }
 
-/// A machine.
+/// The facts about a host.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClientFact {
-    /// Its first line.
+    /// The first line about the host.
     pub at: Cite,
-    /// As [`MachineRef::Name`].
+    /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
-    /// Its addresses, each with its subnet.
+    /// The host's addresses, each with its subnet if known.
     pub addresses: Vec<(Ipv4Addr, Option<Prefix>)>,
-    /// Its workgroup or NetBIOS domain, in capitals.
+    /// The host's workgroup or NetBIOS domain, in upper case.
     pub workgroup: Option<String>,
-    /// Whether it is known to be Samba.
+    /// Whether the host is known to be Samba.
     pub is_samba: bool,
-    /// Whether its first address is leased.
+    /// Whether the host's first address is leased by DHCP.
     pub by_dhcp: Option<bool>,
-    /// Its settings.
+    /// The host's name resolution settings.
     pub options: OptionFacts,
-    /// Its DNS suffix search list.
+    /// The host's DNS suffix search list.
     pub search: Vec<String>,
-    /// Whether it is known to be a WINS proxy.
+    /// Whether the host is known to be a WINS proxy.
     pub is_proxy: bool,
-    /// The bits that it announces to browsers (MS-BRWS 2.2.1).
+    /// The server type bits that the host announces to browsers (MS-BRWS 2.2.1).
     pub server_type: Option<u32>,
-    /// The names that it was seen to have, and whether each is a group's.
+    /// The names that the host was seen to hold, each with `true` if it is a group name.
     pub names: Vec<(NetbiosName, bool)>,
-    /// Its version, as a scenario calls it.
+    /// The scenario profile that matches the host's operating system.
     pub profile: Option<&'static str>,
 }
 
-/// One client's interest in one name.
+/// A summary of one client's lookups of one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LookupFact {
-    /// The capture.
+    /// The capture file.
     pub at: Cite,
-    /// Who asks.
+    /// The address of the querying client.
     pub client: Ipv4Addr,
-    /// For what.
+    /// The queried name.
     pub name: NetbiosName,
-    /// The length of the captures, divided by the look-ups.
+    /// The mean interval: the length of the captures divided by the number of lookups.
     pub every: SimDuration,
-    /// Whether it asked a WINS server.
+    /// Whether the client queried a WINS server.
     pub asks_wins: bool,
-    /// Whether the audit finds that it fails without one.
+    /// Whether the audit finds that the lookup would fail without WINS.
     pub needs_wins: bool,
-    /// Nobody was seen to give an address, nor WINS to deny the name.
+    /// Whether no address was seen in response, and WINS was not seen to deny the name.
     pub is_unanswered: bool,
-    /// DNS told the client that there is no such name.
+    /// Whether DNS answered that there is no such name.
     pub dns_denied: bool,
-    /// The capture has DNS, but the client never asks it for this name.
+    /// Whether the client never queried DNS for this name, although the capture contains DNS
+    /// traffic.
     pub skips_dns: bool,
-    /// The client is a DNS server that asks WINS for others.
+    /// Whether the client is a DNS server that queries WINS for others.
     pub is_for_dns: bool,
 }
 
-/// What a person should know of a line, or of a file.
+/// A message for the user about a line or a whole file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ExportRemark {
-    /// Where.
+    /// The line or file concerned.
     pub at: Cite,
-    /// What became of it.
+    /// How the line was treated.
     pub kind: RemarkKind,
-    /// Why, in words that hold nothing of the file: lines with one reason can be told together.
+    /// The reason. The text is independent of the file, so lines with the same reason can be
+    /// reported together.
     pub why: &'static str,
-    /// The line, shortened and without control characters; empty for a file as a whole.
+    /// The line's text, truncated and without control characters. Empty for a file as a whole.
     pub text: String,
 }
 
-/// The reason of a remark that the answer has to repeat.
+/// The reason of the warning about an unresponsive WINS server, which the final result must repeat.
 pub const NEVER_ANSWERED: &str =
     "this WINS server is taken to run, though it never answered; it may be dead already";
 
-/// What became of a line.
+/// The way in which an importer treated a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RemarkKind {
-    /// Nothing was made of it.
+    /// The line could not be parsed and was ignored.
     NotUnderstood,
-    /// Something was assumed that the file does not say.
+    /// Something that the file does not state was assumed.
     Guessed,
-    /// It was understood, and may make the real network differ from the scenario.
+    /// The line was understood, and may make the real network differ from the scenario.
     Warning,
-    /// It was understood, and has no bearing on names.
+    /// The line was understood, and does not affect name resolution.
     LeftOut,
 }
 
 impl Export {
-    /// The format of what was seen on a wire.
+    /// The format name of packet captures.
     pub const CAPTURE: &str = "capture";
 
-    /// Whether it tells what a server holds; a script of static mappings does not.
+    /// Returns `true` if the export shows the contents of a server's database. A script of static
+    /// mappings does not.
     pub fn is_database(&self) -> bool {
         self.records.iter().any(|it| !it.is_static || it.owner.is_some())
             || self.database_of.is_some() && self.servers.is_empty()
     }
 
-    /// Whether it says nothing of a network.
+    /// Returns `true` if the export holds no facts about a network.
     pub fn is_empty(&self) -> bool {
         let counts = [
             self.records.len(),
@@ -343,7 +350,8 @@ impl Export {
 }
 
 impl MachineRef {
-    /// What `\\wins-1.corp.example` or `10.0.0.2` means; nothing if it is empty or the loopback address.
+    /// Parses a host reference such as `\\wins-1.corp.example` or `10.0.0.2`. Returns `None` if it
+    /// is empty or refers to the local host.
     pub fn of(word: &str) -> Option<MachineRef> {
         let word = word.trim().trim_start_matches('\\');
         if let Ok(address) = word.parse::<Ipv4Addr>() {
@@ -354,7 +362,7 @@ impl MachineRef {
         (!name.is_empty() && name != "LOCALHOST").then_some(MachineRef::Name(name))
     }
 
-    /// The name, if it is one.
+    /// Returns the name, or `None` for an address.
     pub fn name(self) -> Option<String> {
         match self {
             MachineRef::Name(name) => Some(name),
@@ -364,7 +372,7 @@ impl MachineRef {
 }
 
 impl RecordFact {
-    /// A unique, active, dynamic record of which nothing else is known.
+    /// Creates a unique, active, dynamic record with no other details.
     pub fn new(at: Cite, name: NetbiosName) -> RecordFact {
         RecordFact {
             at,
@@ -383,7 +391,7 @@ impl RecordFact {
 }
 
 impl ScopeFact {
-    /// An active scope without ranges and options.
+    /// Creates an active scope without ranges or options.
     pub fn new(at: Cite, subnet: Prefix) -> ScopeFact {
         let (ranges, excluded, options) = Default::default();
         ScopeFact { at, subnet, name: None, active: true, ranges, excluded, options }
@@ -391,7 +399,8 @@ impl ScopeFact {
 }
 
 impl OptionFacts {
-    /// These, and those of `wider` where these say nothing: reservation, scope, server.
+    /// Returns these options, with unset ones taken from `wider`. The order of precedence is
+    /// reservation, scope, server.
     pub fn or(&self, wider: &OptionFacts) -> OptionFacts {
         let (own, wider) = (self.clone(), wider.clone());
         OptionFacts {

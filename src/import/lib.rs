@@ -1,10 +1,11 @@
-//! A living network becomes a scenario.
+//! Turns a real network into a scenario.
 //!
-//! Files (`formats`), pulls and captures (`observed`) become [`facts`]; `model` makes one network of
-//! them, and `text` writes it.
+//! Files (`formats`) as well as pulls and captures (`observed`) are read into [`facts`]. `model`
+//! merges the facts into one network, and `text` writes it.
 //!
-//! Promised: the scenario loads; once settled, its servers hold the records of the sources but for those
-//! that it lists; what no source says is marked as guessed. Not done: lines, firewalls, browsing.
+//! Guarantees: the scenario loads; once it has settled, its servers hold the records of the
+//! sources, except for those it lists; and anything that no source states is marked as guessed.
+//! Links, firewalls and browsing are not imported.
 
 pub mod anonymous;
 pub mod audit;

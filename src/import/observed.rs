@@ -1,4 +1,4 @@
-//! What was pulled from a server or seen in captures, as the same facts that files give.
+//! Converts data pulled from a server or seen in captures into the same facts that files produce.
 
 use super::facts::*;
 use crate::audit::{NameVerdict, is_through_dns};
@@ -13,13 +13,13 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix, is_a_host};
 
 impl Export {
-    /// The database of a server as replication carries it, still empty.
+    /// Creates an empty export for the database of `server` as received by replication.
     pub fn replicated(source: &str, server: Ipv4Addr) -> Export {
         let database_of = Some(MachineRef::Address(server));
         Export { file: source.into(), format: "replication", database_of, ..Export::default() }
     }
 
-    /// Adds records of one owner.
+    /// Adds replicated records that have the same owner.
     pub fn add_replicas(&mut self, owner: Option<Ipv4Addr>, replicas: &[ReplicaRecord]) {
         let (at, profile) = (self.whole(), WinsProfile::new(WinsVersion::W2k3, 0));
         for wire in replicas {
@@ -49,7 +49,8 @@ impl Export {
         }
     }
 
-    /// Warns if a whole database has no static record: that may be the server's doing.
+    /// Adds a warning if a whole database has no static record, because the server may have
+    /// withheld them.
     pub fn doubt_missing_statics(&mut self) {
         if !self.records.iter().any(|record| record.is_static) {
             let why = "no static records came; Windows gives them to configured partners only";
@@ -62,12 +63,14 @@ impl Export {
         }
     }
 
-    /// What captures show: an export for each file, and one for each server that replicates in it.
+    /// Converts observed traffic into one export per file, plus one for each server that replicates
+    /// in it.
     pub fn of_traffic(seen: &SeenTraffic) -> Vec<Export> {
         let empty =
             |file: &str| Export { file: file.into(), format: Export::CAPTURE, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
-        // A machine that had no lease for a while is there with its true address too.
+        // Skip link-local addresses: a host that was briefly without a lease also appears under its
+        // real address.
         for (&address, host) in seen.hosts.iter().filter(|(address, _)| !address.is_link_local()) {
             files[host.file].add_seen_host(seen, address, host);
         }
@@ -87,7 +90,7 @@ impl Export {
         files.into_iter().chain(databases.into_values()).collect()
     }
 
-    /// The file without a line.
+    /// Returns a citation of the file as a whole.
     pub(super) fn whole(&self) -> Cite {
         Cite { file: self.file.clone(), line: 0 }
     }
@@ -114,7 +117,8 @@ impl Export {
             name.suffix() == Suffix::MESSENGER
                 && !host.names.contains_key(&name.with_suffix(Suffix::WORKSTATION))
         };
-        // Who is master browser changes, and WINS keeps neither of its names for it.
+        // The master browser role moves between hosts, and WINS keeps neither of its names for the
+        // host.
         let is_kept = |name: &NetbiosName| {
             name.suffix() != Suffix::LOCAL_MASTER
                 && *name != NetbiosName::MSBROWSE
@@ -158,7 +162,7 @@ impl Export {
             names: own,
             ..ClientFact::default()
         });
-        // Those for whom it speaks.
+        // Add the hosts on whose behalf this one registered names.
         for (address, names) in names {
             let options = OptionFacts { wins: wins.clone(), ..OptionFacts::default() };
             let addresses = vec![(address, None)];
@@ -172,7 +176,7 @@ impl Export {
         }
     }
 
-    /// Whether the host asked for anything but noise.
+    /// Adds a host's lookups and their answers. Returns `true` if it made any that are not noise.
     fn add_questions(&mut self, seen: &SeenTraffic, client: Ipv4Addr, host: &SeenHost) -> bool {
         let before = self.lookups.len();
         let [first, last] = [0, u8::MAX].map(|byte| (client, NetbiosName::from_bytes([byte; 16])));
@@ -258,7 +262,7 @@ impl Export {
             .renewal_interval
             .map(|it| ("renewal_interval", (at.clone(), SettingValue::Time(it))));
         let is_unanswered = server.requests > 0 && server.answers == 0;
-        // A capture without any answer may have one direction only, or packets that are cut.
+        // A capture without any answer may hold only one direction, or truncated packets.
         let has_answers = seen.servers.values().any(|it| it.answers > 0);
         if is_unanswered && !has_answers {
             self.remarks.push(ExportRemark {
@@ -296,13 +300,14 @@ fn options_of(lease: &SeenLease) -> OptionFacts {
     }
 }
 
-/// The subnet with this broadcast address that is nearest to a /24 in size.
+/// Returns the subnet with this broadcast address whose size is closest to a /24.
 fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
     let all = (8..=30).filter_map(|bits| Prefix::new(address, bits));
     all.filter(|it| it.broadcast() == broadcast).min_by_key(|it| it.bits().abs_diff(24))
 }
 
-/// What DNS answered by itself, and where it asked WINS.
+/// Builds zones from the names that DNS answered itself, with a WINS lookup record where it queried
+/// WINS.
 fn zones(seen: &SeenTraffic, at: &Cite) -> Vec<ZoneFact> {
     let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
     let servers = Vec::from_iter(BTreeSet::from_iter(for_dns.filter_map(|it| it.wins.from)));

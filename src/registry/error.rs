@@ -1,4 +1,4 @@
-//! What can go wrong with a registry, as values.
+//! The error type of registry operations.
 
 use super::format::ImageError;
 use super::ids::{HandleId, WatchId};
@@ -6,46 +6,33 @@ use super::path::{KeyPath, PathError};
 use super::value::ValueError;
 use thiserror::Error;
 
-/// Why the registry refused. Whenever it does, its tree is as it was before.
+/// An error from a registry operation. The tree is unchanged after any error.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum RegistryError {
-    /// The text of a path.
+    /// The key path is malformed.
     #[error(transparent)]
     Path(#[from] PathError),
-    /// No such key (ERROR_FILE_NOT_FOUND).
+    /// The key does not exist (ERROR_FILE_NOT_FOUND).
     #[error("there is no key `{0}`")]
     KeyNotFound(KeyPath),
-    /// No such value (ERROR_FILE_NOT_FOUND).
+    /// The value does not exist (ERROR_FILE_NOT_FOUND).
     #[error("key `{path}` has no value `{name}`")]
-    ValueNotFound {
-        /// The key.
-        path: KeyPath,
-        /// The value's name.
-        name: String,
-    },
-    /// HKEY_LOCAL_MACHINE holds no values, has no descriptor, and is not deleted, saved or restored as a
-    /// whole.
+    ValueNotFound { path: KeyPath, name: String },
+    /// HKEY_LOCAL_MACHINE cannot hold values or a security descriptor, and cannot be deleted, saved
+    /// or restored.
     #[error("HKEY_LOCAL_MACHINE itself cannot be changed")]
     RootIsFixed,
-    /// A value's name or data.
+    /// A value's name or data is invalid.
     #[error("value `{name}` of key `{path}`: {mistake}")]
-    Value {
-        /// The key.
-        path: KeyPath,
-        /// The value's name.
-        name: String,
-        /// What is wrong.
-        mistake: ValueError,
-    },
-    /// A descriptor with too many entries, or with a bad name of an account.
+    Value { path: KeyPath, name: String, mistake: ValueError },
+    /// A security descriptor has too many entries or an invalid account name.
     #[error("the descriptor of key `{0}` has too many entries or an impossible account")]
     BadSecurity(KeyPath),
     /// The account lacks rights (ERROR_ACCESS_DENIED, Q192493).
     #[error("`{account}` has no right to key `{path}`")]
     AccessDenied {
-        /// The key that refuses; it may stand below the one that was asked for.
+        /// The key that denied access, which may be a descendant of the requested key.
         path: KeyPath,
-        /// The account.
         account: String,
     },
     /// Another process has a key of the subtree open (Q316772).
@@ -53,7 +40,7 @@ pub enum RegistryError {
     HandleOpen {
         /// The open key.
         path: KeyPath,
-        /// Who has it open.
+        /// The process that holds the handle.
         process: String,
     },
     /// The handle was closed, or never opened.
@@ -62,25 +49,25 @@ pub enum RegistryError {
     /// The key was deleted while the handle was open (ERROR_KEY_DELETED).
     #[error("key `{0}` was deleted while it was open")]
     KeyDeleted(KeyPath),
-    /// More handles than a host can have.
+    /// The limit on open handles, given in the field, was reached.
     #[error("more than {0} keys are open")]
     TooManyHandles(usize),
-    /// The watch was dropped, or never set.
+    /// The watch was removed, or never existed.
     #[error("there is no watch {}", .0.0)]
     NoSuchWatch(WatchId),
-    /// More watches than a host can have.
+    /// The limit on watches, given in the field, was reached.
     #[error("more than {0} keys are watched")]
     TooManyWatches(usize),
-    /// No hive is mounted there.
+    /// The specified hive is not mounted.
     #[error("no hive `{0}` is mounted")]
     NoSuchHive(String),
-    /// A hive is mounted there already, or there are too many.
+    /// A hive is already mounted under this name, or too many hives are mounted.
     #[error("hive `{0}` cannot be mounted: it is already, or there are too many")]
     CannotMount(String),
-    /// The hive was judged corrupt (Q189061).
+    /// The hive is marked as corrupt (Q189061).
     #[error("hive `{0}` is corrupt")]
     HiveCorrupt(String),
-    /// Saved bytes that cannot be read.
+    /// A saved key or hive file is invalid.
     #[error(transparent)]
     Image(#[from] ImageError),
 }

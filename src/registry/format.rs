@@ -1,12 +1,13 @@
-//! The bytes of a saved subtree and of a hive's file: one format, so that a copy of a hive can be loaded.
+//! The binary format of saved subtrees and hive files. Both use the same format, so a saved copy of
+//! a hive can be loaded.
 //!
 //! ```text
 //!  0   4  magic "WSRG"
 //!  4   2  version, 1
-//!  6   2  flags: 1 the hive was judged corrupt
-//!  8   4  length of everything, header included
-//! 12   4  CRC-32 of everything but this field
-//! 16   8  storage lost to restores over names of another length (Q189061), in bytes
+//!  6   2  flags: 1 the hive is marked as corrupt
+//!  8   4  total length, including the header
+//! 12   4  CRC-32 of everything except this field
+//! 16   8  bytes of storage leaked by restores over names of a different length (Q189061)
 //! 24      records
 //!
 //! key       'K'  depth u16, name u16+bytes
@@ -14,10 +15,13 @@
 //! value     'V'  kind u32, name u16+bytes, data u32+bytes
 //! end       'E'  keys u32
 //! ```
-//! Numbers are little-endian, names UTF-8, data as the registry stores them. Keys come as a walk meets them,
-//! each followed by its descriptor and its values; the depth says where a key hangs, so a reader that does
-//! not insist can use everything up to a tear. Equal trees under one name give equal bytes; bytes that are
-//! read with all checks give the same bytes again.
+//!
+//! Integers are little-endian, names are UTF-8, and data is in the registry's own representation.
+//! Keys appear in depth-first order, each followed by its security descriptor and values. The depth
+//! identifies a key's parent, so a lenient reader can use everything before a torn write.
+//!
+//! Equal trees with the same name encode to equal bytes, and bytes that pass all checks re-encode
+//! unchanged.
 
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
@@ -29,92 +33,92 @@ use winstorm_base::{CutShort, LittleEndian};
 
 const MAGIC: [u8; 4] = *b"WSRG";
 const VERSION: u16 = 1;
-/// Bytes before the first record.
+/// The length in bytes of the header that precedes the first record.
 pub(super) const HEADER_LEN: usize = 24;
 const FLAG_CORRUPT: u16 = 1;
 const LENGTH_AT: usize = 8;
 const CHECKSUM_AT: usize = 12;
 
-/// What a reader insists on.
+/// How strictly a saved key or hive file is validated when it is read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Checks {
-    /// Length, checksum and every rule of the format.
+    /// Checks the length, the checksum and every rule of the format.
     #[default]
     All,
-    /// Magic and version only; the records are taken up to the first that makes no sense. So torn files were
-    /// loaded before NT 4.0 SP5 (Q216064).
+    /// Checks only the magic and version, and accepts records up to the first invalid one. Windows
+    /// loaded torn files this way before NT 4.0 SP5 (Q216064).
     None,
 }
 
-/// Why bytes are not read.
+/// An error from reading or writing a saved key or hive file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ImageError {
-    /// Something else altogether.
+    /// The data does not start with the format's magic bytes.
     #[error("these bytes are no saved registry key")]
     Foreign,
-    /// Written by another version of the format.
+    /// The data uses an unsupported version of the format.
     #[error("the saved key has version {0} of the format; {VERSION} is known")]
     Version(u16),
-    /// The end is missing.
+    /// The data is truncated.
     #[error("the saved key is cut: {actual} of {expected} bytes are there")]
     Cut {
-        /// How many bytes there should be.
+        /// The expected length in bytes.
         expected: usize,
-        /// How many there are.
+        /// The actual length in bytes.
         actual: usize,
     },
-    /// Something follows.
+    /// Extra bytes follow the end of the data.
     #[error("the saved key ends after {expected} of {actual} bytes")]
     Trailing {
-        /// How many bytes there should be.
+        /// The expected length in bytes.
         expected: usize,
-        /// How many there are.
+        /// The actual length in bytes.
         actual: usize,
     },
-    /// Some byte is not what it was.
+    /// The checksum does not match.
     #[error(
         "the saved key is damaged: its checksum is {actual:#010x} and should be {expected:#010x}"
     )]
     Checksum {
-        /// What the header says.
+        /// The checksum stored in the header.
         expected: u32,
-        /// What the bytes give.
+        /// The checksum computed from the data.
         actual: u32,
     },
-    /// The bytes are whole, but break a rule of the format.
+    /// The data is intact but violates a rule of the format.
     #[error("the saved key has a bad record at byte {offset}: {why}")]
     Record {
-        /// Where the record begins.
+        /// The byte offset of the invalid record.
         offset: usize,
-        /// Which rule it breaks.
+        /// A description of the violated rule.
         why: &'static str,
     },
-    /// More than the length's 32 bits can tell.
+    /// The encoded key would overflow the 32-bit length field.
     #[error("the key is too large to be saved")]
     TooLarge,
 }
 
-/// What a file says about the hive it was, besides its keys.
+/// The metadata that a hive file stores in addition to its keys.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct HiveState {
-    /// Storage lost to restores (Q189061), in bytes.
+    /// Bytes of storage leaked by restores (Q189061).
     pub(super) lost: u64,
-    /// Whether it was judged corrupt.
+    /// Whether the hive is marked as corrupt.
     pub(super) corrupt: bool,
 }
 
-/// What was read.
+/// The decoded contents of a saved key or hive file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct HiveImage {
     /// The name of the key that was saved.
     pub(super) name: Box<str>,
     pub(super) key: RegKey,
     pub(super) hive: HiveState,
-    /// Whether every record was read up to the end.
+    /// Whether all records were read, including the end record.
     pub(super) complete: bool,
 }
 
-/// The bytes of a key under this name.
+/// Encodes `key` and its subtree under `name`.
 pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8>, ImageError> {
     let mut out = vec![0; HEADER_LEN];
     out[..4].copy_from_slice(&MAGIC);
@@ -132,7 +136,7 @@ pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8
     Ok(out)
 }
 
-/// How many bytes [`encode`] gives. What has not changed since it was last asked costs nothing.
+/// Returns the length of the output of [`encode`]. The lengths of unchanged subtrees are cached.
 pub(super) fn encoded_len(name: &str, key: &RegKey) -> u64 {
     let end = 1 + 4;
     HEADER_LEN as u64 + key_len(name, key) + end
@@ -147,7 +151,8 @@ fn key_len(name: &str, key: &RegKey) -> u64 {
         let value =
             |(name, value): (&str, &Value)| 1 + 4 + text(name) + 4 + value.data_len() as u64;
         let keys = key.keys().map(|(name, key)| key_len(name, key)).sum::<u64>();
-        // The first byte of its record is counted here, so that no key has a length of 0.
+        // Count the record's tag byte here, so that the cached length is never 0, which means "not
+        // cached".
         1 + grants.unwrap_or(0) + key.values().map(value).sum::<u64>() + keys
     };
     2 + text(name) + key.measured(below)
@@ -187,14 +192,15 @@ fn put_key(out: &mut Vec<u8>, depth: u16, name: &str, key: &RegKey) {
     }
 }
 
-/// A text whose length was checked when it came in: the limits of names keep it below 64 KB.
+/// Appends a length-prefixed string. Names are validated when they are set, so they are shorter
+/// than 64 KB.
 fn put_text(out: &mut Vec<u8>, text: &str) {
     let length = u16::try_from(text.len()).expect("names are limited when they are set");
     out.extend(length.to_le_bytes());
     out.extend(text.as_bytes());
 }
 
-/// Reads what [`encode`] wrote.
+/// Decodes the output of [`encode`].
 pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<HiveImage, ImageError> {
     let hive = read_header(bytes, checks)?;
     let mut builder = Builder::default();
@@ -243,10 +249,10 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
     Ok(HiveState { lost, corrupt: flags & FLAG_CORRUPT != 0 })
 }
 
-/// Why a record is not taken.
+/// A description of why a record is invalid.
 type RecordFlaw = &'static str;
 
-/// Reads one record; whether it was the last.
+/// Reads one record. Returns `true` if it was the end record.
 fn read_record(
     reader: &mut LittleEndian,
     builder: &mut Builder,
@@ -309,12 +315,13 @@ fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
     Ok(security)
 }
 
-/// Hangs keys where their depth says: the way from the saved key to the one that is read now.
+/// A builder that reconstructs the key tree from depth-first records.
 #[derive(Default)]
 struct Builder {
+    /// The keys on the path from the saved key to the key being read.
     way: Vec<(Box<str>, RegKey)>,
     keys: usize,
-    /// Whether a descriptor may still come.
+    /// Whether the current key can still take a security descriptor.
     fresh: bool,
 }
 
@@ -361,7 +368,7 @@ impl Builder {
         Ok(())
     }
 
-    /// Hangs every key that is as deep or deeper below the one above it.
+    /// Pops every open key at `depth` or deeper, except the root, and attaches it to its parent.
     fn close(&mut self, depth: usize) {
         while self.way.len() > depth.max(1) {
             let Some((name, key)) = self.way.pop() else { break };

@@ -1,9 +1,9 @@
-//! Hives: the parts of a registry that have a file each.
+//! Hives: the parts of a registry that are each stored in their own file.
 //!
-//! A hive is a key right below HKEY_LOCAL_MACHINE (`System`, `Software`, `Cluster`) with everything in it. A
-//! change makes it dirty; the world writes the bytes [`Registry::flush`] gives some time after the first
-//! change and gives a starting host the bytes its disk has. What was not flushed is lost in a crash. Keys
-//! outside every hive are never written.
+//! A hive is a direct subkey of HKEY_LOCAL_MACHINE (`System`, `Software`, `Cluster`) and its
+//! subtree. A change marks the hive dirty. The simulator writes the result of [`Registry::flush`]
+//! some time after the first change, and loads the bytes on disk when the host boots. Unflushed
+//! changes are lost in a crash. Keys outside all hives are never written.
 
 use super::error::RegistryError;
 use super::format;
@@ -15,23 +15,24 @@ use super::tree::Registry;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
 
-/// How long after the first change Windows writes a dirty hive by itself.
+/// The delay from the first change until Windows automatically flushes a dirty hive.
 pub const LAZY_FLUSH: SimDuration = SimDuration::from_secs(5);
-/// Hives of one registry: more than any host of the time had.
+/// Maximum number of hives per registry; more than any host of the period had.
 const HIVES_MAX: usize = 32;
 
-/// A mounted hive.
+/// The identifier of a mounted hive.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct HiveId(u8);
 
-/// What loading a hive gave.
+/// The result of loading a hive.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LoadedHive {
-    /// Whether the bytes were whole; without checks torn bytes give what came before the tear.
+    /// Whether the file was intact. With checks disabled, a torn file yields only the records
+    /// before the tear.
     pub complete: bool,
 }
 
-/// A hive's file as it was at a moment; its bytes are made when somebody reads them.
+/// A snapshot of a hive's file, which is serialised only when its bytes are read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HiveFile {
     name: Box<str>,
@@ -40,13 +41,14 @@ pub struct HiveFile {
 }
 
 impl HiveFile {
-    /// How many bytes it has.
+    /// Returns the length of the file in bytes.
     #[expect(clippy::len_without_is_empty, reason = "the header is always there")]
     pub fn len(&self) -> u64 {
         format::encoded_len(&self.name, &self.key)
     }
 
-    /// Its bytes: those of [`Registry::flush`] at that moment.
+    /// Serialises the file to the bytes that [`Registry::flush`] would have returned when the
+    /// snapshot was taken.
     pub fn bytes(&self) -> Vec<u8> {
         format::encode(&self.name, &self.key, self.state).expect("its length was checked")
     }
@@ -60,11 +62,11 @@ struct Hive {
     state: HiveState,
 }
 
-/// The hives of one registry. One that is unloaded keeps its place for when it is mounted again.
+/// The hives of a registry. An unloaded hive keeps its index in case it is mounted again.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Hives {
     all: Vec<Hive>,
-    /// Those that became dirty and were not asked for yet.
+    /// The hives that have become dirty and have not yet been reported.
     dirtied: Vec<HiveId>,
 }
 
@@ -74,7 +76,7 @@ impl Hives {
         self.all.iter().position(|hive| hive.mounted && is_name(hive.path.as_str(), first))
     }
 
-    /// Something in this key changed.
+    /// Marks the hive that contains `path` as dirty.
     pub(super) fn touch(&mut self, path: &KeyPath) {
         if let Some(at) = self.at(path) {
             self.soil(at);
@@ -94,7 +96,7 @@ impl Hives {
         hive.ok_or_else(|| RegistryError::NoSuchHive(format!("#{}", id.0)))
     }
 
-    /// An error if this key is in a hive that was judged corrupt.
+    /// Returns an error if `path` is in a hive that is marked as corrupt.
     pub(super) fn check_sound(&self, path: &KeyPath) -> Result<(), RegistryError> {
         match self.at(path).map(|at| &self.all[at]) {
             Some(hive) if hive.state.corrupt => {
@@ -104,8 +106,9 @@ impl Hives {
         }
     }
 
-    /// A restore lost storage (Q189061); above the limit the hive is corrupt, now and when it is loaded
-    /// again.
+    /// Records that a restore leaked `bytes` of storage (Q189061).
+    ///
+    /// Once the total exceeds `max`, the hive is corrupt, and remains so when it is reloaded.
     pub(super) fn lose_storage(
         &mut self,
         path: &KeyPath,
@@ -122,7 +125,7 @@ impl Hives {
 }
 
 impl Registry {
-    /// A registry with the hives `System` and `Software`, both empty and clean.
+    /// Creates a registry with empty, clean `System` and `Software` hives.
     pub fn with_hives() -> Registry {
         let mut registry = Registry::new();
         for name in ["System", "Software"] {
@@ -131,8 +134,13 @@ impl Registry {
         registry
     }
 
-    /// Mounts a hive under this name. Keys that are there already belong to it from now on, and make it
+    /// Mounts a hive under `name`. Any existing keys there become part of the hive and make it
     /// dirty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `name` is not a single valid key name, the hive is already mounted, or there are
+    /// too many hives.
     pub fn mount(&mut self, name: &str) -> Result<HiveId, RegistryError> {
         let path = KeyPath::parse(name)?;
         let refused = || Err(RegistryError::CannotMount(name.to_string()));
@@ -156,46 +164,60 @@ impl Registry {
         Ok(HiveId(at as u8))
     }
 
-    /// The hive mounted under this name.
+    /// Returns the hive mounted under `name`, if any.
     pub fn hive(&self, name: &str) -> Option<HiveId> {
         let is_it = |hive: &Hive| hive.mounted && is_name(hive.path.as_str(), name);
         self.hives.all.iter().position(is_it).map(|at| HiveId(at as u8))
     }
 
-    /// The mounted hives, in the order they were first mounted in.
+    /// Returns the mounted hives in the order in which they were first mounted.
     pub fn mounted(&self) -> impl Iterator<Item = HiveId> {
         let all = self.hives.all.iter().enumerate();
         all.filter(|(_, hive)| hive.mounted).map(|(at, _)| HiveId(at as u8))
     }
 
-    /// Where a hive is mounted.
+    /// Returns the path at which a hive is mounted.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RegistryError::NoSuchHive`] if the hive is not mounted.
     pub fn mount_point(&self, id: HiveId) -> Result<&KeyPath, RegistryError> {
         self.hives.get(id).map(|hive| &hive.path)
     }
 
-    /// Whether a hive has changes that were not flushed.
+    /// Returns `true` if the hive has unflushed changes.
     pub fn is_dirty(&self, id: HiveId) -> bool {
         self.hives.get(id).is_ok_and(|hive| hive.dirty)
     }
 
-    /// The hives that became dirty since this was last asked: for each a write is due, [`LAZY_FLUSH`] from
-    /// now.
+    /// Returns the hives that have become dirty since the last call. Each should be written after
+    /// [`LAZY_FLUSH`].
     pub fn take_dirtied(&mut self) -> Vec<HiveId> {
         std::mem::take(&mut self.hives.dirtied)
     }
 
-    /// Whether [`Registry::take_dirtied`] has something.
+    /// Returns `true` if [`Registry::take_dirtied`] would return any hives.
     pub fn has_dirtied(&self) -> bool {
         !self.hives.dirtied.is_empty()
     }
 
-    /// The bytes for a hive's file, and the hive is clean.
+    /// Returns the bytes of the hive's file and marks the hive clean.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted or is too large to be saved.
     pub fn flush(&mut self, id: HiveId) -> Result<Vec<u8>, RegistryError> {
         Ok(self.flush_file(id)?.bytes())
     }
 
-    /// The file of a hive, to be written out when somebody reads it, and the hive is clean. It shares with
-    /// the registry what does not change: this costs as much as what was changed since the last time.
+    /// Returns a snapshot of the hive's file and marks the hive clean.
+    ///
+    /// The snapshot shares unchanged keys with the registry, so the cost is proportional to the
+    /// changes since the last flush.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted or is too large to be saved.
     pub fn flush_file(&mut self, id: HiveId) -> Result<HiveFile, RegistryError> {
         let hive = self.hives.get(id)?;
         let (name, state) = (hive.path.as_str().into(), hive.state);
@@ -207,7 +229,12 @@ impl Registry {
         Ok(file)
     }
 
-    /// Replaces a hive by a file that was never written out, as [`Registry::load`] does by its bytes.
+    /// Replaces a hive with a snapshot, as [`Registry::load`] does with serialised bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted, a handle is open inside it, or the snapshot is marked as
+    /// corrupt or nested too deeply.
     pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<LoadedHive, RegistryError> {
         let path = self.hives.get(id)?.path.clone();
         self.check_unheld(&path, None)?;
@@ -234,22 +261,34 @@ impl Registry {
         Ok(())
     }
 
-    /// The bytes for a hive's file; the hive stays dirty if it was.
+    /// Returns the bytes of the hive's file without marking the hive clean.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted or is too large to be saved.
     pub fn image(&self, id: HiveId) -> Result<Vec<u8>, RegistryError> {
         let hive = self.hives.get(id)?;
         let key = self.root.shared_key(hive.path.as_str()).unwrap_or_default();
         Ok(format::encode(hive.path.as_str(), &key, hive.state)?)
     }
 
-    /// Makes a hive dirty again, because its bytes did not reach the disk.
+    /// Marks a hive dirty again after its bytes failed to reach the disk.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RegistryError::NoSuchHive`] if the hive is not mounted.
     pub fn soil(&mut self, id: HiveId) -> Result<(), RegistryError> {
         self.hives.get(id)?;
         self.hives.soil(usize::from(id.0));
         Ok(())
     }
 
-    /// Replaces a hive by the bytes of its file; it is clean then. Watches are not told. With a handle open
-    /// inside it is refused, whoever has it.
+    /// Replaces a hive with the contents of its file and marks it clean. Watches are not signalled.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted, any process has a handle open inside it, or the file is
+    /// invalid, marked as corrupt or nested too deeply.
     pub fn load(
         &mut self,
         id: HiveId,
@@ -263,8 +302,11 @@ impl Registry {
         Ok(LoadedHive { complete: image.complete })
     }
 
-    /// Takes a hive out of the registry, with its keys; what was not flushed is lost. With a handle open
-    /// inside it is refused, whoever has it.
+    /// Removes a hive and its keys from the registry, discarding unflushed changes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the hive is not mounted or any process has a handle open inside it.
     pub fn unload(&mut self, id: HiveId) -> Result<(), RegistryError> {
         let path = self.hives.get(id)?.path.clone();
         self.check_unheld(&path, None)?;
@@ -283,7 +325,8 @@ mod tests {
     use super::*;
     use crate::Value;
 
-    /// Whoever counts in the registry beside an export of 30 MB must not have all of it written each time.
+    /// Updating a counter next to 30 MB of imported keys must not serialise all of them on every
+    /// flush.
     #[test]
     fn a_flush_shares_all_that_did_not_change() {
         let path = |text: &str| KeyPath::parse(text).expect("a path");
@@ -301,7 +344,7 @@ mod tests {
             let classes = |file: &HiveFile| file.key.shared_key("Classes").expect("it is there");
             assert!(Arc::ptr_eq(&classes(&last), &classes(&file)));
             assert_ne!(last, file);
-            // Nothing is measured again but the way to the change.
+            // Only the lengths on the path to the change are recomputed.
             classes(&file).measured(|_| panic!("its length is known"));
             last = file;
         }

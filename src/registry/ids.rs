@@ -1,9 +1,9 @@
-//! The numbers that a registry gives out.
+//! Identifiers that a registry assigns to handles and watches.
 
-/// An open handle. Numbers are not used again.
+/// The identifier of an open handle. Identifiers are never reused.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct HandleId(pub(super) u64);
 
-/// A watch. Numbers are not used again.
+/// The identifier of a watch. Identifiers are never reused.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct WatchId(pub(super) u64);

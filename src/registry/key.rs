@@ -1,9 +1,9 @@
-//! One key with everything below it.
+//! A registry key and its subtree.
 //!
-//! Values and subkeys stand in vectors sorted by name: two keys with the same content are equal, a walk
-//! meets names in order. A key does not know its own name: the key above does. A subkey is shared by all who
-//! hold the same, such as a registry and its file, until one of them changes it: a copy costs nothing,
-//! however much is below.
+//! Values and subkeys are stored in vectors sorted by name, so keys with the same content compare
+//! equal and traversal is in name order. A key's name is stored in its parent. Subkeys are shared
+//! copy-on-write, for example between a registry and its file, so copying a subtree is cheap
+//! regardless of its size.
 
 use super::path::{KeyPath, cmp_names};
 use super::security::Security;
@@ -12,8 +12,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::Digest;
 
-/// A key: its values, its subkeys, and its descriptor if it has one of its own. Equal is what has the same
-/// content in the same writing: names that differ in case are different here.
+/// A registry key: its values, its subkeys and its own security descriptor, if any.
+///
+/// Equality compares content and is case-sensitive for names.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegKey {
     values: Vec<(Box<str>, Value)>,
@@ -22,8 +23,7 @@ pub struct RegKey {
     measured: KeyMetric,
 }
 
-/// A number that follows from the content of a key and all below it, once it has been worked out; 0 until
-/// then. It is no part of the content.
+/// The cached encoded length of a key's subtree, or 0 if not yet computed. Ignored in comparisons.
 #[derive(Default, Debug)]
 struct KeyMetric(AtomicU64);
 
@@ -42,32 +42,33 @@ impl PartialEq for KeyMetric {
 impl Eq for KeyMetric {}
 
 impl RegKey {
-    /// The values, sorted by name.
+    /// Returns the values, sorted by name.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = (&str, &Value)> + ExactSizeIterator {
         self.values.iter().map(|(name, value)| (&**name, value))
     }
 
-    /// The subkeys, sorted by name.
+    /// Returns the subkeys, sorted by name.
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = (&str, &RegKey)> + ExactSizeIterator {
         self.keys.iter().map(|(name, key)| (&**name, &**key))
     }
 
-    /// The value of this name; the empty name is the default value.
+    /// Returns the value called `name`. The empty name refers to the default value.
     pub fn value(&self, name: &str) -> Option<&Value> {
         self.value_place(name).ok().map(|at| &self.values[at].1)
     }
 
-    /// The subkey of this name.
+    /// Returns the direct subkey called `name`.
     pub fn key(&self, name: &str) -> Option<&RegKey> {
         self.key_place(name).ok().map(|at| &*self.keys[at].1)
     }
 
-    /// The subkey of this name, shared with who asks.
+    /// Returns a shared reference to the direct subkey called `name`.
     pub(super) fn shared_key(&self, name: &str) -> Option<Arc<RegKey>> {
         self.key_place(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
-    /// What `measure` gives for this key, asked once for each content. It is not 0.
+    /// Returns the result of `measure` for this key, cached until the key changes. `measure` must
+    /// not return 0.
     pub(super) fn measured(&self, measure: impl FnOnce(&RegKey) -> u64) -> u64 {
         match self.measured.0.load(Ordering::Relaxed) {
             0 => {
@@ -79,27 +80,28 @@ impl RegKey {
         }
     }
 
-    /// The key at this path below this one.
+    /// Returns the descendant at `path`, relative to this key.
     pub fn descend(&self, path: &KeyPath) -> Option<&RegKey> {
         path.names().try_fold(self, |key, name| key.key(name))
     }
 
-    /// The descriptor of its own.
+    /// Returns the key's own security descriptor, if it has one.
     pub fn security(&self) -> Option<&Security> {
         self.security.as_deref()
     }
 
-    /// How many keys there are: this one and all below it.
+    /// Returns the number of keys in the subtree, including this one.
     pub fn count(&self) -> usize {
         1 + self.keys.iter().map(|(_, key)| key.count()).sum::<usize>()
     }
 
-    /// How many names deep the deepest key below this one is.
+    /// Returns the depth of the deepest descendant, or 0 if there are no subkeys.
     pub(super) fn depth_below(&self) -> usize {
         self.keys.iter().map(|(_, key)| 1 + key.depth_below()).max().unwrap_or(0)
     }
 
-    /// A digest of everything in it, writing included: equal keys have equal digests.
+    /// Returns a digest of the whole subtree, including the case of names. Equal keys have equal
+    /// digests.
     pub fn digest(&self) -> u64 {
         let mut digest = Digest::default();
         self.fold_into(&mut digest);
@@ -142,7 +144,7 @@ impl RegKey {
         })
     }
 
-    /// The subkey of this name, made if it is not there: with whether it was.
+    /// Returns the subkey called `name`, creating it if necessary, and whether it already existed.
     pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
         self.measured = KeyMetric::default();
         let place = self.key_place(name);
@@ -153,7 +155,7 @@ impl RegKey {
         (Arc::make_mut(&mut self.keys[at].1), place.is_ok())
     }
 
-    /// Puts a subkey in place of the one of this name, if there is one, whose writing is kept.
+    /// Inserts or replaces the subkey called `name`. An existing name keeps its case.
     pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<RegKey>>) {
         self.measured = KeyMetric::default();
         match self.key_place(name) {
@@ -162,13 +164,13 @@ impl RegKey {
         }
     }
 
-    /// Takes a subkey out; whether it was there.
+    /// Removes a subkey. Returns `true` if it existed.
     pub(super) fn take_key(&mut self, name: &str) -> bool {
         self.measured = KeyMetric::default();
         self.key_place(name).map(|at| self.keys.remove(at)).is_ok()
     }
 
-    /// Sets a value; whether that changed anything. The writing of a name that is there is kept.
+    /// Sets a value and returns `true` if that changed anything. An existing name keeps its case.
     pub(super) fn put_value(&mut self, name: &str, value: Value) -> bool {
         self.measured = KeyMetric::default();
         match self.value_place(name) {
@@ -211,7 +213,7 @@ mod tests {
         seen.push(key.digest());
         key.key_or_new("B").0.key_or_new("C");
         seen.push(key.digest());
-        // The same names, another shape.
+        // Use the same names in a different tree shape.
         key.take_key("B");
         key.key_or_new("B");
         key.key_or_new("C");

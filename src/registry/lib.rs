@@ -1,12 +1,15 @@
-//! The registry of a host: keys, typed values, notification, save and restore, hives, `.reg` texts.
+//! A host's registry: keys, typed values, change notification, save and restore, hives and `.reg`
+//! files.
 //!
-//! Plain data: no clock, no disk, no threads. What a registry tells others is taken from it: signals of
-//! watches ([`Registry::take_signals`]) and hives that became dirty ([`Registry::take_dirtied`]). When a
-//! hive's bytes reach the disk, and what a crash leaves of them, is the world's business.
+//! The registry is plain data, with no clock, disk or threads. Callers poll it for signalled
+//! watches ([`Registry::take_signals`]) and newly dirty hives ([`Registry::take_dirtied`]). The
+//! simulator decides when a hive's bytes reach the disk and what remains after a crash.
 //!
-//! Promised: whatever is refused leaves the tree as it was. Equal trees save to equal bytes. Damaged bytes
-//! and texts are error values. Not done: symbolic links (`CurrentControlSet` is a key like any other),
-//! volatile keys, classes and time stamps of keys, access checks on single reads and writes.
+//! A failed operation leaves the tree unchanged. Equal trees save to equal bytes. Corrupt bytes and
+//! text are reported as errors.
+//!
+//! Not modelled: symbolic links (`CurrentControlSet` is an ordinary key), volatile keys, key
+//! classes and timestamps, and access checks on individual reads and writes.
 
 mod error;
 mod format;

@@ -1,9 +1,10 @@
-//! Paths of keys, and how names compare.
+//! Key paths and name comparison.
 //!
-//! A path is relative to HKEY_LOCAL_MACHINE and written as the cluster's control codes want it:
-//! `System\CurrentControlSet\Services\Wins\Parameters`, without a leading backslash and without the name of a
-//! root. Names compare without regard to case, character by character in upper case; the case they were
-//! written in is kept. The limits are those of the Windows SDK, "Registry Element Size Limits".
+//! A path is relative to HKEY_LOCAL_MACHINE and is written as the cluster's control codes expect
+//! it, without a leading backslash or root name:
+//! `System\CurrentControlSet\Services\Wins\Parameters`. Names preserve their case but are compared
+//! case-insensitively, character by character in upper case. The limits come from the Windows SDK,
+//! "Registry Element Size Limits".
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -12,15 +13,16 @@ use std::str::FromStr;
 use std::sync::Arc;
 use thiserror::Error;
 
-/// Longest name of a key, in characters (Windows SDK, Registry Element Size Limits).
+/// Maximum length of a key name in characters (Windows SDK, Registry Element Size Limits).
 pub const KEY_NAME_MAX: usize = 255;
-/// Deepest path, in names (the same page). It also bounds every recursion over a tree.
+/// Maximum number of components in a path (Windows SDK, Registry Element Size Limits). Also bounds
+/// every recursion over a tree.
 pub const DEPTH_MAX: usize = 512;
 
-/// The root every path is relative to, as `.reg` files write it.
+/// The name of the root that all paths are relative to, as written in `.reg` files.
 pub const HKEY_LOCAL_MACHINE: &str = "HKEY_LOCAL_MACHINE";
 const HKLM: &str = "HKLM";
-/// Other roots: a path cannot begin with one.
+/// The names of the other registry roots, which cannot start a path.
 const OTHER_ROOTS: [&str; 11] = [
     "HKEY_CLASSES_ROOT",
     "HKEY_CURRENT_USER",
@@ -35,73 +37,79 @@ const OTHER_ROOTS: [&str; 11] = [
     "HKPD",
 ];
 
-/// What stands between two names in the folded form: less than every character a name may have, so that
-/// paths sort as a walk over the tree meets them.
+/// The separator between names in the case-folded form. Sorts before every valid character, so that
+/// paths sort in depth-first order.
 const SEPARATOR: char = '\0';
 
-/// A parsed path below HKEY_LOCAL_MACHINE. Two that differ only in case are equal. A clone costs a count.
+/// A parsed path below HKEY_LOCAL_MACHINE. Comparison is case-insensitive, and cloning only
+/// increments a reference count.
 #[derive(Clone)]
 pub struct KeyPath(Arc<PathText>);
 
 struct PathText {
     text: Box<str>,
-    /// The same in upper case with [`SEPARATOR`] between the names: what is compared.
+    /// The path in upper case with [`SEPARATOR`] between names, used for comparison.
     folded: Box<str>,
 }
 
-/// Why a text is no path.
+/// An error from parsing a key path.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum PathError {
-    /// Nothing written.
+    /// The path is empty.
     #[error("the path of a key is empty")]
     Empty,
-    /// A backslash in front.
+    /// The path starts with a backslash.
     #[error("`{0}` begins with a backslash; a path is relative to HKEY_LOCAL_MACHINE")]
     LeadingBackslash(String),
-    /// A backslash at the end.
+    /// The path ends with a backslash.
     #[error("`{0}` ends with a backslash")]
     TrailingBackslash(String),
-    /// Two backslashes in a row.
+    /// The path contains two consecutive backslashes.
     #[error("`{0}` has an empty name between two backslashes")]
     EmptyName(String),
-    /// The root is written where the path is already relative to it.
+    /// The path names the root, although it must be relative to the root.
     #[error("`{0}` names its root; leave it out, a path is relative to HKEY_LOCAL_MACHINE")]
     RootNamed(String),
-    /// Another root than HKEY_LOCAL_MACHINE.
+    /// The path starts with a root other than HKEY_LOCAL_MACHINE.
     #[error("`{path}` is below {root}; only keys below HKEY_LOCAL_MACHINE can be named")]
     OtherRoot {
         /// The path as written.
         path: String,
-        /// Its root.
+        /// The root that the path names.
         root: String,
     },
-    /// A path that should begin with HKEY_LOCAL_MACHINE and does not.
+    /// A path that must be absolute does not start with HKEY_LOCAL_MACHINE.
     #[error("`{0}` does not begin with HKEY_LOCAL_MACHINE")]
     NoRoot(String),
-    /// A name of more than [`KEY_NAME_MAX`] characters.
+    /// A name has more than [`KEY_NAME_MAX`] characters.
     #[error("a key's name has {actual} characters; {KEY_NAME_MAX} are allowed")]
     NameTooLong {
-        /// How many it has.
+        /// The length of the name in characters.
         actual: usize,
     },
-    /// More than [`DEPTH_MAX`] names.
+    /// The path has more than [`DEPTH_MAX`] components.
     #[error("the path has {actual} names; {DEPTH_MAX} are allowed")]
     TooDeep {
-        /// How many it has.
+        /// The number of components in the path.
         actual: usize,
     },
-    /// A NUL or a line break in a name.
+    /// A name contains a control character, such as NUL or a line break.
     #[error("`{0}` has a control character in it")]
     ControlCharacter(String),
 }
 
 impl KeyPath {
-    /// HKEY_LOCAL_MACHINE itself: it can be read and walked, but holds no values.
+    /// Returns the path of HKEY_LOCAL_MACHINE, which can be read and traversed but holds no values.
     pub fn root() -> KeyPath {
         KeyPath::from_checked(String::new())
     }
 
     /// Parses a path relative to HKEY_LOCAL_MACHINE.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`PathError`] if the path is empty, malformed or too deep, or starts with the name
+    /// of a root.
     pub fn parse(text: &str) -> Result<KeyPath, PathError> {
         let Some(first) = text.split('\\').next().filter(|_| !text.is_empty()) else {
             return Err(PathError::Empty);
@@ -130,7 +138,12 @@ impl KeyPath {
         Ok(KeyPath::from_checked(text.to_string()))
     }
 
-    /// Parses a path that begins with `HKEY_LOCAL_MACHINE` or `HKLM`, as `.reg` files have them.
+    /// Parses a path that starts with `HKEY_LOCAL_MACHINE` or `HKLM`, as in `.reg` files.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`PathError`] if the root is missing or different, or the rest of the path is
+    /// invalid.
     pub fn parse_rooted(text: &str) -> Result<KeyPath, PathError> {
         let (first, rest) = text.split_once('\\').map_or((text, None), |(a, b)| (a, Some(b)));
         if !is_name(first, HKEY_LOCAL_MACHINE) && !is_name(first, HKLM) {
@@ -151,7 +164,11 @@ impl KeyPath {
         KeyPath(Arc::new(PathText { text: text.into(), folded: folded.into() }))
     }
 
-    /// The path of a key below this one: `tail` may have several names.
+    /// Appends `tail`, which may have several components, to this path.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`PathError`] if `tail` is empty or the resulting path is invalid.
     pub fn join(&self, tail: &str) -> Result<KeyPath, PathError> {
         if self.is_root() || tail.is_empty() || tail.starts_with('\\') {
             return KeyPath::parse(tail);
@@ -159,7 +176,7 @@ impl KeyPath {
         KeyPath::parse(&format!("{}\\{tail}", self.0.text))
     }
 
-    /// The path of a child by a name that is already in a tree, and so known to be good.
+    /// Returns the path of a child whose name comes from a tree and is therefore already validated.
     pub(super) fn child(&self, name: &str) -> KeyPath {
         if self.is_root() {
             return KeyPath::from_checked(name.to_string());
@@ -167,7 +184,7 @@ impl KeyPath {
         KeyPath::from_checked(format!("{}\\{name}", self.0.text))
     }
 
-    /// The key above; none for the root.
+    /// Returns the parent's path, or `None` for the root.
     pub fn parent(&self) -> Option<KeyPath> {
         if self.is_root() {
             return None;
@@ -176,57 +193,60 @@ impl KeyPath {
         Some(KeyPath::from_checked(parent.to_string()))
     }
 
-    /// The last name; empty for the root.
+    /// Returns the last component, or an empty string for the root.
     pub fn name(&self) -> &str {
         self.0.text.rsplit('\\').next().unwrap_or("")
     }
 
-    /// The names from the top, in the case they were written in.
+    /// Returns the components from the top down, in their original case.
     pub fn names(&self) -> impl DoubleEndedIterator<Item = &str> {
         self.0.text.split('\\').filter(|name| !name.is_empty())
     }
 
-    /// How many names the path has; the root has none.
+    /// Returns the number of components, which is 0 for the root.
     pub fn depth(&self) -> usize {
         self.names().count()
     }
 
-    /// The path as written, relative to HKEY_LOCAL_MACHINE.
+    /// Returns the path as written, relative to HKEY_LOCAL_MACHINE.
     pub fn as_str(&self) -> &str {
         &self.0.text
     }
 
-    /// The same key through `CurrentControlSet`, if it is named through the first control set: the one a
-    /// system starts with unless it had to go back to another. Tools that read a hive from its file know no
-    /// other name for it.
+    /// Rewrites a path under `ControlSet001` to use `CurrentControlSet`. Other paths are returned
+    /// unchanged.
+    ///
+    /// A system boots with the first control set unless it had to fall back to another, and tools
+    /// that read a hive file see only the numbered name.
     pub fn in_current_control_set(self) -> KeyPath {
         const FIRST: &str = "SYSTEM\0CONTROLSET001";
         let Some(rest) = self.0.folded.strip_prefix(FIRST) else { return self };
         if !rest.is_empty() && !rest.starts_with(SEPARATOR) {
             return self;
         }
-        // The folded beginning is plain ASCII, so that the text's has the same length.
+        // The folded prefix is ASCII, so the original prefix has the same length in bytes.
         let (system, rest) = (&self.0.text[.."System".len()], &self.0.text[FIRST.len()..]);
         KeyPath::from_checked(format!("{system}\\CurrentControlSet{rest}"))
     }
 
-    /// Whether this is HKEY_LOCAL_MACHINE itself.
+    /// Returns `true` for HKEY_LOCAL_MACHINE itself.
     pub fn is_root(&self) -> bool {
         self.0.text.is_empty()
     }
 
-    /// Whether this key is `above`, or stands somewhere below it.
+    /// Returns `true` if this path is `above` or one of its descendants.
     pub fn is_within(&self, above: &KeyPath) -> bool {
         let Some(rest) = self.0.folded.strip_prefix(&*above.0.folded) else { return false };
         above.is_root() || rest.is_empty() || rest.starts_with(SEPARATOR)
     }
 
-    /// The compared form: paths of one key give one text.
+    /// Returns the case-folded form, which is identical for all spellings of a path.
     pub(super) fn folded(&self) -> &str {
         &self.0.folded
     }
 
-    /// The compared forms of the root, of every key on the way down, and of this key.
+    /// Returns the case-folded paths of the root, of each ancestor and of this key, from the top
+    /// down.
     pub(super) fn folded_way(&self) -> impl Iterator<Item = &str> {
         let folded = self.folded();
         let inner = folded.match_indices(SEPARATOR).map(|(at, _)| &folded[..at]);
@@ -289,7 +309,7 @@ fn other_root(text: &str, first: &str) -> Result<(), PathError> {
     }
 }
 
-/// Whether this can be the name of a key: a name of its own, not a path.
+/// Checks that `name` is valid as a single path component.
 pub(super) fn check_key_name(name: &str) -> Result<(), PathError> {
     if name.is_empty() || name.contains('\\') {
         return Err(PathError::EmptyName(name.to_string()));
@@ -304,8 +324,10 @@ pub(super) fn check_key_name(name: &str) -> Result<(), PathError> {
     Ok(())
 }
 
-/// A character as it is compared: its upper case where that is one character, as a table of single code
-/// units has it. None outside ASCII becomes one in it, so that plain names only equal plain names.
+/// Folds a character for comparison: converts it to upper case if that is a single character, as a
+/// table of code units would.
+///
+/// A non-ASCII character never folds to ASCII, so ASCII names are equal only to ASCII names.
 fn fold_char(c: char) -> char {
     if c.is_ascii() {
         return c.to_ascii_uppercase();
@@ -317,15 +339,15 @@ fn fold_char(c: char) -> char {
     }
 }
 
-/// A name in the form that is compared.
+/// Returns the case-folded form of `name`.
 #[cfg(test)]
 fn fold(name: &str) -> String {
     name.chars().map(fold_char).collect()
 }
 
-/// The order of names: without regard to case, the same as that of [`fold`]ed texts.
+/// Compares names case-insensitively, in the same order as their [`fold`]ed forms.
 pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
-    // Most names are looked for as they were written.
+    // Fast path: most names are looked up in their original case.
     if a == b {
         return Ordering::Equal;
     }
@@ -333,8 +355,8 @@ pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
     let mut ascii = 0;
     for (x, y) in pairs {
         if !x.is_ascii() && !y.is_ascii() {
-            // Everything before was ASCII, so this is where a character begins in both. Where only one is
-            // ASCII the bytes themselves have the right order.
+            // All earlier bytes were ASCII, so this is a character boundary in both names. If only
+            // one byte is ASCII, comparing the bytes already gives the right order.
             let (a, b) = (&a[ascii..], &b[ascii..]);
             return a.chars().map(fold_char).cmp(b.chars().map(fold_char));
         }
@@ -346,7 +368,7 @@ pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
     a.len().cmp(&b.len())
 }
 
-/// Whether two names are the same name to a registry: case does not count.
+/// Returns `true` if two registry names are equal, ignoring case.
 pub fn is_name(a: &str, b: &str) -> bool {
     cmp_names(a, b) == Ordering::Equal
 }
@@ -419,7 +441,7 @@ mod tests {
         let way = path(r"a\b");
         assert_eq!(way.folded_way().collect::<Vec<_>>(), ["", "A", "A\0B"]);
         assert_eq!(KeyPath::root().folded_way().collect::<Vec<_>>(), [""]);
-        // In the order of a walk: the children of a key before its next sibling.
+        // Paths sort depth-first: a key's children come before its next sibling.
         assert!(path(r"a\z") < path("a b"));
     }
 

@@ -1,8 +1,9 @@
-//! Saving a subtree and restoring it: what registry checkpoints are made of.
+//! Saving and restoring subtrees, the basis of registry checkpoints.
 //!
-//! A save takes the whole subtree with its descriptors; a restore replaces everything below the key, and its
-//! values and descriptor too. A restore is refused while another process has a key inside open (Q316772), and
-//! both while the account lacks rights (Q192493). Watches are not told of a restore.
+//! A save captures a whole subtree with its security descriptors. A restore replaces the key's
+//! values, descriptor and subkeys, and does not signal watches. A restore fails while another
+//! process has a key in the subtree open (Q316772), and both operations fail if the account lacks
+//! the required rights (Q192493).
 
 use super::error::RegistryError;
 use super::format;
@@ -12,47 +13,57 @@ use super::path::{DEPTH_MAX, KeyPath, PathError};
 use super::security::{Rights, Security};
 use super::tree::Registry;
 
-/// Storage a hive may lose to restores over names of another length before it is judged corrupt (Q189061).
-/// The article gives no figure; this one is ours.
+/// Bytes that a hive may leak to restores over names of a different length before it is marked as
+/// corrupt (Q189061).
+///
+/// The article gives no figure; this value is winstorm's own.
 pub const STORAGE_LOST_MAX: u64 = 1 << 20;
 
-/// Who saves or restores.
+/// The process and account that perform a save or restore.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Caller<'a> {
-    /// The process: handles of its own do not stand in its way.
+    /// The calling process, whose own open handles do not block a restore.
     pub process: &'a str,
-    /// The account it runs under, whose rights count.
+    /// The account whose rights are checked.
     pub account: &'a str,
 }
 
-/// How to restore.
+/// Options for [`Registry::restore`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Restore<'a> {
-    /// Who restores.
     pub caller: Caller<'a>,
-    /// What a reader insists on.
+    /// How strictly the saved bytes are validated.
     pub checks: Checks,
-    /// Q189061 (NT 4.0 before SP4): a restore over a key whose name has another length than that of the saved
-    /// key loses storage, and above so many bytes the hive is judged corrupt. None where it is mended.
+    /// The leak limit in bytes for the bug in Q189061 (NT 4.0 before SP4), or `None` if the bug is
+    /// fixed.
+    ///
+    /// Restoring over a key whose name differs in length from the saved key's name leaks storage.
+    /// Beyond the limit, the hive is marked as corrupt.
     pub storage_lost_max: Option<u64>,
 }
 
 impl<'a> Restore<'a> {
-    /// With all checks and without the documented faults.
+    /// Creates options with all checks enabled and none of the documented bugs.
     pub fn by(caller: Caller<'a>) -> Restore<'a> {
         Restore { caller, checks: Checks::All, storage_lost_max: None }
     }
 }
 
-/// What a restore did.
+/// The result of a successful restore.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Restored {
-    /// Whether the bytes were whole; without checks torn bytes give what came before the tear.
+    /// Whether the saved bytes were intact. With checks disabled, torn bytes yield only the records
+    /// before the tear.
     pub complete: bool,
 }
 
 impl Registry {
-    /// The bytes of a subtree. The account needs [`Rights::READ`] on every key of it.
+    /// Serialises the subtree at `path`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `path` is the root or does not exist, the account lacks [`Rights::READ`] on any key
+    /// in the subtree, the hive is corrupt, or the subtree is too large.
     pub fn save(&self, path: &KeyPath, caller: Caller<'_>) -> Result<Vec<u8>, RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
@@ -63,8 +74,14 @@ impl Registry {
         Ok(format::encode(path.name(), key, HiveState::default())?)
     }
 
-    /// Replaces a subtree by saved bytes, whatever the saved key was called; makes the key if it is missing.
-    /// The account needs [`Rights::WRITE`] on every key that is replaced.
+    /// Replaces the subtree at `path` with saved bytes, regardless of the saved key's name. Creates
+    /// the key if it is missing.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `path` is the root, the account lacks [`Rights::WRITE`] on any replaced key,
+    /// another process has a key in the subtree open, the hive is or becomes corrupt, or the saved
+    /// data is invalid or nested too deeply.
     pub fn restore(
         &mut self,
         path: &KeyPath,
@@ -88,7 +105,7 @@ impl Registry {
         Ok(Restored { complete: image.complete })
     }
 
-    /// Puts a subtree in the place of another, without telling watches.
+    /// Replaces the subtree at `path` without signalling watches.
     fn replace(&mut self, path: &KeyPath, key: RegKey) {
         self.make(path);
         let place = self.root.descend_mut(path).expect("it was made on the line above");
@@ -99,7 +116,7 @@ impl Registry {
         self.forget_handles(path);
     }
 
-    /// Whether an account has these rights to a key and to every key below it.
+    /// Checks that `account` has `rights` on the key at `path` and on all its descendants.
     fn check_rights(
         &self,
         path: &KeyPath,
@@ -121,7 +138,7 @@ impl Registry {
     }
 }
 
-/// The first key below this one with a descriptor of its own that does not satisfy.
+/// Returns the path of the first descendant of `key` whose own security descriptor fails `may`.
 fn refusing(
     key: &RegKey,
     path: &dyn Fn() -> KeyPath,
@@ -131,12 +148,12 @@ fn refusing(
         if key.security().is_some_and(|security| !may(security)) {
             return Some(path().child(name));
         }
-        // The path is made only for the one that refuses.
+        // Build the path lazily, only for the key that denies access.
         refusing(key, &|| path().child(name), may)
     })
 }
 
-/// Whether a tree fits below a path.
+/// Checks that placing `key` at `path` does not exceed the depth limit.
 pub(super) fn check_depth(path: &KeyPath, key: &RegKey) -> Result<(), PathError> {
     let actual = path.depth() + key.depth_below();
     if actual > DEPTH_MAX { Err(PathError::TooDeep { actual }) } else { Ok(()) }

@@ -1,38 +1,37 @@
-//! Who may do what with a key: as much of a security descriptor as registry checkpoints need.
+//! Access control for keys: the subset of security descriptors that registry checkpoints need.
 //!
-//! A descriptor lists accounts with their rights; an account without an entry has none. A key without a
-//! descriptor of its own has that of the next key above that has one, and where none has, everybody may do
-//! everything. A saved subtree carries the descriptors of its keys, so an account that means nothing on the
-//! other node is carried there too (compare Q241796).
+//! A descriptor lists accounts and their rights; an unlisted account has none. A key without its
+//! own descriptor inherits that of its nearest ancestor with one, and if there is none, all access
+//! is allowed. A saved subtree includes its descriptors, so it can carry an account to a node on
+//! which that account is unknown (compare Q241796).
 
 use super::path::{cmp_names, is_name};
 use std::ops::BitOr;
 
-/// The account every account belongs to.
+/// The group that every account belongs to.
 pub const EVERYONE: &str = "Everyone";
-/// Entries of one descriptor: more than any tool of the time could show, and it bounds what damaged bytes ask
-/// for.
+/// Maximum number of entries in a descriptor. Exceeds what any tool of the period could display,
+/// and bounds allocation for corrupt input.
 pub const GRANTS_MAX: usize = 256;
-/// Longest name of an account, in characters: domain, backslash and name.
+/// Maximum length of an account name in characters, including the domain and backslash.
 pub const ACCOUNT_MAX: usize = 255;
 
-/// A set of rights.
+/// A set of access rights to a key.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Rights(u8);
 
 impl Rights {
-    /// None.
     pub const NONE: Rights = Rights(0);
-    /// Query values, enumerate and save.
+    /// The right to query values, enumerate keys and save.
     pub const READ: Rights = Rights(1);
-    /// Set and delete values and keys, restore.
+    /// The right to set and delete values and keys, and to restore.
     pub const WRITE: Rights = Rights(2);
-    /// Change the descriptor.
+    /// The right to change the security descriptor.
     pub const SECURITY: Rights = Rights(4);
-    /// Everything: what Q192493 gives the account of the cluster service.
+    /// All rights, as Q192493 grants them to the cluster service account.
     pub const FULL: Rights = Rights(7);
 
-    /// Whether all of these are among them.
+    /// Returns `true` if this set includes all of `rights`.
     pub fn contains(self, rights: Rights) -> bool {
         self.0 & rights.0 == rights.0
     }
@@ -53,22 +52,22 @@ impl BitOr for Rights {
     }
 }
 
-/// The descriptor of a key: accounts and their rights, sorted by account, each once.
+/// A key's security descriptor: a sorted list of distinct accounts and their rights.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Security {
     grants: Vec<(Box<str>, Rights)>,
 }
 
 impl Security {
-    /// A descriptor that gives these accounts these rights, and nobody else any. The last entry of an account
-    /// counts.
+    /// Creates a descriptor with exactly these grants. If an account appears more than once, its
+    /// last entry wins.
     pub fn of<'a>(grants: impl IntoIterator<Item = (&'a str, Rights)>) -> Security {
         let mut security = Security::default();
         grants.into_iter().for_each(|(account, rights)| security.grant(account, rights));
         security
     }
 
-    /// Gives an account these rights in place of those it had.
+    /// Sets the rights of `account`, replacing any previous entry.
     pub fn grant(&mut self, account: &str, rights: Rights) {
         match self.grants.binary_search_by(|(name, _)| cmp_names(name, account)) {
             Ok(at) => self.grants[at].1 = rights,
@@ -76,12 +75,12 @@ impl Security {
         }
     }
 
-    /// Takes an account's entry out.
+    /// Removes the entry for `account`.
     pub fn revoke(&mut self, account: &str) {
         self.grants.retain(|(name, _)| !is_name(name, account));
     }
 
-    /// Whether the account has all these rights, by its own entry and that of [`EVERYONE`].
+    /// Returns `true` if the entries for `account` and [`EVERYONE`] together grant all of `rights`.
     pub fn allows(&self, account: &str, rights: Rights) -> bool {
         let of = |name: &str| {
             let at = self.grants.binary_search_by(|(other, _)| cmp_names(other, name));
@@ -90,18 +89,18 @@ impl Security {
         (of(account) | of(EVERYONE)).contains(rights)
     }
 
-    /// The entries, sorted by account.
+    /// Returns the entries, sorted by account.
     pub fn grants(&self) -> impl ExactSizeIterator<Item = (&str, Rights)> {
         self.grants.iter().map(|(account, rights)| (&**account, *rights))
     }
 
-    /// Whether every entry is within its limits.
+    /// Returns `true` if the number of entries and all account names are valid.
     pub(super) fn is_sound(&self) -> bool {
         self.grants.len() <= GRANTS_MAX && self.grants.iter().all(|(name, _)| is_account(name))
     }
 }
 
-/// Whether this can be the name of an account.
+/// Returns `true` if `name` is a valid account name.
 pub(super) fn is_account(name: &str) -> bool {
     let sound = !name.is_empty() && name.chars().count() <= ACCOUNT_MAX;
     sound && !name.chars().any(char::is_control)

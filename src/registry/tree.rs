@@ -1,7 +1,7 @@
-//! The registry itself: reading, writing, enumerating, watching, open handles.
+//! The `Registry` type: reading, writing, enumerating, watching and open handles.
 //!
-//! Every change goes through here, so that watches are told and hives become dirty. With no watch armed a
-//! change costs its own work and a look at an empty table.
+//! Every change passes through this module, which signals watches and marks hives dirty. When no
+//! watch is armed, the only overhead is a check of an empty table.
 
 use super::error::RegistryError;
 use super::hive::Hives;
@@ -13,21 +13,23 @@ use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
 use std::collections::BTreeMap;
 
-/// Open handles of one host. A leak (Q316772) runs into it in the end, as it would into a process's quota.
+/// Maximum number of open handles per host. A handle leak (Q316772) eventually reaches this limit,
+/// as it would a process's quota.
 pub const HANDLES_MAX: usize = 65_536;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Handle {
     path: KeyPath,
     process: Box<str>,
-    /// Whether the key was deleted meanwhile: such a handle is good for nothing and blocks nothing.
+    /// Whether the key has been deleted, which makes the handle unusable and stops it from blocking
+    /// other operations.
     deleted: bool,
 }
 
-/// The registry of one host: what stands below HKEY_LOCAL_MACHINE, with its watches and handles.
+/// A host's registry: the tree under HKEY_LOCAL_MACHINE, with its watches and handles.
 ///
-/// Two are equal when everything is, watches and handles too; trees alone are compared by [`Registry::key`]
-/// or [`Registry::digest`].
+/// Equality includes the watches and handles. To compare only the trees, use [`Registry::key`] or
+/// [`Registry::digest`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Registry {
     pub(super) root: RegKey,
@@ -38,37 +40,43 @@ pub struct Registry {
 }
 
 impl Registry {
-    /// An empty registry without hives: nothing of it lasts.
+    /// Creates an empty registry without hives, so none of its content is persisted.
     pub fn new() -> Registry {
         Registry::default()
     }
 
-    /// The key at this path with everything below it.
+    /// Returns the key at `path`, if it exists.
     pub fn key(&self, path: &KeyPath) -> Option<&RegKey> {
         self.root.descend(path)
     }
 
-    /// The key, or the error that it is missing.
+    /// Returns the key at `path`, or a `KeyNotFound` error.
     pub(super) fn existing(&self, path: &KeyPath) -> Result<&RegKey, RegistryError> {
         self.key(path).ok_or_else(|| RegistryError::KeyNotFound(path.clone()))
     }
 
-    /// Whether there is a key at this path.
+    /// Returns `true` if a key exists at `path`.
     pub fn exists(&self, path: &KeyPath) -> bool {
         self.key(path).is_some()
     }
 
-    /// A value; the empty name is the default value.
+    /// Returns the value called `name` in the key at `path`. The empty name refers to the default
+    /// value.
     pub fn get(&self, path: &KeyPath, name: &str) -> Option<&Value> {
         self.key(path)?.value(name)
     }
 
-    /// The digest of a subtree; that of an empty key if there is none. The name of the key is not in it.
+    /// Returns the digest of the subtree at `path`, excluding the key's own name. A missing key has
+    /// the digest of an empty key.
     pub fn digest(&self, path: &KeyPath) -> u64 {
         self.key(path).map_or_else(|| RegKey::default().digest(), RegKey::digest)
     }
 
-    /// Makes a key and those above it that are missing; whether it is new.
+    /// Creates the key at `path` and any missing ancestors. Returns `true` if the key is new.
+    ///
+    /// # Errors
+    ///
+    /// Currently never fails.
     pub fn create(&mut self, path: &KeyPath) -> Result<bool, RegistryError> {
         let missing = self.make(path);
         if missing == 0 {
@@ -85,7 +93,7 @@ impl Registry {
         Ok(true)
     }
 
-    /// Makes what is missing of a path; how many keys that was.
+    /// Creates the missing keys along `path` and returns their number.
     pub(super) fn make(&mut self, path: &KeyPath) -> usize {
         let mut missing = 0;
         path.names().fold(&mut self.root, |key, name| {
@@ -96,8 +104,14 @@ impl Registry {
         missing
     }
 
-    /// Sets a value, and makes its key if it is missing: RegCreateKeyEx and RegSetValueEx in one. A watch is
-    /// told even if the value is what it was; the hive becomes dirty only if something changed.
+    /// Sets a value, creating its key if necessary, like RegCreateKeyEx followed by RegSetValueEx.
+    ///
+    /// Watches are signalled even if the value is unchanged, but the hive becomes dirty only if
+    /// something changed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `path` is the root, or if the value's name or data is invalid.
     pub fn set(&mut self, path: &KeyPath, name: &str, value: Value) -> Result<(), RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
@@ -123,7 +137,11 @@ impl Registry {
         self.root.descend_mut(path).ok_or_else(|| RegistryError::KeyNotFound(path.clone()))
     }
 
-    /// Deletes a value.
+    /// Deletes a value and returns its data.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key or the value does not exist.
     pub fn delete_value(&mut self, path: &KeyPath, name: &str) -> Result<Value, RegistryError> {
         let gone = self.key_mut(path)?.take_value(name);
         let gone = gone.ok_or_else(|| RegistryError::ValueNotFound {
@@ -135,7 +153,12 @@ impl Registry {
         Ok(gone)
     }
 
-    /// Deletes a key with everything below it. Open handles inside become useless; watches inside are told.
+    /// Deletes a key and its subtree, invalidating the handles and signalling the watches inside
+    /// it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `path` is the root or does not exist.
     pub fn delete_tree(&mut self, path: &KeyPath) -> Result<(), RegistryError> {
         let Some(above) = path.parent() else { return Err(RegistryError::RootIsFixed) };
         let key = self.root.descend_mut(&above);
@@ -149,8 +172,11 @@ impl Registry {
         Ok(())
     }
 
-    /// The descriptor that counts for a key: its own, or the next above; none where everybody may do
-    /// everything. For a key that is not there yet, that of the deepest key on its way.
+    /// Returns a key's effective security descriptor, whether its own or inherited. `None` means
+    /// that all access is allowed.
+    ///
+    /// For a key that does not exist, returns the effective descriptor of its deepest existing
+    /// ancestor.
     pub fn security(&self, path: &KeyPath) -> Option<&Security> {
         let mut key = &self.root;
         let mut security = key.security();
@@ -162,7 +188,11 @@ impl Registry {
         security
     }
 
-    /// Gives a key a descriptor of its own, or takes it away.
+    /// Sets a key's own security descriptor, or removes it if `security` is `None`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `path` is the root or does not exist, or if the descriptor is invalid.
     pub fn set_security(
         &mut self,
         path: &KeyPath,
@@ -183,13 +213,19 @@ impl Registry {
         Ok(())
     }
 
-    /// Whether an account has these rights to a key.
+    /// Returns `true` if `account` has `rights` on the key at `path`.
     pub fn allows(&self, path: &KeyPath, account: &str, rights: Rights) -> bool {
         self.security(path).is_none_or(|security| security.allows(account, rights))
     }
 
-    /// Watches a key, armed at once: one signal for the first change that passes the filter, at the key, or
-    /// anywhere below it with `subtree`. Without it a subkey created or deleted is still a change of the key.
+    /// Adds an armed watch, which is signalled once, by the first change that matches `filter`.
+    ///
+    /// If `subtree` is set, changes to all descendants count. Otherwise only changes to the key
+    /// itself count, including the creation or deletion of a direct subkey.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key does not exist or there are too many watches.
     pub fn watch(
         &mut self,
         path: &KeyPath,
@@ -200,36 +236,48 @@ impl Registry {
         self.watches.add(path, subtree, filter)
     }
 
-    /// Arms a watch again after its signal. What changed in between stays untold. A watch on a key that is
-    /// deleted is told once more and can be armed only when there is a key again.
+    /// Arms a watch again after it was signalled. Changes made in the meantime are not reported.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the watch or its key does not exist. Deleting a key signals its watches, which can
+    /// be rearmed only once the key exists again.
     pub fn rearm(&mut self, id: WatchId) -> Result<(), RegistryError> {
         let path = self.watches.path(id)?.clone();
         self.existing(&path)?;
         self.watches.rearm(id)
     }
 
-    /// Drops a watch, with its signal if that was not taken yet.
+    /// Removes a watch and any pending signal from it.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RegistryError::NoSuchWatch`] if the watch does not exist.
     pub fn unwatch(&mut self, id: WatchId) -> Result<(), RegistryError> {
         self.watches.remove(id)
     }
 
-    /// Whether a watch would tell the next change.
+    /// Returns `true` if the next matching change would signal the watch.
     pub fn is_armed(&self, id: WatchId) -> bool {
         self.watches.is_armed(id)
     }
 
-    /// Whether there are signals to take.
+    /// Returns `true` if [`Registry::take_signals`] would return any watches.
     pub fn has_signals(&self) -> bool {
         self.watches.has_signals()
     }
 
-    /// The watches that have something to tell, in the order it happened. Each is there once, however much
-    /// changed.
+    /// Drains the signalled watches, in the order in which they fired. Each appears once, however
+    /// many changes occurred.
     pub fn take_signals(&mut self) -> Vec<WatchId> {
         self.watches.take_signals()
     }
 
-    /// Opens a key for a process, which then holds it until it closes the handle or ends.
+    /// Opens a key on behalf of `process`, which holds it until it closes the handle or exits.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key does not exist or too many handles are open.
     pub fn open(&mut self, path: &KeyPath, process: &str) -> Result<HandleId, RegistryError> {
         self.existing(path)?;
         if self.handles.len() >= HANDLES_MAX {
@@ -242,7 +290,11 @@ impl Registry {
         Ok(id)
     }
 
-    /// The key of a handle; an error if it was deleted since.
+    /// Returns the path of the key that a handle refers to.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the handle is not open or its key has been deleted.
     pub fn opened(&self, id: HandleId) -> Result<&KeyPath, RegistryError> {
         match self.handles.get(&id) {
             None => Err(RegistryError::NoSuchHandle(id)),
@@ -252,23 +304,27 @@ impl Registry {
     }
 
     /// Closes a handle.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RegistryError::NoSuchHandle`] if the handle is not open.
     pub fn close(&mut self, id: HandleId) -> Result<(), RegistryError> {
         self.handles.remove(&id).map(|_| ()).ok_or(RegistryError::NoSuchHandle(id))
     }
 
-    /// Closes every handle of a process, because it ended; how many there were.
+    /// Closes all handles of a process that has exited, and returns their number.
     pub fn close_all(&mut self, process: &str) -> usize {
         let before = self.handles.len();
         self.handles.retain(|_, handle| &*handle.process != process);
         before - self.handles.len()
     }
 
-    /// How many handles are open.
+    /// Returns the number of open handles.
     pub fn open_count(&self) -> usize {
         self.handles.len()
     }
 
-    /// An error if a process, other than this one if one is named, has a key of a subtree open.
+    /// Returns an error if any process other than `but` has a key open in the subtree at `path`.
     pub(super) fn check_unheld(
         &self,
         path: &KeyPath,
@@ -286,7 +342,7 @@ impl Registry {
         }
     }
 
-    /// The handles inside a subtree whose key is not there any more become useless.
+    /// Invalidates the handles in the subtree at `path` whose keys no longer exist.
     pub(super) fn forget_handles(&mut self, path: &KeyPath) {
         let root = &self.root;
         for handle in self.handles.values_mut().filter(|handle| handle.path.is_within(path)) {

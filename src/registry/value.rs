@@ -1,101 +1,104 @@
-//! Typed values.
+//! Typed registry values.
 //!
-//! A value is a kind and bytes. Kinds whose bytes are what they should be become something a program can use;
-//! all else is kept as it came, so that what is read is written back unchanged: kinds unknown here
-//! (REG_QWORD among them), a DWORD of three bytes, strings that lack their NUL (Q279158).
+//! A value consists of a type code and bytes. Well-formed data of a known type is decoded.
+//! Everything else is kept as raw bytes so that it is written back unchanged: unknown types
+//! (including REG_QWORD), a three-byte DWORD, or a string without its NUL (Q279158).
 
 use thiserror::Error;
 
-/// Longest name of a value, in characters (Windows SDK, Registry Element Size Limits). The empty name is the
-/// key's default value.
+/// Maximum length of a value name in characters (Windows SDK, Registry Element Size Limits). The
+/// empty name refers to the key's default value.
 pub const VALUE_NAME_MAX: usize = 16_383;
-/// Longest data of a value, in bytes: 1 MB in the standard format (the same page).
+/// Maximum size of a value's data in bytes: 1 MB in the standard format (Windows SDK, Registry
+/// Element Size Limits).
 pub const VALUE_DATA_MAX: usize = 1 << 20;
 
-/// `REG_NONE`.
+/// The type code of untyped data.
 pub const REG_NONE: u32 = 0;
-/// `REG_SZ`.
+/// The type code of a string.
 pub const REG_SZ: u32 = 1;
-/// `REG_EXPAND_SZ`.
+/// The type code of a string that contains references to environment variables.
 pub const REG_EXPAND_SZ: u32 = 2;
-/// `REG_BINARY`.
+/// The type code of binary data.
 pub const REG_BINARY: u32 = 3;
-/// `REG_DWORD`, little-endian.
+/// The type code of a little-endian 32-bit integer.
 pub const REG_DWORD: u32 = 4;
-/// `REG_MULTI_SZ`.
+/// The type code of a list of strings.
 pub const REG_MULTI_SZ: u32 = 7;
-/// `REG_QWORD`: kept, not understood, as by a system that came before it.
+/// The type code of a 64-bit integer. Such values are preserved but not interpreted, as on systems
+/// that predate the type.
 pub const REG_QWORD: u32 = 11;
 
-/// The data of a value.
+/// The typed data of a registry value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Value {
-    /// `REG_NONE`: bytes without a meaning.
+    /// `REG_NONE`: untyped bytes.
     None(Box<[u8]>),
     /// `REG_SZ`.
     Sz(Box<str>),
-    /// `REG_EXPAND_SZ`: `%SystemRoot%` and the like are not expanded here.
+    /// `REG_EXPAND_SZ`: a string in which references such as `%SystemRoot%` are left unexpanded.
     ExpandSz(Box<str>),
     /// `REG_BINARY`.
     Binary(Box<[u8]>),
     /// `REG_DWORD`.
     Dword(u32),
-    /// `REG_MULTI_SZ`: none of the strings is empty or has a NUL.
+    /// `REG_MULTI_SZ`: a list of non-empty strings that contain no NUL.
     MultiSz(Vec<Box<str>>),
-    /// A kind unknown here, or bytes that are not what their kind asks for.
+    /// A value of unknown type, or one whose bytes are malformed for its type.
     Other {
-        /// The kind's number.
+        /// The registry type code.
         kind: u32,
-        /// The bytes.
         data: Box<[u8]>,
     },
 }
 
-/// Why data cannot be a value.
+/// An error from validating a value's name or data.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ValueError {
     /// The name is longer than [`VALUE_NAME_MAX`].
     #[error("a value's name has {actual} characters; {VALUE_NAME_MAX} are allowed")]
     NameTooLong {
-        /// How many it has.
+        /// The length of the name in characters.
         actual: usize,
     },
-    /// The name has a NUL, a line break or the like: `.reg` texts have no writing for them.
+    /// The name contains a control character, such as NUL or a line break, which `.reg` files
+    /// cannot represent.
     #[error("a value's name has a control character in it")]
     ControlInName,
-    /// The data are longer than [`VALUE_DATA_MAX`].
+    /// The data is longer than [`VALUE_DATA_MAX`].
     #[error("a value has {actual} bytes; {VALUE_DATA_MAX} are allowed")]
     TooLong {
-        /// How many it has.
+        /// The length of the data in bytes.
         actual: usize,
     },
-    /// A string of a list that would end the list.
+    /// A string in a `REG_MULTI_SZ` is empty or contains a NUL, which would break the list's
+    /// encoding.
     #[error("a string of a REG_MULTI_SZ is empty or has a NUL in it")]
     BadListString,
 }
 
 impl Value {
-    /// A `REG_SZ`.
+    /// Creates a `REG_SZ` value.
     pub fn sz(text: &str) -> Value {
         Value::Sz(text.into())
     }
 
-    /// A `REG_EXPAND_SZ`.
+    /// Creates a `REG_EXPAND_SZ` value.
     pub fn expand_sz(text: &str) -> Value {
         Value::ExpandSz(text.into())
     }
 
-    /// A `REG_BINARY`.
+    /// Creates a `REG_BINARY` value.
     pub fn binary(bytes: &[u8]) -> Value {
         Value::Binary(bytes.into())
     }
 
-    /// A `REG_MULTI_SZ`.
+    /// Creates a `REG_MULTI_SZ` value.
     pub fn multi_sz<S: AsRef<str>>(strings: impl IntoIterator<Item = S>) -> Value {
         Value::MultiSz(strings.into_iter().map(|text| text.as_ref().into()).collect())
     }
 
-    /// The number of the kind.
+    /// Returns the registry type code, such as [`REG_SZ`].
     pub fn kind(&self) -> u32 {
         match self {
             Value::None(_) => REG_NONE,
@@ -108,7 +111,7 @@ impl Value {
         }
     }
 
-    /// The number, if this is a `REG_DWORD`.
+    /// Returns the number if the value is a `REG_DWORD`.
     pub fn as_dword(&self) -> Option<u32> {
         match self {
             Value::Dword(number) => Some(*number),
@@ -116,7 +119,7 @@ impl Value {
         }
     }
 
-    /// The text, if this is a `REG_SZ` or a `REG_EXPAND_SZ`.
+    /// Returns the string if the value is a `REG_SZ` or `REG_EXPAND_SZ`.
     pub fn as_text(&self) -> Option<&str> {
         match self {
             Value::Sz(text) | Value::ExpandSz(text) => Some(text),
@@ -124,7 +127,7 @@ impl Value {
         }
     }
 
-    /// The strings, if this is a `REG_MULTI_SZ`.
+    /// Returns the strings if the value is a `REG_MULTI_SZ`.
     pub fn as_list(&self) -> Option<&[Box<str>]> {
         match self {
             Value::MultiSz(strings) => Some(strings),
@@ -132,8 +135,8 @@ impl Value {
         }
     }
 
-    /// The value of this kind and these bytes. Every pair gives one, and [`Value::data`] gives the bytes
-    /// back.
+    /// Creates a value from a type code and raw bytes. Accepts any input, and [`Value::data`]
+    /// returns the same bytes.
     pub fn from_raw(kind: u32, data: &[u8]) -> Value {
         let typed = match kind {
             REG_NONE => Some(Value::None(data.into())),
@@ -147,14 +150,14 @@ impl Value {
         typed.unwrap_or_else(|| Value::Other { kind, data: data.into() })
     }
 
-    /// The bytes as the registry stores them: strings in UTF-16, little-endian, with their NUL.
+    /// Returns the bytes as the registry stores them, with strings in NUL-terminated UTF-16LE.
     pub fn data(&self) -> Vec<u8> {
         let mut data = Vec::new();
         self.put_data(&mut data);
         data
     }
 
-    /// Appends what [`Value::data`] gives.
+    /// Appends the bytes of [`Value::data`] to `out`.
     pub(super) fn put_data(&self, out: &mut Vec<u8>) {
         match self {
             Value::None(data) | Value::Binary(data) | Value::Other { data, .. } => out.extend(data),
@@ -167,8 +170,8 @@ impl Value {
         }
     }
 
-    /// Checks what the type cannot, and turns raw data that are well-formed into the typed value they are, so
-    /// that one content has one form.
+    /// Validates the value and converts well-formed raw data to its typed variant, so that each
+    /// content has a single representation.
     pub(super) fn checked(self) -> Result<Value, ValueError> {
         let actual = self.data_len();
         if actual > VALUE_DATA_MAX {
@@ -183,7 +186,7 @@ impl Value {
         }
     }
 
-    /// How many bytes [`Value::data`] has.
+    /// Returns the length of [`Value::data`] in bytes.
     pub(super) fn data_len(&self) -> usize {
         let units = |text: &str| 2 * text.encode_utf16().count() + 2;
         match self {
@@ -195,7 +198,7 @@ impl Value {
     }
 }
 
-/// Whether this can be the name of a value.
+/// Checks that `name` is a valid value name.
 pub(super) fn check_value_name(name: &str) -> Result<(), ValueError> {
     let actual = name.chars().count();
     if actual > VALUE_NAME_MAX {
@@ -210,7 +213,7 @@ fn put_utf16(out: &mut Vec<u8>, text: &str) {
     }
 }
 
-/// The text of a string that is whole: UTF-16 with a NUL at its end.
+/// Decodes a NUL-terminated UTF-16 string, or returns `None` if it is malformed.
 fn text_of(data: &[u8]) -> Option<Box<str>> {
     let (text, end) = data.split_at_checked(data.len().checked_sub(2)?)?;
     if end != [0, 0] || !text.len().is_multiple_of(2) {
@@ -221,7 +224,8 @@ fn text_of(data: &[u8]) -> Option<Box<str>> {
     text.ok().map(String::into_boxed_str)
 }
 
-/// The strings of a list that is whole: each with its NUL, none empty, and one NUL more.
+/// Decodes a list of non-empty, NUL-terminated strings followed by a final NUL, or returns `None`
+/// if it is malformed.
 fn list_of(data: &[u8]) -> Option<Vec<Box<str>>> {
     let text = text_of(data)?;
     if text.is_empty() {

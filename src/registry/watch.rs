@@ -1,8 +1,9 @@
-//! Change notification with the meaning of RegNotifyChangeKeyValue (Windows SDK).
+//! Change notification with the semantics of RegNotifyChangeKeyValue (Windows SDK).
 //!
-//! A watch tells once that something changed, never what. Until it is armed again it tells nothing, and what
-//! changes meanwhile is not told later: who reads a key and arms the watch afterwards misses a change in
-//! between. Changes made by restoring a key are not told at all (the same page).
+//! A watch signals once that something changed, without identifying the change. Changes made before
+//! the watch is rearmed are never reported, so a caller that reads a key and then rearms the watch
+//! can miss a change. As the SDK documents, changes made by restoring a key are not reported at
+//! all.
 
 use super::error::RegistryError;
 use super::ids::WatchId;
@@ -10,26 +11,28 @@ use super::path::KeyPath;
 use std::collections::BTreeMap;
 use std::ops::{BitOr, Bound};
 
-/// Watches of one host: every checkpoint of the largest cluster (1,674 resources) with room for services.
+/// Maximum number of watches per host: enough for every checkpoint in the largest cluster (1,674
+/// resources), plus services.
 pub const WATCHES_MAX: usize = 8_192;
 
-/// Which changes are told.
+/// The kinds of change that signal a watch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct WatchFilter(u8);
 
 impl WatchFilter {
     /// A subkey is created or deleted (REG_NOTIFY_CHANGE_NAME).
     pub const NAME: WatchFilter = WatchFilter(1);
-    /// An attribute of a key changes (REG_NOTIFY_CHANGE_ATTRIBUTES): its descriptor is one.
+    /// An attribute of a key, such as its security descriptor, changes
+    /// (REG_NOTIFY_CHANGE_ATTRIBUTES).
     pub const ATTRIBUTES: WatchFilter = WatchFilter(2);
     /// A value is set or deleted (REG_NOTIFY_CHANGE_LAST_SET).
     pub const VALUE: WatchFilter = WatchFilter(4);
     /// A descriptor changes (REG_NOTIFY_CHANGE_SECURITY).
     pub const SECURITY: WatchFilter = WatchFilter(8);
-    /// All of them.
+    /// All kinds of change.
     pub const ALL: WatchFilter = WatchFilter(15);
 
-    /// Whether a change of one of these kinds passes.
+    /// Returns `true` if the filter includes any of `changes`.
     pub fn passes(self, changes: WatchFilter) -> bool {
         self.0 & changes.0 != 0
     }
@@ -48,16 +51,16 @@ struct KeyWatch {
     subtree: bool,
     filter: WatchFilter,
     armed: bool,
-    /// Whether it waits in the queue of signals.
+    /// Whether the watch is in the queue of pending signals.
     signalled: bool,
 }
 
-/// The watches of one registry, and the signals nobody has taken yet. The queue is bounded: a watch stands
-/// in it once at most.
+/// A registry's watches and their pending signals. The signal queue is bounded, because it holds
+/// each watch at most once.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Watches {
     all: BTreeMap<WatchId, KeyWatch>,
-    /// The armed ones by the compared form of their path.
+    /// The armed watches, keyed by case-folded path.
     armed: BTreeMap<Box<str>, Vec<WatchId>>,
     signals: Vec<WatchId>,
     last: u64,
@@ -85,7 +88,7 @@ impl Watches {
         self.all.get(&id).map(|watch| &watch.path).ok_or(RegistryError::NoSuchWatch(id))
     }
 
-    /// Arms it again; one that is armed stays so.
+    /// Arms a watch again. Does nothing if it is already armed.
     pub(super) fn rearm(&mut self, id: WatchId) -> Result<(), RegistryError> {
         let watch = self.all.get_mut(&id).ok_or(RegistryError::NoSuchWatch(id))?;
         if !watch.armed {
@@ -125,7 +128,7 @@ impl Watches {
         signals
     }
 
-    /// Something of these kinds changed at this key.
+    /// Signals the watches that match a change of these kinds to the key at `path`.
     #[inline]
     pub(super) fn changed(&mut self, path: &KeyPath, changes: WatchFilter) {
         if !self.armed.is_empty() {
@@ -140,7 +143,7 @@ impl Watches {
             let all = &mut self.all;
             let signals = &mut self.signals;
             ids.retain(|id| {
-                let Some(watch) = all.get_mut(id) else { return false };
+                let watch = all.get_mut(id).expect("removing a watch also disarms it");
                 let hit = watch.filter.passes(changes) && (here || watch.subtree);
                 if hit {
                     fire(watch, *id, signals);
@@ -153,7 +156,7 @@ impl Watches {
         }
     }
 
-    /// This key and everything below it was deleted: their watches are told, whatever they filter.
+    /// Signals all watches in the deleted subtree at `path`, regardless of their filters.
     pub(super) fn deleted(&mut self, path: &KeyPath) {
         if self.armed.is_empty() {
             return;
@@ -180,8 +183,9 @@ fn fire(watch: &mut KeyWatch, id: WatchId, signals: &mut Vec<WatchId>) {
     }
 }
 
-/// Whether one compared form is another or stands below it. Forms sort as a walk meets them, so those below
-/// a key follow it without a gap.
+/// Returns `true` if the case-folded path `folded` is `above` or one of its descendants.
+///
+/// Folded paths sort in depth-first order, so a key's descendants follow it contiguously.
 fn is_within_folded(folded: &str, above: &str) -> bool {
     let rest = folded.strip_prefix(above);
     rest.is_some_and(|rest| above.is_empty() || rest.is_empty() || rest.starts_with('\0'))

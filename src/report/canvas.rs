@@ -1,29 +1,30 @@
-//! Shapes, and drawing them with `plotters` as SVG text or as PNG bytes.
+//! Shapes, and their rendering with `plotters` as SVG text or PNG bytes.
 //!
-//! A chart is laid out once, as a list of shapes in units of one pixel of the finished picture; both formats
-//! draw the same list. Both draw at [`FINE`] times the size: the SVG gets coordinates of half a pixel,
-//! the PNG is averaged down, which smooths its edges. The font is shipped, so no system font library is
-//! needed; SVG text stays text in whatever sans-serif font the reader has.
+//! A chart is laid out once, as a list of shapes measured in pixels of the final image, and both
+//! formats draw that list. Both draw at [`FINE`] times the size: the SVG gets half-pixel
+//! coordinates, and the PNG is downsampled, which smooths its edges. The font is bundled, so no
+//! system font library is needed. SVG text remains text, in the viewer's sans-serif font.
 
 use plotters::prelude::*;
 use plotters::style::register_font;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 use std::sync::Once;
 
-/// How many drawn pixels make one pixel of the picture, in each direction.
+/// The supersampling factor: drawn pixels per image pixel, in each direction.
 const FINE: u32 = 2;
-/// The family by which both formats know the font: the shipped file in a PNG, the reader's own in an SVG.
+/// The font family in both formats. It resolves to the bundled font in a PNG, and to the viewer's
+/// in an SVG.
 const FAMILY: &str = "sans-serif";
-/// `plotters` sizes a font by its line height; this many times what a browser calls the size.
+/// The ratio of the line height, by which `plotters` sizes a font, to the font size of a browser.
 const LINE_HEIGHT: f64 = 1.24;
 
 static FONT: &[u8] = include_bytes!("fonts/DejaVuSans.ttf");
 static REGISTER: Once = Once::new();
 
-/// A colour as red, green, blue.
+/// An RGB colour.
 pub(super) type Colour = RGBColor;
 
-/// Where a text's position lies along its line.
+/// The horizontal alignment of a text relative to its position.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Anchor {
     Start,
@@ -31,28 +32,28 @@ pub(super) enum Anchor {
     End,
 }
 
-/// Something to draw; coordinates from the upper left corner.
+/// A drawing primitive. Coordinates are measured from the top left corner.
 #[derive(Clone, Debug)]
 pub(super) enum Shape {
     /// A filled rectangle from corner to corner.
     Rect { from: (f64, f64), to: (f64, f64), colour: Colour, alpha: f64 },
-    /// A line through points, each segment along one axis.
+    /// A polyline whose segments are horizontal or vertical.
     Line { points: Vec<(f64, f64)>, width: f64, colour: Colour },
     /// A filled circle.
     Dot { at: (f64, f64), radius: f64, colour: Colour, alpha: f64 },
-    /// One line of text, centred on `at.1` vertically.
+    /// A line of text, centred vertically on `at.1`.
     Text { at: (f64, f64), text: String, size: f64, anchor: Anchor, colour: Colour },
 }
 
-/// How wide a text of this size is.
+/// Returns the width of `text` at the font size `size`, in pixels.
 pub(super) fn text_width(text: &str, size: f64) -> f64 {
     register();
-    // Measured large, because `plotters` rounds to whole units.
+    // Measure at a larger size, because `plotters` rounds to whole units.
     let layout = (FAMILY, size * LINE_HEIGHT * 8.0).into_font().layout_box(text);
     layout.map_or(0.0, |(_, (width, _))| f64::from(width) / 8.0)
 }
 
-/// The picture as an SVG document with a title for screen readers.
+/// Renders `shapes` as an SVG document, with a title for screen readers.
 pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
     let fine = (width * FINE, height * FINE);
     let mut body = String::new();
@@ -61,7 +62,7 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
         draw(&area, shapes, true);
         area.present().expect("drawing into a string cannot fail");
     }
-    // The opening tag gives the fine size as that of the picture: say the size to show it in instead.
+    // The opening tag has the supersampled size. Replace it with one that has the display size.
     let rest = body.find('>').map_or("", |end| &body[end + 1..]);
     let title = super::format::escape(title);
     format!(
@@ -71,7 +72,7 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
     )
 }
 
-/// The picture as the bytes of a PNG file.
+/// Renders `shapes` as a PNG file.
 pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
     let fine = (width * FINE, height * FINE);
     let mut pixels = vec![0xFF; fine.0 as usize * fine.1 as usize * 3];
@@ -92,7 +93,7 @@ pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
     bytes
 }
 
-/// Each pixel of the picture is the mean of `FINE` times `FINE` drawn ones.
+/// Downsamples an RGB image by averaging blocks of `FINE` by `FINE` pixels.
 fn average(fine: &[u8], width: usize, height: usize) -> Vec<u8> {
     const { assert!(FINE == 2) };
     let row = width * 2 * 3;
@@ -157,7 +158,7 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
                 };
                 let font = (FAMILY, size * LINE_HEIGHT * f64::from(FINE)).into_font();
                 let style = TextStyle::from(font).color(colour).pos(Pos::new(h, VPos::Center));
-                // A bitmap's text stands a little high, because its box includes the descenders.
+                // Bitmap text sits slightly high, because its box includes the descenders.
                 let lower = if whole_lines { 0.0 } else { size * 0.1 };
                 area.draw(&Text::new(text.as_str(), fine((at.0, at.1 + lower)), style))
             }
@@ -166,7 +167,7 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
     }
 }
 
-/// The rectangle that a segment along one axis covers, corners of the line included.
+/// Returns the rectangle covered by a horizontal or vertical segment, including the line's corners.
 fn thick(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
     let half = width / 2.0;
     let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));

@@ -1,8 +1,8 @@
-//! Which charts a run gets, and what each of them shows.
+//! Selects the charts of a run and their contents.
 //!
-//! Series and distributions that name the same chart and unit share one. A fault that takes only a sliver of
-//! a long run gets the charts that tell its story a second time, drawn close to it. How a chart looks is
-//! decided in `draw`.
+//! Series and distributions with the same chart name and unit share a chart. If a fault covers only
+//! a small part of a long run, the charts that show its effect are repeated as close-ups. The
+//! appearance of a chart is defined in `draw`.
 
 use super::canvas::{png, svg};
 use super::format::{capital, title_of, words};
@@ -12,76 +12,81 @@ use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::sampled::{close_up, telling};
 use winstorm_scenario::metrics::{By, Catalogue, FaultSpan, RunResult};
 
-/// Width and height of a chart in pixels; one of few strips is less high.
+/// The width and height of a chart, in pixels. A chart with few strips is shorter.
 pub(super) const SIZE: (u32, u32) = (1200, 600);
-/// No more charts than this are drawn: a scenario with a series a host must not fill the disk.
+/// The maximum number of charts drawn, so that a scenario with a series per host cannot fill the
+/// disk.
 const CHARTS_MAX: usize = 24;
-/// A longer name is cut: file systems take 255 bytes, with the ending.
+/// The maximum length of a chart's file name. File systems allow 255 bytes, including the
+/// extension.
 const NAME_MAX: usize = 80;
 
-/// A chart, ready to be drawn; the same chart gives the same bytes.
+/// A chart that is ready to be drawn. The same chart always renders to the same bytes.
 #[derive(Clone, Debug, Default)]
 pub struct Chart {
-    /// What it is made of, as series and distributions call it.
+    /// The chart name used by the series and distributions in this chart.
     key: String,
     name: String,
     pub(super) title: String,
     pub(super) subtitle: String,
     pub(super) kind: ChartKind,
     pub(super) lines: Vec<ChartLine>,
-    /// The same lines with more points around a fault, if there are more.
+    /// Higher-resolution versions of the lines around a fault, or empty if there are none.
     pub(super) close: Vec<ChartLine>,
-    /// Around which fault, if that is settled; else it is the one that tells most.
+    /// The index of the fault to show in the close-up, or `None` to choose the most informative
+    /// one.
     pub(super) told_by: Option<usize>,
-    /// Unit of the measured values: of the vertical axis over time, of the horizontal one of a distribution.
+    /// The unit of the values: on the vertical axis of a time chart, or the horizontal axis of a
+    /// distribution.
     pub(super) unit: String,
-    /// What the measured values are, for the axis.
+    /// The label of the value axis.
     pub(super) what: String,
     pub(super) faults: Vec<FaultSpan>,
-    /// What operators did: when, and in words.
+    /// The time in seconds and the description of each step.
     pub(super) steps: Vec<(f64, String)>,
-    /// Of a chart of panels only; it has no lines of its own.
+    /// The panels of a panel chart, which has no lines of its own.
     pub(super) panels: Vec<Panel>,
 }
 
 #[derive(Copy, Clone, PartialEq, Debug, Default)]
 pub(super) enum ChartKind {
-    /// Values over time, between two moments in seconds.
+    /// Values over time, from `from` to `until` in seconds.
     Time { from: f64, until: f64 },
-    /// Which part of the values is at most so large.
+    /// A cumulative distribution.
     Distribution,
-    /// A strip for each line: its values as dots along the horizontal axis.
+    /// A strip for each line, with its values as dots along the horizontal axis.
     #[default]
     Strips,
-    /// Several measures beside each other, each with a bar for each line.
+    /// Several metrics side by side, each with a bar for each line.
     Panels,
 }
 
-/// One measure of a chart of panels.
+/// A single metric in a panel chart.
 #[derive(Clone, Debug)]
 pub(super) struct Panel {
     pub(super) title: String,
-    /// What stands under the title.
+    /// The text under the title.
     pub(super) what: String,
     pub(super) unit: String,
-    /// Its settings; the points are the values of the runs by seed, and nothing.
+    /// A line for each setting. The first coordinate of each point is the value of one seed's run;
+    /// the second is unused.
     pub(super) lines: Vec<ChartLine>,
 }
 
-/// One line of a chart.
+/// A data series of a chart.
 #[derive(Clone, Debug)]
 pub(super) struct ChartLine {
     pub(super) name: String,
     /// See [`winstorm_scenario::metrics::Series::steps`].
     pub(super) steps: bool,
-    /// Time and value; for a distribution the value and how many are at most so large; for a strip the
-    /// values, ascending, and nothing.
+    /// The data points: (time, value) over time, (value, cumulative count) in a distribution, or
+    /// (value, unused) in ascending order in a strip.
     pub(super) points: Vec<(f64, f64)>,
-    /// Time, and between which values most lie from then on.
+    /// The band in which most values lie, as (start time, low, high).
     pub(super) band: Vec<(f64, f64, f64)>,
-    /// What stands right of a strip.
+    /// The text to the right of a strip.
     pub(super) note: String,
-    /// How many values were measured, of a distribution: its points may stand for many.
+    /// The number of values measured for a distribution. A point may represent many values.
     pub(super) count: u64,
 }
 
@@ -93,7 +98,7 @@ impl ChartLine {
 }
 
 impl Chart {
-    /// A chart without lines, of the values of a chart of runs.
+    /// Creates an empty time chart for the values of a run's chart `chart`, or of one `line` of it.
     pub(super) fn over_time(
         catalogue: &Catalogue,
         chart: &str,
@@ -108,23 +113,24 @@ impl Chart {
         Chart { key: chart.into(), kind, ..Chart::strips(&named, title, what, unit) }
     }
 
-    /// A chart of strips without any yet. `what` the values are stands at their axis.
+    /// Creates an empty strip chart. `what` is the label of the value axis.
     pub(super) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
         let (key, name, unit) = (name.into(), file_name(name), unit.into());
         Chart { key, name, title, what, unit, ..Chart::default() }
     }
 
-    /// A chart of panels.
+    /// Creates a panel chart.
     pub(super) fn panels(name: &str, title: String, panels: Vec<Panel>) -> Chart {
         Chart { kind: ChartKind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
     }
 
-    /// A name for files: lower-case letters, digits and dashes. No two charts of a folder share one.
+    /// Returns the chart's file name, which consists of lowercase letters, digits and dashes and is
+    /// unique within a folder.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Whether each line has a lane of its own.
+    /// Returns whether each line is drawn in its own lane.
     pub(super) fn has_lanes(&self) -> bool {
         self.unit == YES_OR_NO
     }
@@ -133,24 +139,25 @@ impl Chart {
         if self.kind == ChartKind::Strips { strips::height(self) } else { SIZE.1 }
     }
 
-    /// The chart as an SVG document, 1200 wide and 600 high or less.
+    /// Renders the chart as an SVG document, 1200 pixels wide and at most 600 high.
     pub fn svg(&self) -> String {
         let title = format!("{}: {}", self.title, self.subtitle);
         svg(&draw::shapes(self), (SIZE.0, self.height()), &title)
     }
 
-    /// The chart as a PNG file of the same size.
+    /// Renders the chart as a PNG file, 1200 pixels wide and at most 600 high.
     pub fn png(&self) -> Vec<u8> {
         png(&draw::shapes(self), (SIZE.0, self.height()))
     }
 
-    /// Both as files of an output folder.
+    /// Returns the SVG and PNG files for an output folder, as (path, contents).
     pub(super) fn files(&self) -> [(String, Vec<u8>); 2] {
         let name = |ending| format!("charts/{}.{ending}", self.name);
         [(name("svg"), self.svg().into_bytes()), (name("png"), self.png())]
     }
 
-    /// The same chart drawn close to the fault that tells most, if it has one and that is worth it.
+    /// Returns a close-up around the most informative fault, or `None` if there is no fault or a
+    /// close-up would add nothing.
     fn close_up(&self, end: f64) -> Option<Chart> {
         let fault = self.faults.get(self.told_by.unwrap_or_else(|| telling(&self.faults)))?;
         let (from, until) = close_up(&self.key, fault, end)?;
@@ -165,7 +172,8 @@ impl Chart {
     }
 }
 
-/// The charts of a run: those that the catalogue puts first, then all others in the order of the run.
+/// Returns the charts of a run: first those that the catalogue prioritizes, then the others in the
+/// run's order.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
@@ -187,7 +195,7 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
     told_apart(finish(all, result.sim_time.as_secs_f64()))
 }
 
-/// The chart that takes a line of this chart name, unit and kind, made if there is none yet.
+/// Returns the chart with this name, unit and kind, creating it if necessary.
 fn place<'a>(
     all: &'a mut Vec<Chart>,
     (chart, unit, kind): (&str, &str, ChartKind),
@@ -213,7 +221,8 @@ fn place<'a>(
     all.last_mut().expect("just pushed")
 }
 
-/// Title and axis text of a chart; unknown ones are called what they are named.
+/// Returns the title and axis label of a chart. For an unknown chart, they are derived from its
+/// name.
 fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
     for &(name, title, what) in catalogue.captions() {
         if let Some(rest) =
@@ -229,7 +238,7 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
     )
 }
 
-/// Orders the charts, adds those close to a fault, and keeps to the limit.
+/// Sorts the charts, adds the fault close-ups, and truncates the list to the limit.
 pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
     let rank = |c: &Chart| FIRST_CHARTS.iter().take_while(|first| first.0 != c.key).count();
     all.sort_by_key(rank); // stable: others keep their order
@@ -243,8 +252,8 @@ pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
     out
 }
 
-/// The charts of one folder with a file name each: a name that another chart has gets a number. Names of
-/// charts come from a scenario, are cut, and lose what no file system takes, so any two may become the same.
+/// Makes the file names of `charts` unique by numbering duplicates. Names come from the scenario
+/// and are truncated and sanitized, so any two may collide.
 pub(super) fn told_apart(mut charts: Vec<Chart>) -> Vec<Chart> {
     let mut taken: BTreeSet<String> = charts.iter().map(|chart| chart.name.clone()).collect();
     let mut seen = BTreeSet::new();
@@ -259,7 +268,8 @@ pub(super) fn told_apart(mut charts: Vec<Chart>) -> Vec<Chart> {
     charts
 }
 
-/// A chart's name as a file name: lower case, dashes for everything but letters and digits.
+/// Converts a chart's name to a file name: lowercase, with dashes for everything but letters and
+/// digits.
 fn file_name(chart: &str) -> String {
     let lower = chart.to_ascii_lowercase();
     let parts = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|part| !part.is_empty());

@@ -1,51 +1,53 @@
-//! Commands as the program prints them: whatever names are in them, a line can be pasted into a POSIX shell.
+//! Formats the commands that winstorm suggests. Each can be pasted into a POSIX shell, whatever
+//! names it contains.
 
 use std::path::Path;
 use winstorm_base::{SimDuration, visible};
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// A command as one types it.
+/// Joins `words` into a command line, quoting them as needed.
 pub fn shell_line(words: &[String]) -> String {
     words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// Quotes an argument for a POSIX shell where it needs it.
+/// Quotes an argument for a POSIX shell if necessary.
 fn quoted(argument: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
     if !argument.is_empty() && argument.chars().all(plain) {
         argument.to_string()
     } else {
-        // With control characters it would not say what to type, but do something to the terminal.
+        // Make control characters visible, because the terminal would act on them instead of
+        // showing them.
         format!("'{}'", visible(argument).replace('\'', "'\\''"))
     }
 }
 
-/// A path that nobody takes for an option.
+/// Formats a path so that it cannot be taken for an option.
 pub fn path_word(path: &Path) -> String {
     let text = path.display().to_string();
     if text.starts_with('-') { format!("./{text}") } else { text }
 }
 
-/// The command that runs the very same history again, as far as it went.
+/// Returns the command that replays a run exactly, up to the time at which it ended.
 pub(super) fn again(result: &RunResult) -> String {
     let until = result.ends_early.then_some(result.sim_time);
     run_command(&result.scenario, result.seed, &result.overrides, until)
 }
 
-/// The command that asks something about a failure of the same history: `why`, `shrink`.
+/// Returns the command `verb` (such as `why` or `shrink`) for one failure of a run.
 pub fn about_failure(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
     let which = (result.first_failure() != Some(failure)).then(|| failure_option(&failure.title()));
     command(verb, &result.scenario, ["--seed", &result.seed.to_string()], &result.overrides)
         + &which.unwrap_or_default()
 }
 
-/// What such a command ends with if a run has several failures.
+/// Returns the option that selects one of several failures of a run.
 pub(super) fn failure_option(title: &str) -> String {
     format!(" --failure={}", quoted(title))
 }
 
-/// The command that looks for a seed with which the same scenario fails.
+/// Returns the command that searches for a seed with which the same scenario fails.
 pub fn search_command(result: &RunResult) -> String {
     command("sweep", &result.scenario, ["--seeds", "1..1000"], &result.overrides)
         + " --until-failure --out out/search"
@@ -63,19 +65,19 @@ pub(super) fn command(
     shell_line(&words)
 }
 
-/// The command that runs a scenario with a seed and overrides.
+/// Returns the command that runs a scenario with a seed and overrides.
 pub(super) fn run_command(
     scenario: &str,
     seed: u64,
     overrides: &[String],
     until: Option<SimDuration>,
 ) -> String {
-    // Without blanks it needs no quotes.
+    // Remove the spaces, so that the duration needs no quotes.
     let until = until.map(|at| format!(" --until {}", at.exactly().replace(' ', "")));
     command("run", scenario, ["--seed", &seed.to_string()], overrides) + &until.unwrap_or_default()
 }
 
-/// The command that makes a sweep, or its part `shard`, in a folder, or goes on with what is there.
+/// Returns the command that runs or resumes a sweep, or its part `shard`, in the folder `out`.
 pub fn sweep_command(
     sweep: &Sweep,
     shard: Option<(u32, u32)>,
@@ -85,7 +87,7 @@ pub fn sweep_command(
     sweep_into(sweep, shard, measures, "--out", out)
 }
 
-/// The command that makes what the sweep in a shared folder lacks.
+/// Returns the command that runs the missing part of the sweep in the shared folder `dir`.
 pub fn share_command(sweep: &Sweep, measures: &[String], dir: &Path) -> String {
     sweep_into(sweep, None, measures, "--share", dir)
 }

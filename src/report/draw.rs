@@ -1,10 +1,10 @@
-//! Lays a chart out as shapes: title, legend, faults, axes, lines, from top to bottom.
+//! Lays out a chart as shapes, from top to bottom: title, legend, faults, axes and lines.
 //!
-//! Texts never overlap and never cover a line: the legend and the names of faults and steps have rows of
-//! their own above the plot, and as many rows as they need (up to a limit). Lines are drawn with at most a
-//! few points a pixel column, the extremes kept, so a run of any size can be drawn. The colours are those of
-//! Okabe and Ito, which colour-blind readers can tell apart; lines that run over each other differ in
-//! thickness, so that both are seen.
+//! Texts never overlap each other or cover a line. The legend and the labels of faults and steps
+//! have their own rows above the plot, as many as they need up to a limit. Lines are reduced to a
+//! few points per pixel column, keeping the extremes, so a run of any size can be drawn. The
+//! colours are those of Okabe and Ito, which colour-blind readers can distinguish. Overlapping
+//! lines differ in thickness, so that both are visible.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, SIZE};
@@ -32,20 +32,22 @@ const OTHERS: Colour = RGBColor(0xB4, 0xBA, 0xC2);
 const FAULT: Colour = RGBColor(0xC0, 0x39, 0x2B);
 const STEP: Colour = RGBColor(0x4A, 0x5A, 0x8C);
 
-/// The lines that get a colour and a place in the legend; further ones are drawn in grey behind them.
+/// The maximum number of lines with a colour and a legend entry. Further lines are drawn in grey
+/// underneath.
 pub(super) const LINES_MAX: usize = 14;
-/// Rows of names of faults and steps above the plot; further names are left out, shades and marks are not.
+/// The maximum number of label rows for faults and steps. Further labels are omitted, but their
+/// shading and marks are drawn.
 const ROWS_MAX: usize = 4;
-/// Lanes of a chart; the last one says how many lines are left out.
+/// The maximum number of lanes in a chart. The last lane shows how many lines are omitted.
 const LANES_MAX: usize = 24;
-/// Columns in which extremes are kept: half pixels.
+/// The number of columns per pixel in which extremes are kept.
 const COLUMNS: f64 = 2.0;
 
 pub(super) const MARGIN: f64 = 28.0;
 pub(super) const ROW: f64 = 22.0;
 pub(super) const TEXT: f64 = 13.0;
 
-/// Where the plot is, and what its axes mean.
+/// The position of the plot area and the ranges of its axes.
 struct Plot {
     left: f64,
     right: f64,
@@ -69,7 +71,7 @@ impl Plot {
     }
 }
 
-/// The whole chart.
+/// Lays out the whole chart.
 pub(super) fn shapes(chart: &Chart) -> Vec<Shape> {
     let (width, height) = (f64::from(SIZE.0), f64::from(chart.height()));
     let mut out =
@@ -130,12 +132,13 @@ pub(super) fn text(
     }
 }
 
-/// A line along one axis.
+/// Adds a horizontal or vertical line.
 pub(super) fn stroke(out: &mut Vec<Shape>, a: (f64, f64), b: (f64, f64), width: f64, ink: Colour) {
     out.push(Shape::Line { points: vec![a, b], width, colour: ink });
 }
 
-/// The text, or as much of it as fits with an ellipsis, free of control characters.
+/// Returns `text` without control characters, truncated with an ellipsis if it is wider than
+/// `room`.
 pub(super) fn shorten(text: &str, size: f64, room: f64) -> String {
     let mut text: String = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     if text_width(&text, size) <= room {
@@ -151,13 +154,15 @@ pub(super) fn colour(index: usize) -> Colour {
     if index < LINES_MAX { PALETTE[index % PALETTE.len()] } else { OTHERS }
 }
 
-/// Earlier lines are thicker, so that one drawn over them at the same height leaves their edge visible.
+/// Returns the width of a line. Earlier lines are thicker, so that their edges stay visible under a
+/// later line at the same height.
 fn thickness(index: usize, lines: usize) -> f64 {
     let behind = lines.min(3).saturating_sub(index + 1) as f64;
     if index >= LINES_MAX { 1.0 } else { 2.0 + behind * 1.5 }
 }
 
-/// Rows of swatches and names from `top` on; returns where they end. A single line without a name has none.
+/// Draws the legend starting at `top`, and returns its bottom edge. A single unnamed line has no
+/// legend.
 fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     let count = chart.lines.len();
     let mut items: Vec<(String, usize)> = chart
@@ -216,7 +221,7 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
     ticks::value(values().fold(0.0, f64::max), &chart.unit, values().all(|v| v.fract() == 0.0))
 }
 
-/// How many lanes there are, and the name in the middle of each, the first one at the top.
+/// Returns the number of lanes, and a label at the middle of each, with the first lane at the top.
 fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     let shown = chart.lines.iter().take(LANES_MAX - 1);
     let mut names = Vec::from_iter(shown.map(|line| shorten(&line.name, TEXT, 260.0)));
@@ -226,7 +231,8 @@ fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     (top, (0..).map(|lane| top - 0.5 - f64::from(lane)).zip(names).collect())
 }
 
-/// A bar in its lane for as long as a line says yes; wide enough to be seen, however short that is.
+/// Draws a bar in each line's lane wherever the line is true. Every bar is wide enough to be
+/// visible.
 fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let half = ((plot.bottom - plot.top) / plot.y_top * 0.35).min(14.0);
     for (lane, line) in chart.lines.iter().take(LANES_MAX - 1).enumerate() {
@@ -259,7 +265,8 @@ fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
             let values = || chart.lines.iter().flat_map(|l| &l.points).map(|p| p.0);
             let max = values().fold(0.0, f64::max);
             let max = if max > 0.0 { max } else { 1.0 };
-            // Nothing or less has no place on this axis: it is drawn at its left end.
+            // A logarithmic axis cannot show zero or negative values; they are drawn at its left
+            // end.
             let min = values().filter(|&v| v > 0.0).fold(max, f64::min);
             let (low, high, marks) = ticks::log(min, max, &chart.unit);
             ((low.ln(), high.ln()), true, marks)
@@ -267,20 +274,20 @@ fn x_axis(chart: &Chart) -> ((f64, f64), bool, Vec<Tick>) {
     }
 }
 
-/// Where the bar and the name of a fault or step stand above the plot.
+/// The position of the bar and label of a fault or step above the plot.
 struct LabelRow {
     row: usize,
-    /// Of the bar, in pixels.
+    /// The left end of the bar, in pixels.
     from: f64,
     until: f64,
     label: String,
-    /// Left end of the name.
+    /// The left end of the label, in pixels.
     label_at: f64,
-    /// Of a step, which is marked by a line; a fault is shaded.
+    /// Whether this is a step, which is marked by a line. A fault is shaded instead.
     is_step: bool,
 }
 
-/// Faults and steps that a chart over time shows: begin, end, name, and whether it is a step.
+/// Returns the faults and steps within a time chart, as (start, end, name, is a step).
 fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
     let ChartKind::Time { from, until } = chart.kind else { return Vec::new() };
     let faults = chart.faults.iter().map(|f| (f.from, f.until, f.title(), false));
@@ -288,12 +295,13 @@ fn visible(chart: &Chart) -> Vec<(f64, f64, String, bool)> {
     faults.chain(steps).filter(|&(a, b, ..)| b >= from && a <= until).collect()
 }
 
-/// Gives each fault, then each step the first row where its bar and name have room; those that find none get
-/// a row past the last. A fault that comes again and again is named once, and has a row for its other times.
+/// Assigns each fault, then each step, to the first row with room for its bar and label, or to
+/// `ROWS_MAX` if there is none. A frequently recurring fault is labelled once, and its other
+/// occurrences share one row.
 fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
     const GAP: f64 = 12.0;
     let visible = visible(chart);
-    // How often each was, and from its second time to the end of its last.
+    // For each fault: the number of occurrences, the start of the second, and the end of the last.
     let mut again: BTreeMap<&str, (usize, f64, f64)> = BTreeMap::new();
     for (from, until, name, _) in visible.iter().filter(|(.., is_step)| !is_step) {
         let (times, second, last) = again.entry(name).or_insert((0, f64::INFINITY, 0.0));
@@ -341,7 +349,7 @@ fn rows(plot: &Plot, chart: &Chart) -> Vec<LabelRow> {
 }
 
 fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f64) {
-    // One shade over all that overlap, so that many faults do not add up to a solid block.
+    // Merge overlapping faults into one shade, so that many faults do not add up to a solid block.
     let faults = rows.iter().filter(|r| !r.is_step);
     let mut spans: Vec<(f64, f64)> = faults.map(|r| (r.from, r.until)).collect();
     spans.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -410,7 +418,7 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
     text(out, (MARGIN, plot.top - 16.0), &y_name, TEXT, Anchor::Start, SOFT);
 }
 
-/// Where most of the values lie, as a shade behind each line.
+/// Draws the band in which most values lie as a shade under each line.
 fn bands(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     let ChartKind::Time { from, until } = chart.kind else { return };
     for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
@@ -445,7 +453,8 @@ fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
-/// A value that holds until the next point; a value that is no number breaks the line.
+/// Returns the paths of a step function, in which each value holds until the next point. A
+/// non-finite value breaks the line.
 fn holding(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut paths = vec![Vec::new()];
     let nexts = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
@@ -461,7 +470,8 @@ fn holding(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64
     paths
 }
 
-/// A value for each window ending at its point; where windows are missing the line breaks.
+/// Returns the paths of a series with one value for the window ending at each point. The line
+/// breaks where windows are missing.
 fn windows(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut gaps: Vec<f64> = line.points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);
@@ -486,7 +496,7 @@ fn windows(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64
     paths
 }
 
-/// Per cent of the values that are at most so large, as steps.
+/// Returns the path of a cumulative distribution, in percent.
 fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
     let n = line.points.len() as f64;
     let mut path = vec![(plot.left, plot.y(0.0))];
@@ -501,8 +511,8 @@ fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
     path
 }
 
-/// Keeps of each pixel column the first, lowest, highest and last point in their order, and makes every
-/// segment run along one axis.
+/// Keeps the first, lowest, highest and last point of each pixel column, in order, and makes every
+/// segment horizontal or vertical.
 fn thin(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let column = |p: &(f64, f64)| (p.0 * COLUMNS).round() as i64;
     let mut kept: Vec<(f64, f64)> = Vec::new();
@@ -528,7 +538,7 @@ fn thin(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     straight(kept)
 }
 
-/// Leaves out points in the middle of a segment that goes straight on.
+/// Removes the interior points of straight segments.
 fn straight(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let mut out: Vec<(f64, f64)> = Vec::with_capacity(points.len());
     for p in points {

@@ -1,11 +1,13 @@
-//! Whose an output folder is, and how a command takes it.
+//! Ownership and locking of output folders.
 //!
-//! `files.txt` lists what winstorm wrote into a folder. A folder that holds only that is replaced whole by
-//! the next command; one that holds anything else is somebody's own, and refused before anything runs.
+//! `files.txt` lists the files that winstorm wrote into a folder. The next command replaces a
+//! folder that contains only those files. A folder that contains anything else belongs to the user,
+//! and is rejected before anything runs.
 //!
-//! Several programs may write into one folder at a time, each under a number of its own that a lock keeps for
-//! as long as it lives: temporary names carry it, and process ids would not do, since in containers all are
-//! 1. What a killed program left half-written is removed by the next one.
+//! Several processes may write into one folder at once. Each has a writer number, which it holds
+//! with a lock while it lives and puts in its temporary file names. Process IDs would not work,
+//! because they are all 1 in containers. The next process removes whatever a killed one left
+//! half-written.
 
 use super::output::{Batch, OutputError, PendingFile, RealDisk, create_dir, failed, write_batch};
 use super::sweep::unfinished;
@@ -13,23 +15,23 @@ use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The list of what winstorm wrote into a folder.
+/// The name of the manifest, which lists the files that winstorm wrote into a folder.
 pub(super) const LIST: &str = "files.txt";
-/// How the list begins.
+/// The first line of the manifest.
 const HEAD: &str =
     "Written by winstorm, which replaces this folder whole when it writes into it again:";
-/// Rows of a sweep that is not finished yet are in files of this name, with a number and this ending.
+/// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
-/// The folder in which those who share a sweep keep its rows.
+/// The subfolder that holds the rows of a shared sweep.
 pub(super) const BLOCKS: &str = "blocks";
-/// How its name begins while it is made.
+/// The name prefix of the blocks folder while it is being created.
 pub(super) const BLOCKS_BEGUN: &str = ".blocks-";
-/// The file in it that says what is simulated.
+/// The file in the blocks folder that describes the sweep.
 pub(super) const BLOCKS_HEAD: &str = "sweep.json";
-/// More programs than this do not write into one folder.
+/// The maximum number of processes that can write into one folder.
 const WRITERS_MAX: u32 = 1000;
 
-/// An output folder, taken by this program until it is dropped.
+/// An output folder, in which this process holds a writer lock until the value is dropped.
 #[derive(Debug)]
 pub struct Folder {
     dir: PathBuf,
@@ -38,22 +40,24 @@ pub struct Folder {
     found: FolderContents,
 }
 
-/// What is in a folder, found without touching it.
+/// The contents of a folder, determined without modifying it.
 #[derive(Default, Debug)]
 struct FolderContents {
-    /// What an earlier command wrote, as names relative to the folder.
+    /// The files that an earlier command wrote, relative to the folder.
     old: Vec<String>,
     unfinished: Vec<PathBuf>,
-    /// Temporary files and locks, each with the number of its writer, who may be dead.
+    /// Temporary files and locks, each with the number of its writer, which may have exited.
     temporary: Vec<(u32, PathBuf)>,
 }
 
 impl Folder {
-    /// Takes `dir`, which is created if missing, so that a long run does not find out at its end that it
-    /// cannot write.
+    /// Opens and locks `dir`, creating it if necessary, so that a long run does not discover only
+    /// at its end that it cannot write.
     ///
     /// # Errors
-    /// It cannot be written to; or it holds what winstorm did not write ([`OutputError::is_refusal`]).
+    ///
+    /// Returns an error if the folder is not writable, or if it contains a shared sweep or files
+    /// that winstorm did not write ([`OutputError::is_refusal`]).
     pub fn open(dir: &Path) -> Result<Folder, OutputError> {
         let folder = Folder::open_beside_blocks(dir)?;
         if is_shared(dir) {
@@ -63,7 +67,8 @@ impl Folder {
         Ok(folder)
     }
 
-    /// As [`Folder::open_finished`], for the results of the shared sweep that is in it or is going to be.
+    /// Opens `dir` like [`Folder::open_finished`], for the results of a shared sweep that it
+    /// contains or will contain.
     pub(super) fn open_shared(dir: &Path) -> Result<Folder, OutputError> {
         Folder::open_beside_blocks(dir)?.without_rows()
     }
@@ -83,10 +88,12 @@ impl Folder {
         Ok(folder)
     }
 
-    /// As [`Folder::open`], for a command that cannot go on with an unfinished sweep.
+    /// Opens `dir` like [`Folder::open`], for a command that cannot resume an unfinished sweep.
     ///
     /// # Errors
-    /// As there; or an unfinished sweep is in the folder.
+    ///
+    /// Fails under the same conditions as [`Folder::open`], and if the folder contains an
+    /// unfinished sweep.
     pub fn open_finished(dir: &Path) -> Result<Folder, OutputError> {
         Folder::open(dir)?.without_rows()
     }
@@ -98,30 +105,32 @@ impl Folder {
         }
     }
 
-    /// That `dir` holds an unfinished sweep, and how it goes on, if it does. Nothing is written.
+    /// Returns a message on how to resume the unfinished sweep in `dir`, if there is one. Does not
+    /// write anything.
     pub fn unfinished_in(dir: &Path) -> Option<String> {
         Some(how_to_finish(FolderContents::of(dir).ok()?.unfinished.first()?, dir))
     }
 
-    /// Where it is, as it was named.
+    /// Returns the path of the folder, as it was given.
     pub fn path(&self) -> &Path {
         &self.dir
     }
 
-    /// The rows that unfinished sweeps left or are writing.
+    /// Returns the row files that unfinished sweeps have left or are writing.
     pub fn unfinished(&self) -> &[PathBuf] {
         &self.found.unfinished
     }
 
-    /// Whether an earlier command has left results in it.
+    /// Returns whether an earlier command left results in the folder.
     pub(super) fn has_results(&self) -> bool {
         self.found.old.iter().any(|name| name != LIST)
     }
 
-    /// A new file for rows as they come, whose name no other program has.
+    /// Creates a uniquely named file to which the rows of a sweep are appended.
     ///
     /// # Errors
-    /// It cannot be created.
+    ///
+    /// Returns an error if the file cannot be created.
     pub fn create_rows(&self) -> Result<(PathBuf, File), OutputError> {
         for number in 1..=WRITERS_MAX {
             let path = self.dir.join(format!("{}{number}{}", ROWS.0, ROWS.1));
@@ -134,20 +143,23 @@ impl Folder {
         Err(self.refused("a thousand unfinished sweeps are in it"))
     }
 
-    /// Starts a file that is made bit by bit and gets its name when [`Folder::replace`] is given it.
+    /// Creates a file that is written incrementally, and gets its final name when it is passed to
+    /// [`Folder::replace`].
     ///
     /// # Errors
-    /// Its folder or temporary file cannot be created.
+    ///
+    /// Returns an error if its folder or temporary file cannot be created.
     pub fn create(&self, name: &str) -> Result<PendingFile, OutputError> {
         PendingFile::create(&self.dir, name, self.writer)
     }
 
-    /// Replaces the whole folder by these files (names relative to it, with `/` for folders inside) and those
-    /// made bit by bit, and returns their paths.
+    /// Replaces the contents of the folder with `files` and `pending`, and returns their paths.
+    /// Names are relative to the folder, with `/` as the separator.
     ///
     /// # Errors
-    /// [`OutputError`] for the first thing that failed. Until everything is safe on the disk the folder stays
-    /// as it was; no file is ever half-written.
+    ///
+    /// Returns an [`OutputError`] for the first operation that fails. The folder is unchanged until
+    /// all data is safely on disk, and no file is ever half-written.
     pub fn replace(
         &self,
         files: &[(String, Vec<u8>)],
@@ -157,7 +169,7 @@ impl Folder {
         write_batch(&mut RealDisk, &self.dir, batch)
     }
 
-    /// The error that says why this folder is not taken.
+    /// Creates the error that rejects this folder for the reason `why`.
     pub fn refused(&self, why: &str) -> OutputError {
         refused(&self.dir, why)
     }
@@ -176,7 +188,8 @@ impl FolderContents {
         Ok(found)
     }
 
-    /// Sorts what is in a folder inside: what is known, what killed programs left, what is not ours.
+    /// Classifies the entries of the subfolder `inside`: known files, leftovers of killed
+    /// processes, and foreign files, which are an error.
     fn look_through(
         &mut self,
         dir: &Path,
@@ -207,11 +220,11 @@ impl FolderContents {
             } else if !is_dir && inside.is_empty() && is_rows(&name) {
                 self.unfinished.push(path);
             } else if is_dir && is_empty(&path) {
-                // One that was killed before it had written any list may have begun files here. A folder that
-                // cannot be read, `lost+found` perhaps, is in nobody's way.
+                // A process that was killed before it wrote a manifest may have left temporary
+                // files here. An unreadable folder, such as `lost+found`, is harmless.
                 let _ = self.look_through(dir, &format!("{relative}/"), known);
             } else {
-                // To empty a shared folder would be to lose its runs.
+                // Emptying a shared folder would lose its runs.
                 let advice = match is_shared(dir) {
                     true => "move that away, or let `winstorm chart` write elsewhere with `--out`",
                     false => "name another folder, or empty this one",
@@ -224,30 +237,31 @@ impl FolderContents {
     }
 }
 
-/// Whether nothing in a folder stands in the way of results. While others write them, a no may be wrong.
+/// Returns whether results can be written into `dir`. May wrongly return `false` while other
+/// processes write theirs.
 pub(super) fn is_replaceable(dir: &Path) -> bool {
     FolderContents::of(dir).is_ok_and(|found| found.unfinished.is_empty())
 }
 
-/// Whether a folder has a list, and every file that it names.
+/// Returns whether `dir` has a manifest and every file that it lists.
 pub(super) fn is_complete(dir: &Path) -> bool {
     let names = listed(dir);
     !names.is_empty() && names.iter().all(|name| dir.join(name).exists())
 }
 
-/// Whether a sweep is shared in this folder.
+/// Returns whether `dir` contains a shared sweep.
 pub(super) fn is_shared(dir: &Path) -> bool {
     dir.join(BLOCKS).join(BLOCKS_HEAD).exists()
 }
 
-/// What the list of a folder says.
+/// Returns the text of a manifest that lists `names`.
 pub(super) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
     names.into_iter().fold(format!("{HEAD}\n"), |text, name| text + name + "\n")
 }
 
-/// The names in the list of a folder; none if it has no list.
+/// Returns the names in the manifest of `dir`, or nothing if it has none.
 fn listed(dir: &Path) -> Vec<String> {
     let list = std::fs::read_to_string(dir.join(LIST)).unwrap_or_default();
     let names = list.strip_prefix(HEAD).unwrap_or_default().lines();
@@ -268,7 +282,7 @@ fn is_rows(name: &str) -> bool {
     number.is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
-/// Whether a folder has nothing in it but, perhaps, what a killed program was writing.
+/// Returns whether `dir` is empty, apart from temporary files and locks.
 fn is_empty(dir: &Path) -> bool {
     let mut entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     entries.all(|entry| writer_of(&entry.file_name().to_string_lossy()).is_some())
@@ -278,26 +292,26 @@ fn lock_name(writer: u32) -> String {
     format!(".writer.{writer}.lock")
 }
 
-/// The hidden temporary name of a file, which tells who writes it.
+/// Returns the hidden temporary name for `path`, which includes the writer number.
 pub(super) fn part_name(path: &Path, writer: u32) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     path.with_file_name(format!(".{name}.{writer}.part"))
 }
 
-/// Whose temporary file or lock this is.
+/// Returns the writer number of a temporary file or lock, or `None` for any other name.
 fn writer_of(name: &str) -> Option<u32> {
     let name = name.strip_prefix('.')?;
     let name = name.strip_suffix(".part").or_else(|| name.strip_suffix(".lock"))?;
     name.rsplit_once('.')?.1.parse().ok()
 }
 
-/// The first number that no living program has, and the lock that keeps it.
+/// Locks and returns the first writer number that no running process holds.
 fn take(dir: &Path) -> io::Result<(u32, File)> {
     for writer in 1..=WRITERS_MAX {
         let path = dir.join(lock_name(writer));
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path)?;
         match file.try_lock() {
-            // Whoever had the number may have removed the file after it was opened here.
+            // The previous holder may have removed the file after it was opened here.
             Ok(()) if is_same_file(&file, &path) => return Ok((writer, file)),
             Ok(()) | Err(TryLockError::WouldBlock) => {}
             Err(TryLockError::Error(error)) => return Err(error),
@@ -318,7 +332,7 @@ fn is_same_file(_: &File, path: &Path) -> bool {
     path.exists()
 }
 
-/// Whether nobody alive has this number.
+/// Returns whether no running process holds the number `writer`.
 fn is_gone(dir: &Path, writer: u32) -> bool {
     match File::open(dir.join(lock_name(writer))) {
         Ok(file) => file.try_lock().is_ok(),

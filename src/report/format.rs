@@ -1,12 +1,12 @@
-//! What reports write as people read it: clock times, dates, names, markup. Figures are written by
+//! Formats clock times, dates, names and markup for reports. Numbers are formatted by
 //! [`winstorm_base::figures`].
 
 use std::collections::BTreeSet;
 pub(super) use winstorm_base::figures::{duration, grouped, number, seconds_per, so_many, value};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
 
-/// Seconds since the start of the run as the clock shows them: `09:00:00`, `2d 09:00:00`, and with
-/// milliseconds only where there are any: `09:00:04.500`.
+/// Formats seconds since the start of the run as a clock time, such as `09:00:00` or `2d 09:00:00`.
+/// Milliseconds appear only if nonzero: `09:00:04.500`.
 pub(super) fn clock(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_string();
@@ -19,11 +19,11 @@ pub(super) fn clock(seconds: f64) -> String {
     format!("{days}{:02}:{:02}:{:02}{millis}", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
-/// The weekday and the date, so many days after 1 January 1970: `Monday, 1998-03-02`.
+/// Formats the date `days` days after 1 January 1970, such as `Monday, 1998-03-02`.
 pub(super) fn date(days: u64) -> String {
     const WEEKDAYS: [&str; 7] =
         ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"];
-    // The civil calendar in cycles of 400 years, which have 146,097 days; years counted from March.
+    // The Gregorian calendar repeats every 400 years, or 146,097 days. Years start in March here.
     let since = days + 719_468;
     let (cycle, day) = (since / 146_097, since % 146_097);
     let year = (day - day / 1460 + day / 36_524 - day / 146_096) / 365;
@@ -40,8 +40,8 @@ pub(super) fn words(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
-/// A measure as a person calls it: `lookup time`; what the scenario names comes first: `power cut: recover
-/// time`, `billing: downtime`.
+/// Returns the display name of a metric, such as `lookup time`. Names from the scenario come first:
+/// `power cut: recover time`, `billing: downtime`.
 pub(super) fn called(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
         return catalogue::event_in_words(id, catalogue.events());
@@ -56,12 +56,13 @@ pub(super) fn called(catalogue: &Catalogue, name: &str) -> String {
     }
 }
 
-/// The same in one run, which knows what its events meant.
+/// Returns the display name of a metric in `result`, which knows the meaning of the events logged
+/// in that run.
 pub(super) fn called_in(result: &RunResult, name: &str) -> String {
     result.labels.get(name).cloned().unwrap_or_else(|| called(&result.catalogue, name))
 }
 
-/// The text for HTML and XML, with everything that could be markup escaped.
+/// Escapes `text` for HTML and XML.
 pub(super) fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -79,24 +80,24 @@ pub(super) fn escape(text: &str) -> String {
     out
 }
 
-/// The value that so many thousandths of ascending values do not exceed.
+/// Returns the `per_mille` quantile of the ascending `values`, or NaN if there are none.
 pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
     let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
     values.get(place).copied().unwrap_or(f64::NAN)
 }
 
-/// The text with its first letter a capital.
+/// Returns `text` with its first letter in uppercase.
 pub(super) fn capital(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// What a run is called: as its scenario says, else as its file.
+/// Returns the title of a run's scenario, or its file name if it has none.
 pub(super) fn title_of(result: &RunResult) -> &str {
     if result.title.is_empty() { &result.scenario } else { &result.title }
 }
 
-/// The items without repetitions, each where it came first.
+/// Returns the distinct items, in order of first appearance.
 pub(super) fn in_order_once<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
     let mut seen = BTreeSet::new();
     items.filter(|item| seen.insert(item.clone())).collect()

@@ -1,4 +1,4 @@
-//! What the pages of runs and of sweeps are made of. Texts are escaped here.
+//! The building blocks of the HTML pages of runs and sweeps. All text is escaped here.
 
 use super::Chart;
 use super::format::{escape, grouped};
@@ -9,16 +9,16 @@ use winstorm_scenario::metrics::definition::slug;
 
 const CSS: &str = include_str!("style.css");
 
-/// A page being written.
+/// An HTML page under construction.
 pub(super) struct Html {
-    /// What stands above the links to its headings.
+    /// The markup above the navigation links.
     top: String,
     links: String,
     body: String,
 }
 
 impl Html {
-    /// Its top: the verdict, what was run, and what is missing of that.
+    /// Starts a page with its header: the verdict, what was run, and what is missing from it.
     pub fn begin(
         verdict: Option<Verdict>,
         title: &str,
@@ -43,12 +43,12 @@ impl Html {
         page
     }
 
-    /// The links to all headings stand below what is there so far.
+    /// Places the navigation links after the content written so far.
     pub fn links_here(&mut self) {
         self.top += &std::mem::take(&mut self.body);
     }
 
-    /// A line of HTML, as it is.
+    /// Appends a line of HTML without escaping it.
     pub fn markup(&mut self, line: &str) {
         self.body.extend([line, "\n"]);
     }
@@ -63,25 +63,26 @@ impl Html {
         self.markup(&element("p", class, text));
     }
 
-    /// A text whose lines stay as they are.
+    /// Appends preformatted text.
     pub fn lines(&mut self, text: &str) {
         self.markup(&format!("<pre>{}</pre>", Vec::from_iter(text.lines().map(escape)).join("\n")));
     }
 
-    /// Says where the rest is, if not `all` are `shown`.
+    /// Appends a note on where to find the rest, if only `shown` of `all` items are listed.
     pub fn more(&mut self, all: usize, shown: usize, rest: &str) {
         if all > shown {
             self.paragraph("soft", &format!("and {} more {rest}", grouped((all - shown) as u64)));
         }
     }
 
-    /// Rows of cells made by [`td`], under the names of the columns, if any; `#` marks one of figures.
+    /// Appends a table of cells made by [`td`], under the column names in `head`, if any. A leading
+    /// `#` marks a numeric column.
     pub fn table(&mut self, head: &[&str], rows: impl Iterator<Item = impl AsRef<[String]>>) {
         let th = |name: &&str| match name.strip_prefix('#') {
             Some(name) => element("th", "n", name),
             None => element("th", "", name),
         };
-        // On a telephone a row with a command is stacked, and each cell says what it is.
+        // On a phone, a row with a command is stacked, and each cell shows the name of its column.
         let label =
             |(n, name): (usize, &&str)| format!("--c{n}:{:?};", name.trim_start_matches('#'));
         let labels = escape(&head.iter().enumerate().map(label).collect::<String>());
@@ -96,7 +97,7 @@ impl Html {
         self.markup("</table></div>");
     }
 
-    /// Rows without names of columns, all but the first of them folded away.
+    /// Appends a table without a header, with all but the first ten rows collapsed.
     pub fn long_list(&mut self, mut rows: impl ExactSizeIterator<Item = impl AsRef<[String]>>) {
         const OPEN: usize = 10;
         self.table(&[], rows.by_ref().take(OPEN));
@@ -124,7 +125,7 @@ impl Html {
     }
 }
 
-/// A cell of a table.
+/// Returns the markup of a table cell.
 pub(super) fn td(class: &str, text: impl Display) -> String {
     element("td", class, &text.to_string())
 }

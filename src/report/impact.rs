@@ -1,4 +1,5 @@
-//! Who cannot reach what since a change: one table, for the terminal, the page, CSV and JSON.
+//! The impact table, which shows the hosts that cannot reach a name after a change. The same table
+//! is written to the terminal, the page, CSV and JSON.
 
 use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
 use super::html::{Html, td};
@@ -8,14 +9,15 @@ use winstorm_base::text::{columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
 use winstorm_wire::name_calls::LookupWay;
 
-/// Rows of one setting on the terminal, and on the page; `impact.csv` has all.
+/// The maximum number of rows per setting on the terminal. The page has its own limit, and
+/// `impact.csv` has all rows.
 const ROWS_MAX: usize = 10;
 const PAGE_ROWS_MAX: usize = 300;
-/// Entries of hosts, and names, in one row there.
+/// The maximum number of host entries or names in one row on the terminal.
 const LISTED_MAX: usize = 4;
 const PAGE_LISTED_MAX: usize = 40;
 
-/// Moments are told in whole minutes: beginnings rounded down, ends up.
+/// Times are shown in whole minutes, with starts rounded down and ends rounded up.
 const MINUTE_NS: u64 = 60_000_000_000;
 
 const HEAD: [&str; 6] = ["what", "name", "machines", "since", "takes", "why"];
@@ -24,10 +26,11 @@ const LEGEND: &str = "Of each plan the most urgent row comes first. since: from 
      caches and leases hide it for a while. takes: the longest look-up now, and one before. \
      Of several seeds the worst counts. Only names that the scenario's hosts ask for are judged.";
 
-/// Settings by name, each with what came of it; a single run has no name.
+/// The impact of each setting, by name. The name is empty for a single run.
 pub(super) type Impacts = [(String, Impact)];
 
-/// One entry of hosts and one name, as CSV and JSON have it. Times are in seconds, moments since the change.
+/// A row of the CSV and JSON output, for one host entry and one name. Times are in seconds, and
+/// instants are relative to the change.
 #[derive(Serialize)]
 pub(super) struct ImpactLine {
     plan: String,
@@ -46,7 +49,7 @@ fn seconds(nanos: u64) -> f64 {
     nanos as f64 / 1e9
 }
 
-/// All of them, the most urgent of each setting first.
+/// Returns all rows, with the most urgent of each setting first.
 pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     let mut lines = Vec::new();
     for (plan, impact) in all {
@@ -69,7 +72,7 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
     lines
 }
 
-/// The same as cells, after the names of the columns.
+/// Returns the header and all rows as text cells.
 pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
     let head = [
         "plan", "what", "name", "hosts", "machines", "first_s", "last_s", "takes_s", "took_s",
@@ -130,7 +133,8 @@ fn listed(items: Vec<String>, most: usize) -> String {
     }
 }
 
-/// The rows under [`HEAD`]. Names that the same machines lack for the same reason share one.
+/// Returns the rows for [`HEAD`]. Names that the same hosts cannot resolve for the same reason
+/// share a row.
 fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
     let mut places = std::collections::BTreeMap::new();
     let mut joined: Vec<(ImpactKind, Vec<Vec<&NameNeed>>)> = Vec::new();
@@ -203,7 +207,7 @@ fn overview((plan, impact): &(String, Impact)) -> [String; 4] {
     ]
 }
 
-/// What readers must know, each once, after the settings that it is true of unless that is all.
+/// Returns each caveat once, with the settings that it applies to unless it applies to all.
 fn caveats(all: &Impacts) -> Vec<String> {
     let one = |caveat: &String| {
         let plans = Vec::from_iter(
@@ -219,7 +223,7 @@ fn caveats(all: &Impacts) -> Vec<String> {
     in_order_once(all.iter().flat_map(|(_, impact)| &impact.caveats)).into_iter().map(one).collect()
 }
 
-/// One setting in a sentence.
+/// Summarizes the impact of one setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
     let what = match (impact.lookups, impact.cut_off, impact.slowed) {
         (0, ..) => "NOT JUDGED: no look-up says anything of the change".into(),
@@ -244,13 +248,13 @@ fn title((plan, impact): &(String, Impact)) -> String {
     format!("{plan}since {}: {what}", clock(seconds(impact.since_ns)))
 }
 
-/// Adds the tables to the text of a run or sweep.
+/// Appends the impact tables to the text summary of a run or sweep.
 pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
     let mut told = Vec::new();
     for one in all {
         *out +=
             &format!("\n{}\n", style.paint(Paint::Strong, &hanging(&title(one), 2, style.width)));
-        // What no plan is to blame for is said once.
+        // Report a failure that predates the change only once, since no plan caused it.
         let mut rows = rows(&one.1, LISTED_MAX);
         rows.retain(|(harm, row)| {
             *harm != ImpactKind::FailedBefore || !told.contains(&row[1..3].concat())
@@ -281,7 +285,7 @@ pub(super) fn text(out: &mut String, all: &Impacts, style: Style) {
     }
 }
 
-/// A table whose widest columns are wrapped until it fits.
+/// Appends a table, wrapping its widest columns until it fits.
 fn table<const N: usize>(out: &mut String, head: [&str; N], rows: &[[String; N]], style: Style) {
     let head = head.map(String::from);
     let all = || [&head].into_iter().filter(|_| !rows.is_empty()).chain(rows);
@@ -311,7 +315,7 @@ fn table<const N: usize>(out: &mut String, head: [&str; N], rows: &[[String; N]]
     }
 }
 
-/// Adds them to a page.
+/// Appends the impact tables to a page.
 pub(super) fn section(page: &mut Html, all: &Impacts) {
     if all.is_empty() {
         return;

@@ -1,4 +1,4 @@
-//! What `why`, `diff` and `when` print.
+//! The output of the `why`, `diff` and `when` commands.
 
 use super::chart::{Chart, ChartLine};
 use super::command::about_failure;
@@ -14,7 +14,8 @@ use winstorm_scenario::metrics::{
     ExpectationResult, Explanation, Likelihood, NearRun, Parting, Reason, RunResult,
 };
 
-/// Rows of a difference, and of what happened in a step, unless all are asked for.
+/// The maximum number of rows of a diff, unless all are requested. `when` lists half as many
+/// events.
 const ROWS_MAX: usize = 16;
 const BAR: u32 = 40;
 
@@ -24,7 +25,8 @@ fn headline(result: &RunResult, failure: &ExpectationResult, style: Style) -> St
     format!("{}  {title} · seed {}\n      {detail}\n", style.paint(Paint::Bad, "FAIL"), result.seed)
 }
 
-/// What led to a failure: three lines, then the chain around them, or with `full` all of it.
+/// Formats the explanation of a failure: three lines, then the surrounding chain of events, or all
+/// events if `full`.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = headline(result, &why.failure, style);
     heading(&mut out, "because", style);
@@ -49,7 +51,8 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
     out + "\n" + &next.concat()
 }
 
-/// The same as one object: `brief` and `chain` hold `time_ns`, `who` and `says`.
+/// Returns the explanation of a failure as a JSON object. The items of `brief` and `chain` have
+/// `time_ns`, `who` and `says`.
 pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
     let list = |reasons: &[Reason]| Value::from_iter(reasons.iter().map(reason_json));
     json!({
@@ -63,7 +66,7 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
     })
 }
 
-/// Two runs side by side from where they part; with `full` up to the failure.
+/// Formats two runs side by side from where they diverge; with `full`, up to the failure.
 pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style) -> String {
     let width = style.width.max(WIDTH_MIN);
     let half = (width - 3) / 2;
@@ -91,7 +94,7 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
             wrap(text.collect::<String>().split(' '), " ", half - 2).into_iter().enumerate();
         Vec::from_iter(lines.map(|(n, line)| if n == 0 { line } else { format!("  {line}") }))
     };
-    // What both go on to do alike would hide the next difference.
+    // Omit identical rows, which would hide the next difference.
     let rows = Vec::from_iter(
         parting.rows.iter().enumerate().filter(|(n, row)| full || *n == 0 || row[0] != row[1]),
     );
@@ -117,7 +120,8 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
     )
 }
 
-/// The same as one object; `rows` are pairs of the failing run and the other.
+/// Returns the comparison of two runs as a JSON object. Each item of `rows` is a pair: the failing
+/// run, then the other.
 pub fn diff_json(result: &RunResult, parting: &Parting) -> Value {
     let (seed, without) = match parting.other {
         NearRun::Seed(seed) => (seed, None),
@@ -133,7 +137,7 @@ pub fn diff_json(result: &RunResult, parting: &Parting) -> Value {
     })
 }
 
-/// The curve as bars, and where its step is.
+/// Formats the failure probability over time as bars, and marks its steepest rise.
 pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String {
     let (mut out, tries) = (headline(result, &curve.failure, style), curve.tries);
     heading(
@@ -171,7 +175,7 @@ pub fn when_text(result: &RunResult, curve: &Likelihood, style: Style) -> String
     out
 }
 
-/// The same as one object.
+/// Returns the failure probability over time as a JSON object.
 pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     let points =
         curve.points.iter().map(|(at, failed)| json!({ "time_ns": at.0, "failed": failed }));
@@ -186,13 +190,13 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     })
 }
 
-/// The files of `when`: the curve as a chart with the faults shaded, and as numbers.
+/// Returns the output files of `when`: the curve as a chart with the faults shaded, and as JSON.
 pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8>)> {
     let share = |&(at, failed): &(SimTime, u32)| {
         (at.as_secs_f64(), f64::from(failed) * 100.0 / f64::from(curve.tries))
     };
     let last = curve.points.last().map_or(0.0, |point| point.0.as_secs_f64());
-    // Some room behind the failure: a step at the very edge would not be seen.
+    // Leave some room after the failure, because a rise at the very edge would be invisible.
     let until = (last * 1.1).clamp(1e-9, result.sim_time.as_secs_f64());
     let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
     chart.title = format!("How likely the failure is: {}", curve.failure.title());

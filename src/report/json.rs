@@ -1,9 +1,10 @@
-//! The object that `--format json` prints and that `summary.json` holds; its keys are a contract.
+//! The JSON object that `--format json` prints and `summary.json` contains. Its keys are a stable
+//! interface.
 //!
-//! Keys stand in a fixed order and measures in that of the run. The digest is sixteen hex digits, because a
-//! number of 64 bits does not survive programs that read numbers as floats. A figure that was never
-//! measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm` are there
-//! only if there were any.
+//! Keys have a fixed order, and metrics are in the order of the run. The digest is sixteen hex
+//! digits, because a 64-bit integer does not survive parsers that read numbers as floats. A value
+//! that was never measured is `null`. `faults`, `timeline`, `notes`, `remarks`, `why` and `swarm`
+//! are omitted if empty.
 
 use super::impact;
 use super::impact::ImpactLine;
@@ -24,7 +25,7 @@ struct RunSummary<'a> {
     verdict: Verdict,
     events: u64,
     sim_time_ns: u64,
-    /// Only of an interrupted run.
+    /// The simulated time that was not run, in nanoseconds. Present only for an interrupted run.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_ns: Option<u64>,
     wall_s: Option<f64>,
@@ -42,12 +43,12 @@ struct RunSummary<'a> {
     why: Vec<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     swarm: Option<&'a SwarmResult>,
-    /// Who cannot reach what, if the scenario asks.
+    /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
 }
 
-/// A fault as it happened; `hit` are the hosts in words.
+/// A fault as it occurred. `hit` describes the affected hosts.
 #[derive(Serialize)]
 struct FaultJson<'a> {
     name: &'a str,
@@ -57,7 +58,7 @@ struct FaultJson<'a> {
     packets: Option<PacketsHit>,
 }
 
-/// An object whose keys keep their order.
+/// A JSON object whose keys keep their order.
 pub(super) struct InOrder<T>(pub Vec<(String, T)>);
 
 impl<T: Serialize> Serialize for InOrder<T> {
@@ -66,23 +67,23 @@ impl<T: Serialize> Serialize for InOrder<T> {
     }
 }
 
-/// In one line, without a line end.
+/// Serializes `value` on one line, without a trailing newline.
 pub(super) fn compact(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("plain data with string keys")
 }
 
-/// Indented for people, ending in a line end.
+/// Serializes `value` with indentation and a trailing newline.
 pub(super) fn indented(value: &impl Serialize) -> String {
     serde_json::to_string_pretty(value).expect("plain data with string keys") + "\n"
 }
 
-/// The summary as one line of JSON without a line end; `wall_s` is how many seconds the run took, `null`
-/// when unknown.
+/// Returns the summary as one line of JSON, without a trailing newline. `wall_s` is the wall time
+/// of the run in seconds, written as `null` if unknown.
 pub fn json(result: &RunResult, wall_s: Option<f64>) -> String {
     compact(&summary(result, wall_s))
 }
 
-/// The same, indented for people, ending in a line end: what `summary.json` holds.
+/// Returns the summary as indented JSON with a trailing newline, as written to `summary.json`.
 pub fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
     indented(&summary(result, wall_s))
 }

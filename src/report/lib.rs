@@ -1,8 +1,8 @@
-//! What people read of a finished run: summary, charts, page and tables.
+//! Reports on a finished run: summary, charts, HTML page and tables.
 //!
-//! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`]: the same result gives the same bytes
-//! (the wall time of a run, which is handed in, appears in the summary only). Only `output` touches files,
-//! and it leaves either a whole file or none.
+//! Everything here is a pure function of [`winstorm_scenario::metrics::RunResult`], so the same
+//! result produces the same bytes. The wall time of a run is passed in, and appears only in the
+//! summary. Only `output` touches files, and it writes each file completely or not at all.
 
 mod canvas;
 mod chart;

@@ -1,12 +1,12 @@
-//! Writing an output folder so that nobody ever finds a damaged or half-written file in it.
+//! Writes an output folder so that it never contains a damaged or half-written file.
 //!
-//! Everything is drawn in memory first. Then each file is written beside its final place under a temporary
-//! name and synced; only when all of them are safe on the disk are they renamed, which a file system does
-//! whole or not at all. On any error the temporary files are removed, files of an earlier run stay as they
-//! were, and the caller gets an [`OutputError`] (exit code 4 on the command line).
+//! Everything is rendered in memory first. Each file is then written under a temporary name next to
+//! its destination, and synced. Only when all files are safely on disk are they renamed, which is
+//! atomic. On any error the temporary files are removed, the files of an earlier run are left
+//! unchanged, and the caller gets an [`OutputError`] (exit code 4 on the command line).
 //!
-//! Long files that are made bit by bit, such as captures, go through [`PendingFile`]. Whose the folder is,
-//! [`Folder`] finds out.
+//! Long files that are written incrementally, such as captures, use [`PendingFile`]. [`Folder`]
+//! determines who owns the folder.
 
 use super::folder::{Folder, LIST, list, part_name};
 use super::sweep::run_files;
@@ -18,24 +18,25 @@ use std::{fmt, io};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::RunResult;
 
-/// What was tried where a folder could not be made.
+/// The action reported when a folder cannot be created.
 const CREATE: &str = "create the folder";
 
-/// An output that could not be written: what was tried, on which path, and why not.
+/// An error in writing output: the operation, its path, and the cause.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {action} `{}`: {reason}", path.display())]
 pub struct OutputError {
-    /// What was tried: `create the folder`, `write`, `replace`.
+    /// The operation that failed, such as `create the folder`, `write` or `replace`.
     pub action: &'static str,
-    /// On which path.
+    /// The path of the file or folder.
     pub path: PathBuf,
-    /// What the operating system said.
+    /// The underlying I/O error.
     #[source]
     pub reason: io::Error,
 }
 
 impl OutputError {
-    /// Whether nothing is wrong but what was asked for: the folder is somebody else's, or a file.
+    /// Returns whether the user's choice of path is the only problem: it is a file, or a folder
+    /// with foreign contents.
     pub fn is_refusal(&self) -> bool {
         match self.reason.kind() {
             io::ErrorKind::DirectoryNotEmpty => true,
@@ -44,20 +45,23 @@ impl OutputError {
         }
     }
 
-    /// An error of a writer that has kinds of its own.
+    /// Wraps an error from a writer that has its own error type.
     pub fn other(action: &'static str, path: &Path, error: &dyn fmt::Display) -> OutputError {
         failed(action, path)(io::Error::other(error.to_string()))
     }
 }
 
-/// Draws everything and writes it into `dir`, which is created if missing; returns the paths written.
+/// Renders all output files and writes them into `dir`, creating it if necessary. Returns the paths
+/// written.
 ///
-/// The folder gets `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/tables.md`,
-/// `rows.jsonl` (what `winstorm chart` compares) and, for each chart, `charts/NAME.svg` and
-/// `charts/NAME.png`. `wall_s` is how many seconds the run took.
+/// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/tables.md`,
+/// `rows.jsonl` (which `winstorm chart` compares) and, for each chart, `charts/NAME.svg` and
+/// `charts/NAME.png`. `wall_s` is the wall time of the run in seconds.
 ///
 /// # Errors
-/// [`OutputError`] for the first thing that failed; no file is damaged or half-written then.
+///
+/// Returns an [`OutputError`] for the first operation that fails. No file is left damaged or
+/// half-written.
 pub fn write_all(
     dir: &Path,
     result: &RunResult,
@@ -66,7 +70,7 @@ pub fn write_all(
     Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s), Vec::new())
 }
 
-/// The files of [`write_all`] as names relative to the folder and their bytes; `plan` is for the [`page()`].
+/// Renders the files of [`write_all`] as (relative name, contents). `plan` is passed to [`page()`].
 pub fn render_all(
     result: &RunResult,
     plan: Option<&Plan>,
@@ -83,15 +87,15 @@ pub fn render_all(
     files
 }
 
-/// What a batch needs of a file system; tests put a failing one in its place.
+/// The file system operations that a batch needs. Tests substitute an implementation that fails.
 pub(super) trait OutputDisk {
     fn create_dir(&mut self, path: &Path) -> io::Result<()>;
     fn is_dir(&self, path: &Path) -> bool;
-    /// Creates, writes and syncs a file that must not exist.
+    /// Creates, writes and syncs a file, which must not exist yet.
     fn write_new(&mut self, path: &Path, bytes: &[u8]) -> io::Result<()>;
     fn rename(&mut self, from: &Path, to: &Path) -> io::Result<()>;
     fn remove(&mut self, path: &Path) -> io::Result<()>;
-    /// Removes a folder if nothing is in it any more.
+    /// Removes a folder if it is empty.
     fn remove_empty_dir(&mut self, path: &Path);
 }
 
@@ -127,10 +131,11 @@ pub(super) fn failed<'a>(
     move |reason| OutputError { action, path: path.to_path_buf(), reason }
 }
 
-/// Removes a file; gone already is as good.
+/// Removes a file, succeeding if it does not exist.
 ///
 /// # Errors
-/// It stays.
+///
+/// Returns an error if the file cannot be removed.
 pub fn remove(path: &Path) -> Result<(), OutputError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", path)(error)),
@@ -138,7 +143,7 @@ pub fn remove(path: &Path) -> Result<(), OutputError> {
     }
 }
 
-/// Creates a folder and those above it.
+/// Creates a folder and its parents.
 pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), OutputError> {
     disk.create_dir(dir).map_err(|e| {
         let reason = match e.kind() {
@@ -151,20 +156,22 @@ pub(super) fn create_dir(disk: &mut impl OutputDisk, dir: &Path) -> Result<(), O
     })
 }
 
-/// What is written at a time.
+/// A set of files that are written together.
 pub(super) struct Batch<'a> {
-    /// The number that the temporary names carry.
+    /// The writer number, used in temporary names.
     pub writer: u32,
-    /// What an earlier command wrote, relative to the folder.
+    /// The files that an earlier command wrote, relative to the folder.
     pub old: &'a [String],
-    /// The new files.
+    /// The new files, as (relative name, contents).
     pub files: &'a [(String, Vec<u8>)],
-    /// New files whose bytes are on the disk already.
+    /// New files that have already been written under temporary names.
     pub pending: Vec<PendingFile>,
 }
 
-/// Writes all files or none. What is old and not new goes before anything gets its name, and the list of the
-/// folder comes first, so that whatever is interrupted, the list names all that is there.
+/// Writes all files or none.
+///
+/// Obsolete files are removed before any rename, and the manifest is renamed first. The manifest
+/// therefore lists every file present, wherever the process is interrupted.
 pub(super) fn write_batch(
     disk: &mut impl OutputDisk,
     dir: &Path,
@@ -203,7 +210,8 @@ pub(super) fn write_batch(
     Ok(paths)
 }
 
-/// Writes every file under its temporary name; `parts` has those and the final ones, even when one fails.
+/// Writes every file under its temporary name. `parts` receives the (temporary, final) paths, even
+/// if a write fails.
 fn write_parts(
     disk: &mut impl OutputDisk,
     dir: &Path,
@@ -228,15 +236,17 @@ fn write_parts(
     Ok(())
 }
 
-/// A file that appears under its name only when it is complete: bytes go to a temporary file beside it,
-/// which [`Folder::replace`] syncs and renames, and which is removed if that never happens.
+/// A file that appears under its name only when it is complete.
+///
+/// Data goes to a temporary file next to it, which [`Folder::replace`] syncs and renames. The
+/// temporary file is removed if the value is dropped before that.
 #[derive(Debug)]
 pub struct PendingFile {
-    /// Relative to the output folder.
+    /// The final name, relative to the output folder.
     name: String,
     path: PathBuf,
     part: PathBuf,
-    /// `None` after the commit.
+    /// The open temporary file, or `None` after the commit.
     file: Option<BufWriter<File>>,
 }
 
@@ -251,20 +261,23 @@ impl PendingFile {
         Ok(PendingFile { name: name.to_string(), path, part, file: Some(BufWriter::new(file)) })
     }
 
-    /// Brings everything written so far to the disk, so that nothing but the rename can fail any more.
+    /// Flushes and syncs everything written so far, so that only the rename can still fail.
     ///
     /// # Errors
-    /// [`OutputError`] if the last bytes could not be written.
+    ///
+    /// Returns an [`OutputError`] if the remaining data cannot be written.
     pub fn complete(&mut self) -> Result<(), OutputError> {
         let writer = self.file.as_mut().expect("not committed yet");
         let outcome = writer.flush().and_then(|()| writer.get_ref().sync_all());
         outcome.map_err(|reason| self.error(reason))
     }
 
-    /// Makes the file whole under its name and returns that.
+    /// Completes the file, renames it, and returns its final path.
     ///
     /// # Errors
-    /// [`OutputError`] if the last bytes or the rename failed; the temporary file is removed then.
+    ///
+    /// Returns an [`OutputError`] if the last write or the rename fails. The temporary file is then
+    /// removed.
     fn commit(mut self) -> Result<PathBuf, OutputError> {
         self.complete()?;
         std::fs::rename(&self.part, &self.path).map_err(|reason| self.error(reason))?;
@@ -272,7 +285,7 @@ impl PendingFile {
         Ok(self.path.clone())
     }
 
-    /// The error that a failed write means, with the path in it.
+    /// Converts the error of a failed write to an [`OutputError`] with this file's path.
     pub fn error(&self, reason: io::Error) -> OutputError {
         OutputError { action: "write", path: self.path.clone(), reason }
     }
@@ -301,7 +314,8 @@ mod tests {
     use super::*;
     use std::collections::BTreeMap;
 
-    /// A file system in memory whose n-th operation fails: a failing write leaves half of its bytes.
+    /// An in-memory file system whose n-th operation fails. A failing write leaves half of its
+    /// bytes.
     #[derive(Default)]
     struct FailingDisk {
         files: BTreeMap<PathBuf, Vec<u8>>,

@@ -1,7 +1,8 @@
-//! A chart of panels: a few measures side by side, each with its own axis, a bar for each setting.
+//! Draws a panel chart: a few metrics side by side, each with its own axis and a bar for each
+//! setting.
 //!
-//! The bar is the median of the runs, each dot a run, from left to right in the order of the seeds; the
-//! figure under the bar is the median. A setting has one colour in all panels.
+//! A bar shows the median of the runs, which is also printed under it. Each dot is one run, from
+//! left to right in seed order. A setting has the same colour in all panels.
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, Panel, SIZE};
@@ -9,15 +10,15 @@ use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, 
 use super::format::value;
 use super::ticks;
 
-/// No more bars than this are drawn in a panel.
+/// The maximum number of bars in a panel.
 pub(super) const BARS_MAX: usize = 8;
-/// More dots than this would be a blot.
+/// The maximum number of dots per bar. More would merge into a blot.
 const DOTS_MAX: usize = 100;
 const GAP: f64 = 44.0;
 const TOP: f64 = 170.0;
 const BOTTOM: f64 = 70.0;
 
-/// Draws legend, panels, bars and dots.
+/// Draws the legend, panels, bars and dots.
 pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let names: Vec<&str> = chart
         .panels

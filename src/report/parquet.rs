@@ -1,7 +1,8 @@
-//! A table as the bytes of a Parquet file, written row by row.
+//! Writes a table as a Parquet file in memory, row by row.
 //!
-//! No compression, but dictionaries, in which what repeats from row to row takes no room. The same rows give
-//! the same bytes. A number that is not finite becomes null: readers disagree on what NaN is greater than.
+//! There is no compression, but dictionary encoding makes repeated values nearly free. The same
+//! rows produce the same bytes. A non-finite number becomes null, because readers disagree on how
+//! NaN compares.
 
 use parquet::column::writer::ColumnWriter;
 use parquet::data_type::ByteArray;
@@ -11,46 +12,49 @@ use parquet::file::writer::SerializedFileWriter;
 use parquet::schema::parser::parse_message_type;
 use std::sync::Arc;
 
-/// So many rows are held at a time before they are encoded, which bounds the memory of a table of any length.
+/// The number of rows buffered before they are encoded, which bounds the memory used for a table of
+/// any length.
 const GROUP_ROWS: usize = 1 << 16;
-/// Why writing cannot fail.
+/// The `expect` message that states why writing cannot fail.
 const SOUND: &str = "writing to memory, with cells that match the schema";
 
-/// What a row has in a column.
+/// The value of one column in one row.
 #[derive(Copy, Clone)]
 pub(super) enum ParquetCell<'a> {
     Null,
     Text(&'a str),
-    /// Kept in 64 bits as they are; whether the highest is a sign, the schema says.
+    /// A 64-bit integer, stored unchanged. The schema determines whether it is signed.
     Integer(u64),
     Double(f64),
     Float(f32),
-    /// Of an optional list of groups with these three fields; an empty one is null.
+    /// Histogram bins (low, high, count), for an optional list of groups with these three fields.
+    /// An empty list is null.
     Bins(&'a [(f64, f64, u64)]),
 }
 
-/// A table that is being written.
+/// A Parquet table under construction.
 pub(super) struct ParquetTable {
     file: SerializedFileWriter<Vec<u8>>,
     columns: Vec<ParquetColumn>,
     rows: usize,
 }
 
-/// The values of a column, in the list of their type, and the format's two levels for each place.
+/// The buffered values of a column, in the vector for their type, with the definition and
+/// repetition level of each cell.
 #[derive(Default)]
 struct ParquetColumn {
     texts: Vec<ByteArray>,
     integers: Vec<i64>,
     doubles: Vec<f64>,
     floats: Vec<f32>,
-    /// The level of definition that a value has which is there.
+    /// The definition level of a non-null value.
     present: i16,
     defined: Vec<i16>,
     repeated: Vec<i16>,
 }
 
 impl ParquetTable {
-    /// `fields` are in the language of Parquet's schemas.
+    /// Creates a table. `fields` is in Parquet's schema language.
     pub fn new(fields: &str) -> ParquetTable {
         let schema =
             parse_message_type(&format!("message table {{ {fields} }}")).expect("a schema");
@@ -65,7 +69,11 @@ impl ParquetTable {
         ParquetTable { columns: columns.collect(), file, rows: 0 }
     }
 
-    /// Adds a row.
+    /// Appends a row.
+    ///
+    /// # Panics
+    ///
+    /// May panic if the cells do not match the schema.
     pub fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
         let mut columns = self.columns.iter_mut();
         let mut next = || columns.next().expect(SOUND);
@@ -90,7 +98,7 @@ impl ParquetTable {
         }
     }
 
-    /// The file.
+    /// Encodes the remaining rows and returns the bytes of the file.
     pub fn finish(mut self) -> Vec<u8> {
         if self.rows > 0 {
             self.encode().expect(SOUND);
@@ -126,12 +134,12 @@ impl ParquetTable {
 }
 
 impl ParquetColumn {
-    /// `goes_on` if it belongs to the list of the cell before.
+    /// Appends a cell. `goes_on` is whether it continues the list of the previous cell.
     fn add(&mut self, cell: ParquetCell<'_>, goes_on: bool) {
         let mut level = self.present;
         match cell {
             ParquetCell::Text(text) => {
-                // Most texts are those of the row before, and share their bytes.
+                // Most strings repeat that of the previous row, and can share its buffer.
                 let before = self.texts.last().filter(|last| last.data() == text.as_bytes());
                 self.texts.push(before.cloned().unwrap_or_else(|| text.into()));
             }

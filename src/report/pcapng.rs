@@ -1,9 +1,10 @@
-//! Captures: simulated packets as a pcapng file that Wireshark opens.
+//! Writes simulated packets as a pcapng capture that Wireshark can open.
 //!
-//! The simulator moves datagrams and stream bytes; this module puts the Ethernet, IPv4, UDP and TCP
-//! headers around them that a real network would show, with right checksums. Hardware addresses are made
-//! from IPv4 addresses, so a packet shows its final receiver's and not the next router's. The bytes depend
-//! on nothing but the packets: equal runs give equal files on every machine.
+//! The simulator moves only datagrams and stream bytes. This module adds the Ethernet, IPv4, UDP
+//! and TCP headers that a real network would show, with correct checksums. Hardware addresses are
+//! derived from IPv4 addresses, so a packet shows that of its final receiver rather than of the
+//! next router. The output depends only on the packets: identical runs produce identical files on
+//! every computer.
 
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
@@ -20,7 +21,7 @@ use thiserror::Error;
 use winstorm_base::SimTime;
 use winstorm_sim::net::{PacketHeader, TcpSegment, Transport};
 
-/// The longest piece of a stream in one segment, as on Ethernet. Longer ones are cut.
+/// The maximum TCP payload per segment, as on Ethernet. Longer payloads are split.
 pub const SEGMENT_LEN_MAX: usize = 1460;
 /// The longest UDP payload IPv4 can carry.
 pub const DATAGRAM_LEN_MAX: usize = 65_535 - IP_LEN - UDP_LEN;
@@ -33,58 +34,69 @@ const PROTOCOL_TCP: u8 = 6;
 const PROTOCOL_UDP: u8 = 17;
 const DONT_FRAGMENT: u16 = 0x4000;
 
-/// Writes a capture. Give it a buffered writer: every packet is several small writes.
+/// Writes a pcapng capture. `W` should be buffered, because every packet causes several small
+/// writes.
 pub struct CaptureWriter<W: Write> {
     writer: PcapNgWriter<W>,
     interfaces: u32,
     /// The calendar time at the start of the run, in seconds since 1970.
     epoch_unix_s: u64,
-    /// The frame being built; kept for its memory.
+    /// The buffer for the current frame, kept to reuse its allocation.
     frame: Vec<u8>,
 }
 
-/// A subnet or link of the capture.
+/// The identifier of a subnet or link in a capture.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct CaptureInterface(u32);
 
-/// A packet as it passed a subnet or link.
+/// A packet as it appeared on a subnet or link.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CapturedPacket<'a> {
-    /// From where to where, over UDP or TCP. A segment over [`SEGMENT_LEN_MAX`] becomes several at one time.
+    /// The addresses and the UDP or TCP header. A segment longer than [`SEGMENT_LEN_MAX`] is split
+    /// into several with the same timestamp.
     pub header: PacketHeader,
-    /// Whether every host of the subnet gets it; 255.255.255.255 always is such a broadcast.
+    /// Whether every host on the subnet receives the packet. A packet to 255.255.255.255 always
+    /// counts as a broadcast.
     pub broadcast: bool,
-    /// Identification of the IPv4 header.
+    /// The identification field of the IPv4 header.
     pub ip_id: u16,
-    /// What it carries.
+    /// The UDP or TCP payload.
     pub payload: &'a [u8],
 }
 
-/// Why a packet was not written.
+/// An error in writing a capture.
 #[derive(Debug, Error)]
 pub enum CaptureError {
     /// The file could not be written.
     #[error("cannot write the capture: {0}")]
     Write(#[from] io::Error),
-    /// A datagram that fits in no IPv4 packet.
+    /// The datagram does not fit in an IPv4 packet.
     #[error("a datagram of {len} bytes, IPv4 carries at most {DATAGRAM_LEN_MAX}")]
     TooLong {
-        /// Its payload.
+        /// The length of the payload, in bytes.
         len: usize,
     },
-    /// An interface of another capture.
+    /// The interface belongs to another capture.
     #[error("interface {0} was never added to this capture")]
     UnknownInterface(u32),
 }
 
 impl<W: Write> CaptureWriter<W> {
-    /// Begins a capture of a run that starts at this calendar time, in seconds since 1970.
+    /// Starts the capture of a run that begins at `epoch_unix_s`, in seconds since 1970.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`CaptureError::Write`] if the file header cannot be written.
     pub fn new(out: W, epoch_unix_s: u64) -> Result<CaptureWriter<W>, CaptureError> {
         let writer = PcapNgWriter::with_endianness(out, Endianness::Little).map_err(write_error)?;
         Ok(CaptureWriter { writer, interfaces: 0, epoch_unix_s, frame: Vec::new() })
     }
 
-    /// Adds a subnet or link under its name. Times have nanoseconds.
+    /// Adds a subnet or link as an interface with nanosecond timestamps.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`CaptureError::Write`] if the interface description cannot be written.
     pub fn interface(&mut self, name: &str) -> Result<CaptureInterface, CaptureError> {
         let options = vec![
             InterfaceDescriptionOption::IfName(Cow::Borrowed(name)),
@@ -97,7 +109,12 @@ impl<W: Write> CaptureWriter<W> {
         Ok(id)
     }
 
-    /// Writes a packet seen at `time`.
+    /// Writes a packet seen on `interface` at `time`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the interface is unknown, a datagram exceeds [`DATAGRAM_LEN_MAX`], or
+    /// the write fails.
     pub fn frame(
         &mut self,
         interface: CaptureInterface,
@@ -127,7 +144,11 @@ impl<W: Write> CaptureWriter<W> {
         if is_datagram { write(*packet) } else { segments(packet).try_for_each(write) }
     }
 
-    /// Flushes the writer and gives it back.
+    /// Flushes and returns the underlying writer.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`CaptureError::Write`] if flushing fails.
     pub fn finish(self) -> Result<W, CaptureError> {
         let mut out = self.writer.into_inner();
         out.flush()?;
@@ -142,8 +163,8 @@ fn write_error(error: PcapError) -> CaptureError {
     })
 }
 
-/// The hardware address that goes with an IPv4 address: locally administered, or the group address of a
-/// broadcast or multicast (RFC 1112 6.4).
+/// Returns the hardware address for an IPv4 address: a locally administered one, or the group
+/// address of a broadcast or multicast (RFC 1112 6.4).
 fn hardware_address(address: Ipv4Addr, broadcast: bool) -> [u8; 6] {
     let [a, b, c, d] = address.octets();
     if broadcast || address.is_broadcast() {
@@ -155,7 +176,8 @@ fn hardware_address(address: Ipv4Addr, broadcast: bool) -> [u8; 6] {
     }
 }
 
-/// Cuts a segment into pieces that fit Ethernet. SYN goes with the first piece, PSH and FIN with the last.
+/// Splits a segment into pieces that fit an Ethernet frame. The first piece keeps SYN, and the last
+/// keeps PSH and FIN.
 fn segments<'a>(packet: &CapturedPacket<'a>) -> impl Iterator<Item = CapturedPacket<'a>> + use<'a> {
     let packet = *packet;
     let count = packet.payload.len().div_ceil(SEGMENT_LEN_MAX).max(1);
@@ -200,7 +222,7 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
     sum.add(&(transport_len as u16).to_be_bytes());
     sum.add(&out[at..]);
     let (checksum_at, checksum) = match (packet.header.transport, sum.checksum()) {
-        // In UDP zero means that there is none.
+        // In UDP, zero means that there is no checksum.
         (Transport::Udp, 0) => (at + 6, 0xFFFF),
         (Transport::Udp, checksum) => (at + 6, checksum),
         (Transport::Tcp(_), checksum) => (at + 16, checksum),
@@ -208,7 +230,7 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
     out[checksum_at..checksum_at + 2].copy_from_slice(&checksum.to_be_bytes());
 }
 
-/// RFC 791 3.1.
+/// Appends an IPv4 header (RFC 791 3.1).
 fn push_ip_header(
     packet: &CapturedPacket<'_>,
     protocol: u8,
@@ -250,7 +272,8 @@ fn push_transport(packet: &CapturedPacket<'_>, transport_len: u16, out: &mut Vec
     }
 }
 
-/// The Internet checksum (RFC 1071): pieces are added in order, all but the last of even length.
+/// An accumulator for the Internet checksum (RFC 1071). Pieces are added in order, and all but the
+/// last must have an even length.
 #[derive(Default)]
 struct Sum(u64);
 

@@ -1,9 +1,10 @@
-//! A trace for Perfetto (<https://ui.perfetto.dev>), in the Trace Event Format as JSON.
+//! Writes a trace for Perfetto (<https://ui.perfetto.dev>) in the JSON Trace Event Format.
 //!
-//! Each actor is a process. Its first thread has what it does, sends and takes, as slices of a nanosecond
-//! between which messages are flows. Each transaction and each occurrence of a fault is one slice on a thread
-//! of its own, so that no two slices of a track overlap in part, which Perfetto counts as an error. Times
-//! count from the start of the run: as a decimal number the microseconds of a date are only good to 128 ns.
+//! Each actor is a process. Its first thread holds its actions, sends and receives as
+//! one-nanosecond slices, connected by a flow for each message. Each transaction and each fault
+//! occurrence is a slice on its own thread, because Perfetto treats partly overlapping slices on
+//! one track as an error. Times are relative to the start of the run: as a floating-point number of
+//! microseconds, a calendar date is only precise to 128 ns.
 
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,24 +14,26 @@ use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_scenario::metrics::{FaultSpan, Incident, PacketWords};
 use winstorm_sim::net::DropCause;
 
-/// Messages that are remembered: one that is taken after so many others were sent gets no flow.
+/// The maximum number of sent messages remembered. A message received after this many later sends
+/// gets no flow.
 const MESSAGES_MAX: usize = 200_000;
 
-/// A transaction is over after so much silence; its number may come again.
+/// The idle time after which a transaction ends, and its number may be reused.
 const SILENCE: SimDuration = SimDuration::from_mins(1);
 
-/// A trace being written.
+/// Writes a Perfetto trace incrementally.
 pub struct PerfettoWriter<W> {
     out: W,
     actors: Vec<String>,
-    /// By actor: where its track has room for the next slice, once it has a track.
+    /// For each actor, the earliest time in nanoseconds for the next slice on its track, or `None`
+    /// if it has no track yet.
     free_from: Vec<Option<u64>>,
-    /// The latest thread and flow.
+    /// The last thread ID used. `flows` is the last flow ID.
     threads: u64,
     flows: u64,
     messages: BTreeMap<u64, SentMessage>,
     transactions: BTreeMap<u64, OpenTransaction>,
-    /// The same, by their latest moments.
+    /// The open transactions, ordered by their latest activity.
     by_age: BTreeSet<(SimTime, u64)>,
 }
 
@@ -49,22 +52,26 @@ struct OpenTransaction {
     until: SimTime,
 }
 
-/// Nanoseconds as the microseconds of the format, to the last digit.
+/// Formats nanoseconds exactly as microseconds, the unit of the format.
 fn micros(ns: u64) -> String {
     format!("{}.{:03}", ns / 1000, ns % 1000)
 }
 
-/// Process 0 is the kernel's idle task to Perfetto, and a thread with the number of its process the main one.
+/// Returns the process ID of `actor`, which is also the ID of its main thread. Perfetto treats
+/// process 0 as the kernel's idle task, and process 1 holds the faults.
 fn process_of(actor: ActorId) -> u64 {
     u64::from(actor.0) + 2
 }
 
-/// The process that has the faults.
+/// The ID of the process that holds the faults.
 const FAULTS: u64 = 1;
 
-/// Every function fails as its writer does.
 impl<W: Write> PerfettoWriter<W> {
-    /// Begins a trace.
+    /// Starts a trace.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn new(mut out: W) -> io::Result<PerfettoWriter<W>> {
         let first = json!({ "ph": "M", "name": "process_name", "pid": FAULTS, "tid": FAULTS, "args": { "name": "faults" } });
         write!(out, "{{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n{first}")?;
@@ -81,19 +88,27 @@ impl<W: Write> PerfettoWriter<W> {
         })
     }
 
-    /// The actors of the run, before anything happens.
+    /// Sets the names of the run's actors. Must be called before any event is recorded.
     pub fn set_actors(&mut self, actors: &[String]) {
         (self.actors, self.free_from) = (actors.to_vec(), vec![None; actors.len()]);
         self.threads = process_of(ActorId(actors.len() as u32));
     }
 
-    /// Something happened.
+    /// Records an incident.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn incident(&mut self, incident: &Incident) -> io::Result<()> {
         self.mark(incident.actor, incident.at, &incident.says, json!({ "kind": incident.kind }))
             .map(drop)
     }
 
-    /// A message was sent.
+    /// Records that the actor `by` sent a message.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn sent(
         &mut self,
         at: SimTime,
@@ -117,7 +132,11 @@ impl<W: Write> PerfettoWriter<W> {
         Ok(())
     }
 
-    /// A host has taken it.
+    /// Records that the host `by` received a message.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn taken(&mut self, at: SimTime, message: u64, by: ActorId) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
         let slice_ns =
@@ -138,7 +157,11 @@ impl<W: Write> PerfettoWriter<W> {
         Ok(())
     }
 
-    /// It was lost.
+    /// Records that a message was lost.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn lost(&mut self, at: SimTime, message: u64, cause: DropCause) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
         self.mark(
@@ -150,7 +173,11 @@ impl<W: Write> PerfettoWriter<W> {
         .map(drop)
     }
 
-    /// Ends the trace, with the faults of the run.
+    /// Writes the faults of the run and ends the trace.
+    ///
+    /// # Errors
+    ///
+    /// Returns any error from the underlying writer.
     pub fn finish(&mut self, faults: &[FaultSpan]) -> io::Result<()> {
         self.close_transactions(SimTime::MAX)?;
         for fault in faults {
@@ -161,7 +188,7 @@ impl<W: Write> PerfettoWriter<W> {
         writeln!(self.out, "\n]}}")
     }
 
-    /// What it was written to.
+    /// Returns the underlying writer.
     pub fn into_inner(self) -> W {
         self.out
     }
@@ -207,8 +234,8 @@ impl<W: Write> PerfettoWriter<W> {
         )
     }
 
-    /// A slice on an actor's own track; returns its time. Those of one moment stand two nanoseconds apart, so
-    /// that a flow has one slice to hold on to.
+    /// Writes a slice on an actor's own track, and returns its time in nanoseconds. Simultaneous
+    /// slices are spaced two nanoseconds apart, so that a flow binds to exactly one.
     fn mark(&mut self, actor: ActorId, at: SimTime, name: &str, args: Value) -> io::Result<u64> {
         let (place, track) = (actor.0 as usize, (process_of(actor), process_of(actor)));
         let ns = at.0.max(self.free_from[place].unwrap_or(0));

@@ -1,4 +1,4 @@
-//! What `show` prints.
+//! The output of the `show` command.
 
 use super::format::{clock, title_of};
 use super::json::{InOrder, compact};
@@ -7,14 +7,14 @@ use serde::Serialize;
 use winstorm_base::text::{columns, one_line};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, StateTable};
 
-/// Rows of a table, unless all are asked for.
+/// The maximum number of rows per table, unless all are requested.
 const ROWS_MAX: usize = 40;
 
 fn column_names(table: &StateTable) -> impl Iterator<Item = String> {
     ["host"].iter().chain(table.head.1).map(ToString::to_string)
 }
 
-/// The state at the end of a run as text; `faults` are those in force then.
+/// Formats the state at the end of a run as text. `faults` are the faults active at that time.
 pub fn state_text(
     result: &RunResult,
     faults: &[&FaultSpan],
@@ -69,7 +69,8 @@ struct StateJson<'a> {
     tables: InOrder<Vec<InOrder<&'a String>>>,
 }
 
-/// The same as one object, with every row: `tables` has a list of rows under each title.
+/// Returns the state at the end of a run as a JSON object, with all rows. `tables` maps each title
+/// to a list of rows.
 pub fn state_json<'a>(
     result: &'a RunResult,
     faults: &[&FaultSpan],

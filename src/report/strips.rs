@@ -1,8 +1,8 @@
-//! A chart of strips: for each setting the values of its runs as dots along one axis, with the median as a
-//! line, the tenth to the ninetieth percentile as a bar, and the figures beside it.
+//! Draws a strip chart. For each setting, the values of its runs are dots along one axis, with a
+//! line for the median, a bar from the 10th to the 90th percentile, and the numbers alongside.
 //!
-//! Up to a hundred values each get a dot; more are shown as a hundred dots, each for one per cent of them,
-//! and the extremes. Dots at the same place are stacked, so that a heap reads as a heap.
+//! Up to a hundred values get a dot each. More are shown as a hundred dots, one per percentile,
+//! plus the extremes. Dots at the same position are stacked, so that clusters are visible.
 
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, ChartLine, SIZE};
@@ -10,31 +10,31 @@ use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, 
 use super::format::{quantile, so_many};
 use super::ticks;
 
-/// More dots than this are not drawn in a strip.
+/// The maximum number of dots in a strip, not counting the two extremes.
 const DOTS_MAX: usize = 100;
-/// More strips than this are not drawn.
+/// The maximum number of strips drawn.
 pub(super) const STRIPS_MAX: usize = 14;
-/// A logarithmic axis is used when the largest value is this many times the smallest.
+/// The ratio of the largest to the smallest value at which the axis becomes logarithmic.
 const LOG_FROM: f64 = 100.0;
 const RADIUS: f64 = 3.5;
 const HEIGHT_MAX: f64 = 96.0;
-/// Room for the title and for the axis.
+/// The space for the title, in pixels. `BELOW` is the space for the axis.
 const TOP: f64 = 76.0;
 const BELOW: f64 = 58.0;
 
-/// How high a strip of a chart is.
+/// Returns the height of each strip of `chart`, in pixels.
 fn strip_height(chart: &Chart) -> f64 {
     let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
     ((f64::from(SIZE.1) - TOP - BELOW) / strips).min(HEIGHT_MAX).floor()
 }
 
-/// How high such a chart is, in pixels: no more than its strips need.
+/// Returns the height of a strip chart in pixels, which is no more than its strips need.
 pub(super) fn height(chart: &Chart) -> u32 {
     let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
     (TOP + BELOW + strip_height(chart) * strips) as u32
 }
 
-/// Draws strips, axis and figures.
+/// Draws the strips, the axis and the numbers.
 pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
     let (width, top) = (f64::from(SIZE.0), TOP);
     let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
@@ -109,7 +109,7 @@ impl StripAxis {
     }
 }
 
-/// The dots of a strip, its bar and its median.
+/// Draws the dots, percentile bar and median of one strip.
 fn dots(
     out: &mut Vec<Shape>,
     axis: &StripAxis,
@@ -133,7 +133,7 @@ fn dots(
             [first].into_iter().chain((0..DOTS_MAX).map(one)).chain([last]).collect()
         }
     };
-    // Dots that would cover each other are stacked around the middle; a heap too high is pressed together.
+    // Stack overlapping dots around the centre line, and compress a stack that is too tall.
     let column = |v: f64| (axis.x(v) / (2.0 * RADIUS)).round();
     for heap in shown.chunk_by(|a, b| column(*a) == column(*b)) {
         let step = (2.0 * RADIUS).min(2.0 * room / heap.len() as f64);
@@ -160,7 +160,7 @@ mod tests {
         chart
     }
 
-    /// The places of all dots, after a look at every coordinate.
+    /// Checks every coordinate of the chart, and returns the positions of its dots.
     fn drawn(chart: &Chart) -> Vec<(f64, f64)> {
         let mut out = Vec::new();
         draw(&mut out, chart);

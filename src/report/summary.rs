@@ -1,8 +1,8 @@
-//! The text a run ends with on the terminal: the verdict first, then each expectation, the faults, the few
-//! numbers that matter, where the files are and how to run it again.
+//! The terminal summary of a run: the verdict, each expectation, the faults, the key metrics, the
+//! output files, and the command to replay it.
 //!
-//! Lines keep within the width of [`Style`]; columns align; without colour the text has no control
-//! characters, so it reads the same in a pipe, a file and a test.
+//! Lines fit the width of [`Style`], and columns are aligned. Without colour the text has no
+//! control characters, so it is the same in a pipe, a file and a test.
 
 use super::command::{about_failure, again};
 use super::format::{called_in, clock, duration, seconds_per, title_of, value};
@@ -14,34 +14,36 @@ use winstorm_base::visible;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, Measure, Rank, Reason, RunResult, Verdict};
 
-/// Narrower than this no table stays readable, so a narrower terminal breaks the lines itself.
+/// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
+/// lines itself.
 pub(super) const WIDTH_MIN: usize = 60;
-/// A longer name of an expectation or measure pushes its figures to the next line instead of all columns.
+/// The maximum width of the name column. A longer name of an expectation or metric moves its values
+/// to the next line instead of widening the column.
 const NAME_COLUMN_MAX: usize = 44;
 const NAME_COLUMN_MIN: usize = 12;
-/// More numbers than this are in the files; the terminal says how many it leaves out.
+/// The maximum number of metrics on the terminal. The rest are counted, and appear in the files.
 const ROWS_MAX: usize = 24;
-/// Longer names of hosts do not push the sentences of all others to the right.
+/// The maximum width of the host column, so that one long name does not shift every line.
 const WHO_MAX: usize = 16;
-/// More faults than this are in the files.
+/// The maximum number of faults on the terminal; the files have all.
 const FAULTS_MAX: usize = 12;
-/// More steps than this are in the files.
+/// The maximum number of steps on the terminal; the files have all.
 const STEPS_MAX: usize = 16;
 
-/// In place of a verdict, where a scenario only asks what breaks.
+/// The word shown instead of a verdict when a scenario only asks for the impact of a change.
 pub(super) const DONE: &str = "DONE";
 
-/// How the text may look.
+/// The colour and width settings of terminal output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Style {
     /// Whether to colour verdicts and dim headings (only for a terminal).
     pub colour: bool,
-    /// Columns to keep within; 80 to 100 reads best.
+    /// The maximum line width in columns; 80 to 100 is the most readable.
     pub width: usize,
 }
 
 impl Style {
-    /// For a pipe, a file and tests: no colour, 100 columns.
+    /// The style for pipes, files and tests: no colour, 100 columns.
     pub const PLAIN: Style = Style { colour: false, width: 100 };
 
     pub(super) fn paint(self, paint: Paint, text: &str) -> String {
@@ -68,18 +70,18 @@ pub(super) enum Paint {
     Strong,
 }
 
-/// What the summary says beyond the result itself.
+/// Information for the summary that is not part of the result.
 #[derive(Clone, Default, Debug)]
 pub struct Extras {
-    /// Seconds the run took on this machine.
+    /// The wall time of the run, in seconds.
     pub wall_s: Option<f64>,
     /// The files that were written, if any.
     pub files: Vec<PathBuf>,
-    /// The commands that make the runs that a sweep lacks.
+    /// The commands that execute the missing runs of a sweep.
     pub completing: Vec<String>,
 }
 
-/// The summary of a run, ending in a line end.
+/// Returns the summary of a run, with a trailing newline.
 pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
@@ -125,7 +127,8 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
     out
 }
 
-/// What an interrupted run lacks.
+/// Describes the part of an interrupted run that was not simulated, or returns `None` for a
+/// complete run.
 pub(super) fn missing(result: &RunResult) -> Option<String> {
     let missing = result.missing.as_secs_f64();
     (missing > 0.0).then(|| {
@@ -168,7 +171,7 @@ fn headline(result: &RunResult, extras: &Extras, style: Style) -> String {
     line
 }
 
-/// The word of a verdict: in capitals where it heads the summary and wherever it must not be overlooked.
+/// Returns a verdict in uppercase, for the headline and wherever it must stand out.
 pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "PASS",
@@ -177,7 +180,7 @@ pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
     }
 }
 
-/// A verdict in tables, and as a class of pages.
+/// Returns a verdict in the form used in tables and as a CSS class.
 pub(super) fn verdict_key(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
@@ -198,7 +201,7 @@ pub(super) fn heading(out: &mut String, title: &str, style: Style) {
     out.push_str(&format!("\n{}\n", style.paint(Paint::Dim, title)));
 }
 
-/// Says how many more there are, and perhaps where, if not `all` are `shown`.
+/// Appends the number of omitted items, followed by `rest`, if only `shown` of `all` are listed.
 pub(super) fn more(out: &mut String, all: usize, shown: usize, rest: &str) {
     if all > shown {
         out.push_str(&format!("  and {} more{rest}\n", all - shown));
@@ -228,7 +231,7 @@ fn expectations(out: &mut String, result: &RunResult, style: Style) {
     }
 }
 
-/// Reasons below each other: when, who, what.
+/// Appends one line per reason: time, actor and description.
 pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
     let time = reasons.iter().map(|it| columns(&it.at.to_string())).max().unwrap_or(0);
     let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
@@ -254,7 +257,7 @@ fn faults(out: &mut String, result: &RunResult, style: Style) {
     more(out, result.faults.len(), FAULTS_MAX, "");
 }
 
-/// What operators and users did, and what came of it.
+/// Appends the steps of the run and their outcomes.
 fn steps(out: &mut String, result: &RunResult, style: Style) {
     let steps: Vec<_> = timeline::entries(result).into_iter().filter(|entry| entry.step).collect();
     let rows = steps.iter().take(STEPS_MAX).map(|s| (clock(s.at), s.what.clone(), Vec::new()));
@@ -262,7 +265,8 @@ fn steps(out: &mut String, result: &RunResult, style: Style) {
     more(out, steps.len(), STEPS_MAX, "");
 }
 
-/// Under a heading, if there is anything: when, what, and its figures below that.
+/// Appends a section of (time, description, numbers) rows, with the numbers under the description.
+/// Appends nothing if there are no rows.
 fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>, style: Style) {
     let Some(column) = rows.iter().map(|(time, ..)| columns(time)).max() else { return };
     heading(out, title, style);
@@ -274,7 +278,8 @@ fn timed(out: &mut String, title: &str, rows: Vec<(String, String, Vec<String>)>
     }
 }
 
-/// `09:00:00 to 09:30:00`, `09:00:00 to the end`, or one time for what happened in an instant.
+/// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
+/// if it was instantaneous.
 pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     let until = if fault.until >= result.sim_time.as_secs_f64() {
         "the end".to_string()
@@ -288,12 +293,13 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
     }
 }
 
-/// The last part of a measure that belongs to this fault: `fault.SLUG.detect_time` gives `detect_time`.
+/// Returns the rest of a metric name if it belongs to the fault `slug`: `fault.SLUG.detect_time`
+/// gives `detect_time`.
 pub(super) fn fault_measure<'a>(measure: &'a str, slug: &str) -> Option<&'a str> {
     measure.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
 }
 
-/// A distribution in few words: one value, or median and worst.
+/// Formats a metric briefly: a single value, or the median and maximum.
 pub(super) fn brief(m: &Measure) -> String {
     if m.n == 0 {
         return "never".to_string();
@@ -304,16 +310,17 @@ pub(super) fn brief(m: &Measure) -> String {
     format!("{} (at most {})", value(m.p50, &m.unit), value(m.max, &m.unit))
 }
 
-/// Whether one figure says everything about a measure.
+/// Returns whether a single number fully describes a metric.
 pub(super) fn is_single(m: &Measure) -> bool {
     m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
-/// The rows that there is room for, in their order. Zeros give way first, then details, the last ones first.
+/// Returns the metrics that fit, in their original order. Zeros are dropped first, then details,
+/// starting from the end.
 fn most_telling<'a>(catalogue: &Catalogue, rows: &[&'a Measure]) -> Vec<&'a Measure> {
     let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
     kept.sort_by_cached_key(|(_, m)| {
-        // No success at all is news.
+        // A zero is informative for a metric where more is better.
         let is_wanted = || catalogue.find(&m.name).is_some_and(|it| it.better == Better::More);
         (m.max == 0.0 && !is_wanted(), matches!(catalogue.rank(&m.name), Rank::Detail(_)))
     });
@@ -367,7 +374,7 @@ fn distributions(
     let mut shown: Vec<(usize, usize)> =
         (0..5).map(|c| (c, table.iter().map(|row| columns(&row[c])).max().unwrap_or(0))).collect();
     let wide = |shown: &[(usize, usize)]| shown.iter().map(|(_, wide)| wide + 2).sum::<usize>();
-    // Of all figures the 90th percentile is missed least, then the 99th.
+    // If space is short, drop the 90th percentile first, then the 99th.
     while 2 + name_column + wide(&shown) > style.width && shown.len() > 3 {
         shown.remove(1);
     }
@@ -389,12 +396,12 @@ fn distributions(
     }
 }
 
-/// How wide the column of names is beside figures of this width.
+/// Returns the width of the name column next to numbers of width `figures`.
 fn beside(names: usize, figures: usize, style: Style) -> usize {
     names.min(style.width.saturating_sub(figures + 2)).max(NAME_COLUMN_MIN)
 }
 
-/// The name padded to its column; a longer one takes a line of its own.
+/// Pads a metric's name to `column`. A longer name gets its own line.
 fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
     let name = called_in(result, &one_line(name));
     if columns(&name) > column {
@@ -404,8 +411,8 @@ fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
     }
 }
 
-/// One line per folder, right of a label: `out/  report.html, summary.json, measures.parquet`;
-/// broken between the names where it is too long.
+/// Appends one line per folder after a label, such as `out/  report.html, summary.json,
+/// measures.parquet`. A long line is wrapped between names.
 pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
     let mut folders: Vec<(String, Vec<String>)> = Vec::new();
     for file in files {

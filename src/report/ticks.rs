@@ -1,4 +1,4 @@
-//! Where an axis has its marks, and what stands at them.
+//! Chooses the positions and labels of axis ticks.
 
 use super::format::{duration, number, seconds_per};
 
@@ -6,7 +6,7 @@ const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
 const DAY: f64 = 86_400.0;
 
-/// Steps in which people count time, unit by unit; longer ones are multiples of a day.
+/// The conventional tick intervals for time, by unit. Longer intervals are multiples of a day.
 const TIME_STEPS: [(f64, &[f64]); 4] = [
     (1.0, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),
     (MINUTE, &[1.0, 2.0, 5.0, 10.0, 15.0, 30.0]),
@@ -14,14 +14,14 @@ const TIME_STEPS: [(f64, &[f64]); 4] = [
     (DAY, &[1.0, 2.0, 5.0, 10.0, 30.0]),
 ];
 
-/// A mark: its value on the axis and its text.
+/// An axis tick: (value, label).
 pub(super) type Tick = (f64, String);
 
-/// The smallest of 1, 2, 5 times a power of ten that is no smaller than `rough`.
+/// Returns the smallest value of 1, 2 or 5 times a power of ten that is at least `rough`.
 fn round_up(rough: f64) -> f64 {
     let power = 10f64.powf(rough.log10().floor());
     let steps = [1.0, 2.0, 5.0, 10.0];
-    // A hair of tolerance: 0.3 / 3 is not quite 0.1.
+    // Allow for rounding errors: 0.3 / 3 is not quite 0.1.
     power * steps.into_iter().find(|s| s * power >= rough * 0.999_999).unwrap_or(10.0)
 }
 
@@ -33,7 +33,7 @@ fn time_step(rough: f64) -> f64 {
     steps.find(|&s| s >= rough * 0.999_999).unwrap_or_else(|| round_up(rough / DAY) * DAY)
 }
 
-/// The round step of which some five cover this length.
+/// Returns a round interval that divides `length` into about five steps.
 fn step_over(length: f64, unit: &str, whole: bool) -> f64 {
     match seconds_per(unit) {
         Some(scale) => time_step(length * scale / 5.0) / scale,
@@ -42,15 +42,15 @@ fn step_over(length: f64, unit: &str, whole: bool) -> f64 {
     }
 }
 
-/// Multiples of `step` within the range.
+/// Returns the multiples of `step` in `from..=until`.
 fn multiples(from: f64, until: f64, step: f64) -> Vec<f64> {
     let first = (from / step - 1e-6).ceil() as i64;
     let last = (until / step + 1e-6).floor() as i64;
     (first..=last).map(|i| i as f64 * step).collect()
 }
 
-/// Marks of a clock axis from `from` to `until` seconds, at most `count` steps: `09:00`, `24:00`, or
-/// `day 3` at the midnights of a long run.
+/// Returns the ticks of a clock axis from `from` to `until` seconds, with at most `count`
+/// intervals. Labels look like `09:00`, `24:00`, or `day 3` at the midnights of a long run.
 pub(super) fn clock(from: f64, until: f64, count: usize) -> Vec<Tick> {
     let step = time_step((until - from).max(1e-9) / count.max(1) as f64);
     multiples(from, until, step).into_iter().map(|t| (t, clock_label(t, step, until))).collect()
@@ -74,7 +74,8 @@ fn clock_label(t: f64, step: f64, until: f64) -> String {
     }
 }
 
-/// The top of a vertical axis that holds `max`, and its marks from zero; `whole` keeps to whole numbers.
+/// Returns the top of a vertical axis that includes `max`, and its ticks from zero. `whole`
+/// restricts the ticks to integers.
 pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
     if unit == "%" && max <= 100.0 {
         return (100.0, (0..=5).map(|i| (f64::from(i) * 20.0, format!("{} %", i * 20))).collect());
@@ -90,11 +91,11 @@ pub(super) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
     (top, multiples(0.0, top, step).into_iter().map(|v| (v, label(v))).collect())
 }
 
-/// The ends of an axis that holds `min` to `max`, and its marks: from zero, unless the values lie close
-/// together far from it.
+/// Returns the ends and ticks of an axis that includes `min..=max`. The axis starts at zero, unless
+/// the values are clustered far from it.
 pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     if min < 0.0 {
-        // Differences: as far to the left of zero as to the right.
+        // Negative values are differences, so make the axis symmetric about zero.
         let (top, right) = value(max.max(-min), unit, whole);
         let left = right.iter().skip(1).rev().map(|(at, label)| (-at, format!("-{label}")));
         return (-top, top, left.chain(right.clone()).collect());
@@ -103,7 +104,7 @@ pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Ve
         let near = near(min, max, unit, whole);
         let distinct: std::collections::BTreeSet<&str> =
             near.2.iter().map(|(_, label)| label.as_str()).collect();
-        // Marks that read the same would mislead: so close together nothing differs that matters.
+        // Identical labels would mislead, and mean that the values do not differ significantly.
         if distinct.len() == near.2.len() {
             return near;
         }
@@ -112,7 +113,7 @@ pub(super) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Ve
     (0.0, top, ticks)
 }
 
-/// An axis that shows little more than the values.
+/// Returns the ends and ticks of an axis that fits closely around `min..=max`.
 fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     let room = if max > min { (max - min) * 1.1 } else { max * 0.1 };
     let scale = seconds_per(unit);
@@ -137,8 +138,10 @@ fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     (low, high, multiples(low, high, step).into_iter().map(|v| (v, label(v))).collect())
 }
 
-/// Marks of a logarithmic axis that holds `min` to `max` (both positive), and its ends: steps of one, two,
-/// five while there is room, else powers of ten; for units of time at the times people name.
+/// Returns the ends and ticks of a logarithmic axis that includes `min..=max`, both positive.
+///
+/// Ticks are at 1, 2 and 5 times powers of ten if there is room, and at powers of ten otherwise.
+/// Time axes use conventional durations.
 pub(super) fn log(min: f64, max: f64, unit: &str) -> (f64, f64, Vec<Tick>) {
     const ROOM: usize = 12;
     let scale = seconds_per(unit);

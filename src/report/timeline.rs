@@ -1,35 +1,35 @@
-//! The story of a run: faults, steps and notable moments, one a line, in order of time. The timeline, the
-//! page, the summary and the JSON all have it from here.
+//! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
+//! The text file, the page, the summary and the JSON all use these entries.
 
 use super::format::{clock, date, grouped};
 use super::summary::{brief, fault_measure};
 use serde::Serialize;
 use winstorm_scenario::metrics::{By, FaultSpan, Measure, RunResult};
 
-/// One entry of the timeline.
+/// An entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub(super) struct TimelineEntry {
     /// Seconds since the start of the run.
     #[serde(rename = "at_s")]
     pub(super) at: f64,
-    /// Which host, link or fault.
+    /// The host, link or fault concerned.
     pub(super) who: String,
-    /// What happened.
+    /// The description of the event.
     pub(super) what: String,
-    /// Whether it is the beginning or end of a fault.
+    /// Whether the entry is the start or end of a fault.
     pub(super) fault: bool,
-    /// Whether an operator or user did it.
+    /// Whether the entry is an action of an operator or user.
     pub(super) step: bool,
 }
 
-/// Figures of the fault at this place in the result: the measures that bear its name, and what it did to
-/// packets. Of one that comes again and again, each time has its own.
+/// Formats the metrics and packet counts of the fault occurrence at index `place` of the result.
+/// Each occurrence of a repeating fault has its own.
 pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let fault = &result.faults[place];
     let slug = fault.slug();
     let measured = |slug: &str| -> Vec<String> {
         let named = result.measures.iter().filter_map(|m| Some((m, fault_measure(&m.name, slug)?)));
-        // That nobody was left without names goes without saying.
+        // Omit `not_recovered` when it is zero.
         let told = |m: &Measure, what: &str| what != "not_recovered" || m.max > 0.0;
         let own = named.filter(|(m, what)| !what.contains('.') && told(m, what));
         own.map(|(m, what)| format!("{} {}", super::format::words(what), brief(m))).collect()
@@ -43,7 +43,8 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     all
 }
 
-/// How many packets a fault stopped, delayed or duplicated: `stopped 12 packets`, `stopped no packet`.
+/// Describes how many packets a fault stopped, delayed or duplicated: `stopped 12 packets`,
+/// `stopped no packet`.
 fn packets(fault: &FaultSpan) -> Option<String> {
     let hit = fault.packets?;
     Some(match hit.count {
@@ -53,8 +54,8 @@ fn packets(fault: &FaultSpan) -> Option<String> {
     })
 }
 
-/// Faults and notable moments in order of time; what happens at the same time keeps the order of the run,
-/// faults first.
+/// Returns the faults and notable events in chronological order. Simultaneous entries keep the
+/// order of the run, with faults first.
 pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
     let end = result.sim_time.as_secs_f64();
     let mut all = Vec::with_capacity(result.faults.len() * 2 + result.notable.len());
@@ -87,7 +88,7 @@ pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
     all
 }
 
-/// The timeline as text: time, who, what, in columns.
+/// Formats the timeline as text, in columns for the time, actor and description.
 pub fn timeline(result: &RunResult) -> String {
     let all = entries(result);
     let times: Vec<String> = all.iter().map(|e| clock(e.at)).collect();
@@ -97,7 +98,7 @@ pub fn timeline(result: &RunResult) -> String {
     let day_of = |at: f64| (result.epoch_unix_s as f64 + at) as u64 / 86_400;
     let mut day = None;
     for (entry, time) in all.iter().zip(&times) {
-        // One calendar for hosts' clocks, captures and this: each day begins with its date.
+        // Start each day with its date, in the calendar that host clocks and captures also use.
         if result.epoch_unix_s > 0 && day.replace(day_of(entry.at)) != Some(day_of(entry.at)) {
             out.push_str(&date(day_of(entry.at)));
             out.push('\n');

@@ -1,7 +1,7 @@
-//! Shapes: does every table take its keys, and does every value look like what the language says?
+//! Structural validation of a scenario against the language's key tables.
 //!
-//! Finds unknown and missing keys, wrong types and bad units, all from the table of keys. What passes
-//! here can be read without further questions; whether names exist and things fit together is asked later.
+//! Reports unknown and missing keys, wrong types and bad units. A document that passes can be read
+//! without further type checks. Whether names exist and settings are consistent is checked later.
 
 use super::diagnose::{Basis, Mistake, Mistakes, listed, nearest};
 use super::document::{Item, Span, Table, Toml, write_value};
@@ -11,12 +11,12 @@ use super::values::Unfit;
 use crate::grammar::Vocabulary;
 use winstorm_wire::{Suffix, WrittenName};
 
-/// Lists of allowed keys and words are cut after this many, so that the message stays readable.
+/// The maximum number of allowed keys or keywords listed in a message.
 const LISTED: usize = 16;
-/// As many tables are named that take a key.
+/// The maximum number of tables listed as accepting a key.
 const TABLES_LISTED: usize = 3;
 
-/// Checks a table against its specification; `span` is where a missing key is reported.
+/// Checks a table against its specification. Missing keys are reported at `span`.
 pub fn check_table(
     vocabulary: &Vocabulary,
     table: &Table,
@@ -24,9 +24,9 @@ pub fn check_table(
     span: Span,
     out: &mut Mistakes,
 ) {
-    // A key written otherwise is there: that it is missing would be the same mistake once more.
+    // Keys that were probably misspelled. Also reporting them as missing would duplicate the error.
     let mut meant = Vec::new();
-    // One that is like no other may stand for any key that is missing.
+    // An unknown key that resembles no valid key could stand for any missing one.
     let mut is_unclear = false;
     for entry in &table.entries {
         match spec.find(vocabulary, &entry.key) {
@@ -68,7 +68,7 @@ pub fn check_table(
     }
 }
 
-/// Whether a table says this, if only in a word that is none of its keys.
+/// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
 pub fn says(vocabulary: &Vocabulary, table: &Table, key: &str, spec: &'static Spec) -> bool {
     let means = |word: &str| {
         spec.find(vocabulary, word).is_none() && meant_key(vocabulary, word, spec) == Some(key)
@@ -76,7 +76,7 @@ pub fn says(vocabulary: &Vocabulary, table: &Table, key: &str, spec: &'static Sp
     table.get(key).is_some() || table.entries.iter().any(|entry| means(&entry.key))
 }
 
-/// The key of a table that was most likely meant by a word that is none.
+/// Returns the key of `spec` that the unknown key `word` was most likely meant to be, if any.
 pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<&'static str> {
     match lead(vocabulary, word, spec) {
         Some(Lead::Here(key)) => Some(key.name),
@@ -84,7 +84,8 @@ pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Op
     }
 }
 
-/// The mistake that a key is, and the key of this table that was most likely meant.
+/// Builds the diagnostic for an unknown key, and returns it with the key of this table that was
+/// most likely meant.
 fn unknown_key(
     vocabulary: &Vocabulary,
     key: &str,
@@ -118,7 +119,7 @@ fn unknown_key(
     (mistake.note(takes(near)), near)
 }
 
-/// The table inside this one that takes a key: the one that is there, or the only one there could be.
+/// Returns the nested table that accepts `key`: one that is present, or else the only candidate.
 fn belongs_in(
     vocabulary: &Vocabulary,
     key: &str,
@@ -183,7 +184,7 @@ fn check_either(
     key_span: Span,
     out: &mut Mistakes,
 ) {
-    // Structured alternatives are told apart by their type; scalars by whether they fit.
+    // Structured alternatives are distinguished by type, and scalar ones by whether they parse.
     let same_type = |kind: &&Kind| match (&node.value, kind) {
         (Toml::Table(_), Kind::Table(_) | Kind::Named(..)) => true,
         (Toml::List(_), Kind::List(_) | Kind::Hosts | Kind::Refs(_)) => true,
@@ -255,14 +256,16 @@ fn unfit_mistake(
     mistake.note(format!("write {allowed}"))
 }
 
-/// A value with the brackets or the key that it lacks: `["wins"]`, `{ at_least = "99%" }`.
+/// Suggests how to wrap a value in the list or table that it lacks, as in `["wins"]` or
+/// `{ at_least = "99%" }`.
 fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> {
     match kind {
         Kind::List(item) if fits(vocabulary, node, item).is_ok() => {
             Some(format!("[{}]", write_value(node)))
         }
         Kind::Table(spec) => {
-            // A key that takes any text says nothing about which was meant.
+            // Skip keys that accept any text, because a match there is no evidence of what was
+            // meant.
             let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
             let takes = |key: &&Key| {
                 fits(vocabulary, node, &key.kind).is_ok()
@@ -275,12 +278,16 @@ fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> 
     }
 }
 
-/// Whether the message alone says all there is to say.
+/// Returns `true` if the message needs no further explanation.
 fn message_says_it(mistake: &Mistake) -> bool {
     mistake.message.ends_with(" is empty")
 }
 
-/// Whether a scalar is what it should be.
+/// Checks that a scalar is a valid value of `kind`.
+///
+/// # Errors
+///
+/// Fails if the value has the wrong type, in which case the reason is empty, or cannot be parsed.
 pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unfit> {
     let wrong_type = Err(Unfit { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
@@ -344,7 +351,11 @@ pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unf
     }
 }
 
-/// Whether a text is a NetBIOS name.
+/// Checks that `text` is a NetBIOS name, without a suffix if `bare` is set.
+///
+/// # Errors
+///
+/// Fails if the name is malformed or has a suffix that is not allowed.
 pub fn name_fits(text: &str, bare: bool) -> Result<(), Unfit> {
     match text.parse::<WrittenName>() {
         Ok(name) if bare && name.suffix().is_some() => {
@@ -356,7 +367,7 @@ pub fn name_fits(text: &str, bare: bool) -> Result<(), Unfit> {
     }
 }
 
-/// What a value must be, in words.
+/// Describes the values that `kind` accepts, for use in messages.
 pub fn describe(kind: &Kind) -> String {
     match kind {
         Kind::Text => "a text".into(),

@@ -1,5 +1,5 @@
-//! Conditions: what must hold, or must not, and how that is seen. Which there are stands in `story` and in
-//! the folders of protocols.
+//! Conditions of expectations, and the ways of evaluating them. The concrete conditions are defined
+//! with the built-in actions and by the protocol plugins.
 
 use super::facts::Facts;
 use super::limits::{Figure, Limit};
@@ -14,125 +14,132 @@ use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
 use winstorm_sim::{What, World};
 
-/// What must hold, or must not.
+/// A predicate over a run that an expectation requires or forbids.
 pub struct Condition {
-    /// In words.
+    /// A human-readable description of the condition.
     pub says: String,
-    /// How it is judged.
+    /// The way in which the condition is evaluated.
     pub how: How,
-    /// The hosts it speaks of, where it could hold only because none of them was ever on.
+    /// The hosts concerned, used to detect a condition that holds only because none of them was
+    /// ever powered on.
     pub about: Vec<HostRef>,
-    /// What it tells of itself.
+    /// Typed metadata that the condition declares about itself.
     pub facts: Facts,
-    /// Whether it asks the place where a step writes for the very thing that the step writes.
+    /// Returns `true` if the condition merely reads back what the given step writes.
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
-    /// What stands in its way when the run is over, beyond what was found when it was broken.
+    /// Describes what still prevents the condition at the end of the run, beyond what was found at
+    /// the violation.
     pub in_the_end: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
-    /// Of one that is about named rules: the first breach in a stretch of time.
+    /// For a condition on named invariants, finds the first violation within an interval.
     pub breach: Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Breach> + Send + Sync>>,
 }
 
-/// How a condition is judged.
+/// The way in which a condition is evaluated.
 pub enum How {
-    /// It is true or false at every moment.
+    /// A predicate that is true or false at every instant.
     Level(Level),
-    /// The same, of each of many hosts.
+    /// A predicate that is true or false at every instant for each of many hosts.
     Each(Each),
-    /// By look-ups: whether one speaks for it (true), against it, or not at all.
+    /// A predicate on each lookup, which returns `Some(true)` if the lookup supports the condition,
+    /// `Some(false)` if it contradicts it, and `None` if it is irrelevant.
     Lookup(Box<dyn Fn(&Ended<'_>) -> Option<bool> + Send + Sync>),
-    /// By whether one of these hosts logs this event.
+    /// A test of whether any of these hosts logs the event with this ID.
     Event(Vec<HostRef>, u32),
-    /// By how many look-ups came out so, of all in a stretch of time.
+    /// A limit on the number of lookups with certain outcomes in an interval.
     Tally(Tally),
-    /// By a measure, at the end of the run.
+    /// A limit on a metric, evaluated at the end of the run.
     Measure(Measured),
-    /// By what was seen in a stretch of time.
+    /// A predicate on the observations within an interval.
     Stretch(Stretch),
 }
 
-/// Whether a happening can change the truth of something.
+/// A filter that returns `true` for host events that may change a condition's value.
 pub type Concerns = fn(&What) -> bool;
-/// A look at how things are.
+/// A function that computes a value from the current [`View`].
 pub type Look<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
 
-/// Something that is true or false at every moment.
+/// A state predicate that is true or false at every instant.
 pub struct Level {
-    /// Whether a happening can change it.
+    /// Returns `true` for host events that may change the predicate's value.
     pub concerns: Box<dyn Fn(&What) -> bool + Send + Sync>,
-    /// Whether it is so now; `None` while there is nobody of whom it could be so.
+    /// Evaluates the predicate now. Returns `None` while there is no host to which it could apply.
     pub now: Look<Option<bool>>,
-    /// What is so now of that which it is about; `None` where its own words say it all.
+    /// Describes the current state of the predicate's subject. Returns `None` if the condition's
+    /// own description is enough.
     pub found: Look<Option<String>>,
 }
 
-/// Something that is true or false of each of many hosts. A change at one of them costs one look.
+/// A state predicate on each of many hosts. A change at one host needs only that host to be
+/// re-evaluated.
 pub struct Each {
-    /// The hosts, in order.
+    /// The hosts to which the predicate applies, in order.
     pub hosts: Vec<HostRef>,
-    /// For how many of them it must be true.
+    /// The minimum fraction of the hosts for which the predicate must hold.
     pub at_least: Odds,
-    /// As of a level.
+    /// Returns `true` for host events that may change the predicate's value.
     pub concerns: Concerns,
-    /// Whether it is true of one.
+    /// Evaluates the predicate for one host.
     pub holds: Box<dyn Fn(HostRef, &View<'_>) -> bool + Send + Sync>,
-    /// As of a level.
+    /// Describes the current state of the hosts. Returns `None` if the condition's own description
+    /// is enough.
     pub found: Look<Option<String>>,
 }
 
-/// How many look-ups came out so.
+/// A limit on the number of lookups with certain outcomes.
 pub struct Tally {
-    /// Those by these hosts.
+    /// The hosts whose lookups are counted.
     pub hosts: Vec<HostRef>,
-    /// In each window of this length; `None` for the whole stretch.
+    /// The length of the windows to which the limit applies; `None` applies it to the whole
+    /// interval.
     pub window: Option<SimDuration>,
-    /// Whether an answer is one of those that are limited, and whether it counts at all.
+    /// Classifies an outcome as `(counts toward the limit, counts toward the total)`.
     pub counts: fn(LookupResult) -> (bool, bool),
-    /// Whether so many, of so many in all, are within the limit.
+    /// Returns `true` if the given `(limited, total)` counts are within the limit.
     pub holds: Box<dyn Fn(u64, u64) -> bool + Send + Sync>,
-    /// Whether what is not within the limit cannot come back.
+    /// Whether exceeding the limit is irreversible.
     pub is_final: bool,
-    /// What is said where none counted.
+    /// The message reported if no lookup was counted.
     pub none: &'static str,
 }
 
-/// A measure and its limits.
+/// A limit on one statistic of a metric.
 #[derive(Clone, Debug)]
 pub struct Measured {
     /// The definition of the metric; `None` for a metric that a probe creates.
     pub definition: Option<&'static Definition>,
-    /// Its dotted name: `replication.lag`.
+    /// The metric's dotted name, such as `replication.lag`.
     pub name: String,
-    /// Which figure of its distribution.
+    /// The statistic of the metric's distribution to test.
     pub figure: Figure,
-    /// Its limit.
+    /// The limit that the statistic must satisfy.
     pub limit: Limit,
 }
 
-/// Something that is judged by what was seen in a stretch of time.
+/// A condition evaluated from the observations within an interval.
 pub struct Stretch {
-    /// Whether it held there, and what was found, in words.
+    /// Returns whether the condition held in the interval, and a description of what was found.
     pub judge: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
-    /// Why it cannot be judged at all, if that is so.
+    /// Returns the reason why the condition cannot be evaluated, if there is one.
     pub open: Look<Option<&'static str>>,
-    /// Whether what holds now (true), or does not, stays so whatever comes.
+    /// Given whether the condition holds now, returns `true` if that result can no longer change.
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
 }
 
-/// How things are, and what those who watch remember of how they were.
+/// Read-only access to the world and to the history kept by oracles and collectors.
 #[derive(Copy, Clone)]
 pub struct View<'a> {
-    /// The plan.
+    /// The plan being run.
     pub plan: &'a Plan,
-    /// The world.
+    /// The current state of the world.
     pub world: &'a World,
-    /// Who says what is true.
+    /// The oracles, which track the ground truth.
     pub witnesses: &'a [Box<dyn Witness>],
-    /// Who measures. They may have to be called first.
+    /// Returns the metric collectors, synchronizing with their worker thread first if necessary.
     pub watchers: &'a dyn Fn() -> &'a [Box<dyn Watcher>],
 }
 
 impl<'a> View<'a> {
-    /// The witness or watcher of one type.
+    /// Returns the oracle or collector of type `T`, if there is one.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
         let witness = self.witnesses.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
         witness.or_else(|| {
@@ -142,7 +149,7 @@ impl<'a> View<'a> {
 }
 
 impl Condition {
-    /// One that is judged so.
+    /// Creates a condition from its description, the hosts it concerns and its way of evaluation.
     pub fn new(says: String, about: Vec<HostRef>, how: How) -> Condition {
         let facts = Facts::default();
         Condition {
@@ -156,7 +163,7 @@ impl Condition {
         }
     }
 
-    /// One that is true or false at every moment.
+    /// Creates a condition that is true or false at every instant. See [`Level`] for the callbacks.
     pub fn level(
         says: String,
         about: Vec<HostRef>,
@@ -168,24 +175,25 @@ impl Condition {
         Condition::new(says, about, How::Level(Level { concerns: Box::new(concerns), now, found }))
     }
 
-    /// It tells this of itself.
+    /// Attaches a typed fact to the condition.
     pub fn tells(mut self, fact: impl Any + Send + Sync) -> Condition {
         self.facts.add(fact);
         self
     }
 
-    /// It only says that a step was made, if this says so.
+    /// Sets the predicate that recognizes steps whose effect the condition merely reads back.
     pub fn echoes(self, step: impl Fn(&Step) -> bool + Send + Sync + 'static) -> Condition {
         Condition { echoes: Box::new(step), ..self }
     }
 
-    /// Whether it judges look-ups.
+    /// Returns `true` if the condition is evaluated from lookups.
     pub fn is_about_lookups(&self) -> bool {
         matches!(self.how, How::Lookup(_) | How::Tally(_))
     }
 }
 
-/// The first that is not as wanted; where all are, the first, for that is what was not wanted.
+/// Picks the item to report: the first that does not satisfy `fits`, or else the first of all,
+/// since all of them fitting is then the unwanted result.
 pub fn odd_one<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
     all.iter().copied().find(|&one| !fits(one)).or(all.first().copied())
 }

@@ -1,9 +1,10 @@
-//! Pointed errors: where a mistake stands, what it is, what to write instead.
+//! Diagnostics for scenario files: the location of an error, what is wrong, and what to write
+//! instead.
 //!
-//! All mistakes of a file are collected and shown together, in the order of the file, overrides last.
-//! What is no mistake but has no effect, or not the one it seems to have, is told in the same way as a remark
-//! ([`Mistakes::remark`]); commands show remarks as notes and go on. The format is fixed by tests; tools may
-//! read `path:line:column` from the second line.
+//! All errors of a file are collected and shown together in file order, with overrides last. A
+//! setting that has no effect, or a surprising one, is reported in the same format as a warning
+//! ([`Mistakes::remark`]); commands show warnings as notes and continue. Tests pin the format, and
+//! tools may parse `path:line:column` from the second line.
 
 use super::types::Span;
 use crate::metrics::Note;
@@ -12,109 +13,110 @@ use std::fmt;
 use std::fmt::Write;
 use winstorm_base::figures::so_many;
 
-/// What must be right elsewhere for something to be a mistake.
+/// The parts of a scenario that must be correct for an error to be real, rather than a consequence
+/// of another error.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Basis {
-    /// What it refers to, or the texts beside it do.
+    /// The items that the erroneous value, or the values next to it, refer to.
     #[default]
     Nearby,
-    /// All that stands around it and what that stands on, such as the subnet of a host.
+    /// The whole enclosing entry and its dependencies, such as the subnet of a host.
     Around,
-    /// Nothing: there is no such name.
+    /// No other part: the name does not exist.
     Name,
-    /// Nothing: it is no value of its kind, and whatever else is said of it follows from that.
+    /// No other part: the value is malformed, and any other error about it is a consequence.
     Value,
-    /// How subnets are joined.
+    /// The connections between subnets.
     Network,
-    /// All hosts and clusters, and what clients do: there is no such thing among them.
+    /// All hosts, clusters and workloads, because the error is that none of them matches.
     Scenario,
-    /// All faults: none is such a one.
+    /// All faults, because the error is that none of them matches.
     Faults,
 }
 
-/// One mistake.
+/// An error or warning about a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mistake {
-    /// Where it stands.
+    /// The location in the scenario file or in an override.
     pub span: Span,
-    /// What is wrong: a lower-case fragment.
+    /// A lowercase sentence fragment that describes the problem.
     pub message: String,
-    /// What to do, shown right of the underline.
+    /// A suggested fix, shown to the right of the underline.
     pub hint: Option<String>,
-    /// What is allowed, shown below.
+    /// Additional lines shown below the source, such as the allowed values.
     pub notes: Vec<String>,
-    /// Where it stands in a file that the scenario names at `span`.
+    /// The location in another file, if the problem is in a file that the scenario names at `span`.
     pub line: Option<Box<FileLine>>,
-    /// What else it depends on.
+    /// The other parts of the scenario that the diagnostic depends on.
     pub basis: Basis,
 }
 
-/// A line of a file that a scenario names.
+/// A line of a file that a scenario refers to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FileLine {
-    /// The file, as the scenario names it.
+    /// The file's path as written in the scenario.
     pub path: String,
     /// The line, counted from 1.
     pub number: u32,
-    /// What stands there.
+    /// The content of the line.
     pub text: String,
 }
 
-/// The mistakes of one file with its overrides.
+/// The errors and warnings for one scenario file and its overrides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Mistakes {
     path: Box<str>,
     text: Box<str>,
     overrides: Box<[String]>,
-    /// What `--vary` gives; their places follow those of the overrides.
+    /// The `--vary` arguments. Their source numbers follow those of the overrides.
     varied: Vec<String>,
     list: Vec<Mistake>,
     remarks: Vec<Mistake>,
 }
 
-/// A mistake's place, ready to be shown.
+/// A diagnostic's location, resolved for display.
 struct ShownPlace<'a> {
-    /// The file, or the option of the command line.
+    /// The file name, or the command-line option.
     name: &'a str,
     line: usize,
     column: usize,
-    /// How many characters are underlined.
+    /// The number of characters to underline.
     marked: usize,
     /// The whole line.
     text: &'a str,
 }
 
-/// Most mistakes shown for one file; a file that is not a scenario at all has many.
+/// The maximum number of errors shown per file. A file that is not a scenario at all produces many.
 pub const SHOWN_MAX: usize = 50;
-/// The longest piece of a line shown, in characters.
+/// The maximum number of characters shown from a source line.
 const LINE_MAX: usize = 160;
 
 impl Mistake {
-    /// A mistake at this place.
+    /// Creates a diagnostic at `span`.
     pub fn new(span: Span, message: impl Into<String>) -> Mistake {
         let (message, basis) = (message.into(), Basis::Nearby);
         Mistake { span, message, hint: None, notes: Vec::new(), line: None, basis }
     }
 
-    /// In this line of a file that the scenario names.
+    /// Points the diagnostic at line `number` of the file `path`, which the scenario refers to.
     pub fn in_line(mut self, path: &str, number: u32, text: &str) -> Mistake {
         let (path, text) = (path.to_string(), text.trim_end().to_string());
         self.line = Some(Box::new(FileLine { path, number, text }));
         self
     }
 
-    /// With something to say right of the underline.
+    /// Sets the hint shown to the right of the underline.
     pub fn hint(mut self, hint: impl Into<String>) -> Mistake {
         self.hint = Some(hint.into());
         self
     }
 
-    /// Dependent on more, or less, than what it refers to.
+    /// Sets the parts of the scenario that the diagnostic depends on.
     pub fn based_on(self, basis: Basis) -> Mistake {
         Mistake { basis, ..self }
     }
 
-    /// Of a name that nothing has: with the nearest valid one, if there is one.
+    /// Marks the diagnostic as an unknown-name error, and suggests `word` if it is given.
     pub fn suggest(self, word: Option<&str>) -> Mistake {
         let mistake = self.based_on(Basis::Name);
         match word {
@@ -123,14 +125,15 @@ impl Mistake {
         }
     }
 
-    /// Of a `word` that is none of those `known`: with the nearest, and all of them behind `title`.
+    /// Marks the diagnostic as being about the unknown name `word`. Suggests the nearest of
+    /// `known`, and lists all of them in a note headed `title`.
     pub fn among(self, word: &str, title: &str, known: &[impl AsRef<str>]) -> Mistake {
         let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
         let all = format!("{title}: {}", known.join(", "));
         self.suggest(nearest(word, known.into_iter())).note(all)
     }
 
-    /// Where the last line below lists nothing, this stands in its place.
+    /// Replaces the last note with `note` if that note is an empty list.
     pub fn if_none(mut self, note: &str) -> Mistake {
         if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
             self.note(note)
@@ -139,7 +142,7 @@ impl Mistake {
         }
     }
 
-    /// With a line below.
+    /// Adds a line below the source.
     pub fn note(mut self, note: impl Into<String>) -> Mistake {
         self.notes.push(note.into());
         self
@@ -147,30 +150,32 @@ impl Mistake {
 }
 
 impl Mistakes {
-    /// No mistakes yet in this text, known to people as `path`, nor in those of `--set` and `--vary`.
+    /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
+    /// `--vary` arguments.
     pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Mistakes {
         let (path, text, overrides) = (path.into(), text.into(), overrides.into());
         Mistakes { path, text, overrides, varied: varied.to_vec(), ..Mistakes::default() }
     }
 
-    /// Adds one.
+    /// Adds an error, unless an identical one is already present.
     pub fn add(&mut self, mistake: Mistake) {
         if !self.list.contains(&mistake) {
             self.list.push(mistake);
         }
     }
 
-    /// Adds one with what to do about it.
+    /// Adds an error with a hint.
     pub fn refuse(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
         self.add(Mistake::new(span, message).hint(hint));
     }
 
-    /// Keeps only those that this says, asked in the order in which they were found.
+    /// Keeps only the errors for which `stays` returns `true`, visiting them in the order they were
+    /// added.
     pub fn retain(&mut self, stays: impl FnMut(&Mistake) -> bool) {
         self.list.retain(stays);
     }
 
-    /// The mistake at the first of these places is made at the others too: it is told there once.
+    /// Adds a note to the error at the first of `places`, saying that it also occurs at the others.
     pub fn repeat(&mut self, places: &[Span]) {
         let Some((first, others)) = places.split_first().filter(|(_, others)| !others.is_empty())
         else {
@@ -186,16 +191,15 @@ impl Mistakes {
         }
     }
 
-    /// Adds something that is no mistake, but that who wrote the file should know: what has no effect, or
-    /// another one than it seems.
+    /// Adds a warning, such as for a setting that has no effect or a surprising one.
     pub fn remark(&mut self, remark: Mistake) {
         if !self.remarks.contains(&remark) {
             self.remarks.push(remark);
         }
     }
 
-    /// The remarks, in the order of the file, ready to be shown. What is to be said of several places of a
-    /// file is told at the first.
+    /// Returns the rendered warnings in file order. A warning that applies to several lines of a
+    /// file is reported once, at the first.
     pub fn notes(&self) -> Vec<Note> {
         let mut list: Vec<&Mistake> = self.remarks.iter().collect();
         list.sort_by_key(|m| m.span);
@@ -228,7 +232,8 @@ impl Mistakes {
         remarks.into_iter().map(note).collect()
     }
 
-    /// Whether two texts of a list follow each other.
+    /// Returns `true` if two spans are adjacent list items in the scenario file, separated only by
+    /// commas and whitespace.
     pub fn are_neighbours(&self, one: Span, next: Span) -> bool {
         let between = self.text.get(one.end as usize..next.start as usize);
         one.source == 0
@@ -238,18 +243,18 @@ impl Mistakes {
             })
     }
 
-    /// No mistakes yet in the same texts.
+    /// Returns an empty collection for the same sources.
     pub fn emptied(&self) -> Mistakes {
         Mistakes { list: Vec::new(), remarks: Vec::new(), ..self.clone() }
     }
 
-    /// Where line `number` of a text of several lines stands that begins at `span`; all of the text if that
-    /// cannot be told.
+    /// Returns the span of line `number` within the multi-line string at `span`, or `span` itself
+    /// if the line cannot be located.
     pub fn line_within(&self, span: Span, number: u32) -> Span {
         let (start, end) = (span.start as usize, span.end as usize);
         let Some(raw) = self.text.get(start..end).filter(|_| span.source == 0) else { return span };
         let quotes = raw.len() - raw.trim_start_matches(['"', '\'']).len();
-        // The line end after the opening quotes is no part of the text.
+        // In TOML, a newline directly after the opening quotes is not part of the string.
         let opens = raw[quotes..].starts_with(['\n', '\r']);
         let mut at = start;
         let skipped = (number as usize).saturating_sub(usize::from(!opens));
@@ -265,24 +270,24 @@ impl Mistakes {
         span
     }
 
-    /// Whether there are none.
+    /// Returns `true` if there are no errors. Warnings are not counted.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
 
-    /// How many there are.
+    /// Returns the number of errors, not counting warnings.
     pub fn len(&self) -> usize {
         self.list.len()
     }
 
-    /// All of them, in the order of the file.
+    /// Returns all errors in file order.
     pub fn sorted(&self) -> Vec<&Mistake> {
         let mut list: Vec<&Mistake> = self.list.iter().collect();
         list.sort_by_key(|m| m.span);
         list
     }
 
-    /// The mistakes without the closing line, for reports over several files.
+    /// Renders the errors without the summary line, for reports that cover several files.
     pub fn body(&self) -> String {
         let mut out = String::new();
         for mistake in self.sorted().into_iter().take(SHOWN_MAX) {
@@ -327,14 +332,14 @@ impl Mistakes {
 
     fn render(&self, severity: &str, mistake: &Mistake, out: &mut String) {
         let ShownPlace { name, line, column, marked, text } = self.place(mistake);
-        // A very long line is shown from a little before the mistake on.
+        // Show a very long line starting a little before the error.
         let skip = if column + marked > LINE_MAX { column.saturating_sub(20) } else { 0 };
         let clean = |c: char| if c.is_control() { ' ' } else { c };
         let shown: String = text.chars().skip(skip).take(LINE_MAX).map(clean).collect();
         let _ = writeln!(out, "{severity}: {}", mistake.message);
         let _ = writeln!(out, "  {name}:{line}:{column}");
         if self.text.is_empty() && mistake.line.is_none() && mistake.span.source == 0 {
-            // A file that is empty, or that nobody could read, has no line to show.
+            // An empty or unreadable file has no line to show.
             mistake.notes.iter().for_each(|note| out.push_str(&format!("  {note}\n")));
             return;
         }
@@ -349,7 +354,8 @@ impl Mistakes {
     }
 }
 
-/// Says where the same stands as at `own`, if it does anywhere: a place is a file, or an option, and a line.
+/// Returns a note that lists the `places` other than `own`, if there are any. Each is a file or
+/// option name with a line number.
 fn same_in(own: (&str, usize), mut places: Vec<(&str, usize)>) -> Option<String> {
     places.retain(|place| *place != own);
     places.sort_unstable();
@@ -371,13 +377,15 @@ impl fmt::Display for Mistakes {
 
 impl std::error::Error for Mistakes {}
 
-/// `2 mistakes in 1 file`.
+/// Returns the summary line of an error report, with the numbers of errors and files.
 pub fn closing_line(mistakes: usize, files: usize) -> String {
     format!("{} in {}", so_many(mistakes as u64, "mistake"), so_many(files as u64, "file"))
 }
 
-/// The word nearest to `word`, if one is near enough to have been meant: few edits away, or the beginning
-/// of it up to an underscore (`command` for `command_line`).
+/// Returns the item of `known` that `word` was most likely meant to be, if any is close enough.
+///
+/// An item is close if it is a few edits away, or is a prefix of `word` up to an underscore
+/// (`command` for `command_line`).
 pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let limit = (word.chars().count() / 3).max(1);
     let distance = |k: &str| match distance(word, k) {
@@ -389,7 +397,7 @@ pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&
     near.min_by_key(|&(d, k)| (d, k)).map(|(_, k)| k)
 }
 
-/// Names in a message: the nearest to what was written, then the others in their order, `most` of them.
+/// Joins at most `most` names for a message: `near` first, then the others in their original order.
 pub fn listed<'a>(near: Option<&str>, known: impl Iterator<Item = &'a str>, most: usize) -> String {
     let mut names: Vec<&str> = known.collect();
     names.sort_by_key(|name| Some(*name) != near);
@@ -398,8 +406,8 @@ pub fn listed<'a>(near: Option<&str>, known: impl Iterator<Item = &'a str>, most
     names.join(", ") + more
 }
 
-/// Edits (insert, delete, replace, swap of neighbours) from one word to another. Words longer than 64
-/// characters are never near anything.
+/// Returns the case-insensitive edit distance, counting insertions, deletions, substitutions and
+/// adjacent swaps. Words longer than 64 characters have the distance `usize::MAX`.
 fn distance(a: &str, b: &str) -> usize {
     let (a, b) = (a.to_lowercase(), b.to_lowercase());
     let is_long = |word: &str| word.chars().count() > 64;

@@ -1,4 +1,4 @@
-//! A TOML document with places: every key and value knows where it stands, in the order of the file.
+//! A TOML document that keeps the source location of every key and value, in file order.
 
 use super::diagnose::{Mistake, Mistakes};
 use super::values::Unfit;
@@ -8,74 +8,76 @@ use toml::de::{DeTable, DeValue};
 
 pub use super::types::Span;
 
-/// A value and where it stands.
+/// A TOML value with its source location.
 #[derive(Clone, Debug)]
 pub struct Item {
-    /// Where.
+    /// The location of the value.
     pub span: Span,
-    /// What.
+    /// The parsed value.
     pub value: Toml,
 }
 
-/// A TOML value. Numbers stay text where that is all anybody needs.
+/// A TOML value. Numbers stay as text where no consumer needs more.
 #[derive(Clone, Debug)]
 pub enum Toml {
-    /// A string.
+    /// A TOML string.
     Text(String),
-    /// An integer, if it fits 64 bits.
+    /// An integer, or `None` if it does not fit in an `i64`.
     Integer(Option<i64>),
-    /// A float or a date: no part of the language, kept to say so.
+    /// A float or a date, which the language does not support. Holds the type's name for error
+    /// messages.
     Other(&'static str),
-    /// A switch.
+    /// A TOML boolean.
     Switch(bool),
-    /// A list.
+    /// A TOML array.
     List(Vec<Item>),
-    /// A table.
+    /// A standard or inline TOML table.
     Table(Table),
 }
 
-/// A table, entries in the order of the file.
+/// A TOML table that preserves the order of its entries.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
-    /// Its entries.
+    /// The entries in file order.
     pub entries: Vec<Entry>,
 }
 
-/// One entry of a table.
+/// A key-value pair of a [`Table`].
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Its key.
+    /// The key, without quotes.
     pub key: String,
-    /// Where the key stands.
+    /// The location of the key.
     pub key_span: Span,
-    /// Its value.
+    /// The value, with its location.
     pub node: Item,
 }
 
 static EMPTY: Table = Table { entries: Vec::new() };
 
 impl Item {
-    /// The table; an empty one for any other value.
+    /// Returns the value as a table, or an empty table if it has another type.
     pub fn keys(&self) -> &Table {
         self.table().unwrap_or(&EMPTY)
     }
-    /// The value of the one key that may also stand alone, in place of its table.
+    /// Returns the value of `key` if this is a table, or else this value itself, which is shorthand
+    /// for that key.
     pub fn or_key(&self, key: &str) -> Option<&Item> {
         self.table().map_or(Some(self), |table| table.get(key))
     }
-    /// The text, if it is one.
+    /// Returns the value as a string, if it is one.
     pub fn text(&self) -> Option<&str> {
         if let Toml::Text(text) = &self.value { Some(text) } else { None }
     }
-    /// The table, if it is one.
+    /// Returns the value as a table, if it is one.
     pub fn table(&self) -> Option<&Table> {
         if let Toml::Table(table) = &self.value { Some(table) } else { None }
     }
-    /// The list, or the one value as a list of one.
+    /// Returns the items of a list, or any other value as a one-element slice.
     pub fn items(&self) -> &[Item] {
         if let Toml::List(items) = &self.value { items } else { std::slice::from_ref(self) }
     }
-    /// What it is, in words.
+    /// Returns the name of the value's type for messages, such as "a list".
     pub fn type_name(&self) -> &'static str {
         match &self.value {
             Toml::Text(_) => "a text",
@@ -88,7 +90,8 @@ impl Item {
     }
 }
 
-/// Reads a file's text. Mistakes of TOML itself go to `mistakes`; what could be read comes back.
+/// Parses a file's text. Syntax errors are added to `mistakes`, and whatever could be recovered is
+/// returned.
 pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
@@ -112,7 +115,8 @@ pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
     convert_table(&|range| span_of(0, range), table.get_ref())
 }
 
-/// A value as an override writes it: a text without its quotes where that means the same.
+/// Formats a value for an override, omitting the quotes of a string if that does not change its
+/// meaning.
 pub fn bare_value(node: &Item) -> String {
     match &node.value {
         Toml::Text(text)
@@ -125,7 +129,7 @@ pub fn bare_value(node: &Item) -> String {
     }
 }
 
-/// How a value is written in TOML, on one line.
+/// Formats a value as single-line TOML.
 pub fn write_value(node: &Item) -> String {
     match &node.value {
         Toml::Text(text) => format!("{:?}", text),
@@ -148,37 +152,37 @@ pub fn write_value(node: &Item) -> String {
     }
 }
 
-/// A key as TOML writes it.
+/// Formats a TOML key, quoting it if necessary.
 pub fn quoted_key(key: &str) -> String {
     let is_bare = key.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     if is_bare && !key.is_empty() { key.to_string() } else { quoted(key) }
 }
 
-/// Whether a text can stand between apostrophes.
+/// Returns `true` if `text` can be written as a single-quoted TOML literal string.
 pub fn is_literal(text: &str) -> bool {
     !text.contains(|c: char| c == '\'' || c.is_control())
 }
 
-/// A text as TOML writes it.
+/// Formats `text` as a TOML string.
 pub fn quoted(text: &str) -> String {
     match text.contains(['\\', '"']) && is_literal(text) {
         true => format!("'{text}'"),
-        // A string of JSON is one of TOML, but for the one control character that JSON lets stand.
+        // A JSON string is also a valid TOML string, except that JSON leaves DEL unescaped.
         false => serde_json::Value::from(text).to_string().replace('\x7f', "\\u007f"),
     }
 }
 
-/// The value of an override, which begins at `offset` of the n-th.
+/// Parses the value of override number `n`, which starts at byte `offset` of that override.
 pub fn override_value(n: u32, offset: usize, value: &str) -> Item {
     let whole = span_of(n, offset..offset + value.len());
-    // A bare word is a text: --set link.wan.delay=30ms needs no quotes.
+    // A bare word is a string, so `--set link.wan.delay=30ms` needs no quotes.
     let place = |range: Range<usize>| span_of(n, offset + range.start..offset + range.end);
     let parsed = DeValue::parse(value).ok().map(|parsed| convert(&place, &parsed).value);
     let parsed = parsed.filter(|parsed| !matches!(parsed, Toml::Other(_)));
     Item { span: whole, value: parsed.unwrap_or_else(|| Toml::Text(value.to_string())) }
 }
 
-/// A stretch of the n-th override, or of the file for 0.
+/// Returns the span of a byte range in override number `source`, or in the file if `source` is 0.
 pub fn span_of(source: u32, range: Range<usize>) -> Span {
     let clip = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
     Span { source, start: clip(range.start), end: clip(range.end) }
@@ -214,27 +218,27 @@ fn convert_table(place: &dyn Fn(Range<usize>) -> Span, table: &DeTable<'_>) -> T
 }
 
 impl Table {
-    /// Where a key of this table stands.
+    /// Returns the location of `key` itself, if it is present.
     pub fn key_span(&self, key: &str) -> Option<Span> {
         self.entries.iter().find(|entry| entry.key == key).map(|entry| entry.key_span)
     }
-    /// The table below a key; an empty one if there is none.
+    /// Returns the nested table at `key`, or an empty table if there is none.
     pub fn inner(&self, key: &str) -> &Table {
         self.get(key).map_or(&EMPTY, Item::keys)
     }
-    /// Where the value of a key stands.
+    /// Returns the location of the value of `key`, or the default span if it is absent.
     pub fn span(&self, key: &str) -> Span {
         self.span_or(key, Span::default())
     }
-    /// The same, or another place if it is not there.
+    /// Returns the location of the value of `key`, or `other` if it is absent.
     pub fn span_or(&self, key: &str, other: Span) -> Span {
         self.get(key).map_or(other, |node| node.span)
     }
-    /// Where to point when all of it is meant: at its first key.
+    /// Returns the location of the first key, which diagnostics about the whole table point to.
     pub fn start(&self) -> Span {
         self.entries.first().map(|entry| entry.key_span).unwrap_or_default()
     }
-    /// The value of a key, to be changed; if it is not there, it comes at `span` as `new`.
+    /// Returns the value of `key` mutably, first inserting `new` at `span` if the key is absent.
     pub(super) fn or_insert(&mut self, key: &str, span: Span, new: Toml) -> &mut Item {
         let place = self.entries.iter().position(|entry| entry.key == key).unwrap_or_else(|| {
             let node = Item { span, value: new };
@@ -243,19 +247,20 @@ impl Table {
         });
         &mut self.entries[place].node
     }
-    /// Whether a switch is on that is off by default.
+    /// Returns the boolean at `key`, which defaults to `false`.
     pub fn is_on(&self, key: &str) -> bool {
         self.switch(key) == Some(true)
     }
-    /// The value of a key.
+    /// Returns the value of `key`, if it is present.
     pub fn get(&self, key: &str) -> Option<&Item> {
         self.entries.iter().find(|e| e.key == key).map(|e| &e.node)
     }
-    /// A text turned into a value; absent if it is not there or not valid.
+    /// Parses the string at `key` with `read`. Returns `None` if it is absent or invalid.
     pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, Unfit>) -> Option<T> {
         read(self.get(key)?.text()?).ok()
     }
-    /// What is read of a key that may be missing. The outer `None`: it has a mistake.
+    /// Reads an optional key. Returns `Some(None)` if the key is absent, and `None` if its value is
+    /// invalid.
     pub fn optional<T>(
         &self,
         key: &str,
@@ -263,31 +268,32 @@ impl Table {
     ) -> Option<Option<T>> {
         self.get(key).map_or(Some(None), |node| read(node).map(Some))
     }
-    /// A whole number.
+    /// Returns the value of `key` if it is a non-negative integer.
     pub fn count(&self, key: &str) -> Option<u64> {
         match self.get(key)?.value {
             Toml::Integer(Some(n)) => u64::try_from(n).ok(),
             _ => None,
         }
     }
-    /// A switch.
+    /// Returns the value of `key` if it is a boolean.
     pub fn switch(&self, key: &str) -> Option<bool> {
         match self.get(key)?.value {
             Toml::Switch(on) => Some(on),
             _ => None,
         }
     }
-    /// A text.
+    /// Returns the value of `key` if it is a string.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.get(key)?.text()
     }
-    /// The items of a list, or the one value; nothing if it is not there.
+    /// Returns the items of the list at `key`. A single value counts as one item, and an absent key
+    /// as none.
     pub fn items(&self, key: &str) -> &[Item] {
         self.get(key).map_or(&[], Item::items)
     }
 }
 
-/// A node that is not in the file but stands for a part of one that is.
+/// Creates a synthetic string node that represents part of a value in the file.
 pub fn text_node(text: &str, span: Span) -> Item {
     Item { span, value: Toml::Text(text.to_string()) }
 }

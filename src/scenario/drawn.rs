@@ -1,56 +1,58 @@
-//! What chance made of a scenario's story in one run, in terms that a scenario can state without chance.
+//! The random choices that faults and workloads made in one run, in a form that a scenario can
+//! state explicitly.
 
 use super::types::{FaultRef, HostRef, WorkloadRef};
 use winstorm_base::SimTime;
 
-/// Deeds of one workload that are kept. With more it is the amount that matters, not any one of them.
+/// The maximum number of actions recorded per workload. Beyond that, the volume matters rather than
+/// any single action.
 const DEEDS_MAX: usize = 2000;
 
-/// What was drawn in a run.
+/// The faults, boots and workload actions that were drawn at random in a run.
 #[derive(Clone, Default, Debug)]
 pub struct DrawnStory {
-    /// The occurrences of faults that began, in order of time.
+    /// The fault occurrences that began, in chronological order.
     pub faults: Vec<DrawnFault>,
-    /// When hosts were switched on first, by their own entry or by a workload.
+    /// The time of each host's first boot, whether set by its own entry or by a workload.
     pub boots: Vec<(HostRef, SimTime)>,
-    /// By workload.
+    /// The recorded actions, indexed by workload.
     deeds: Vec<Vec<WorkDeed>>,
-    /// The workload that is at work.
+    /// The index of the workload that is currently acting.
     working: usize,
 }
 
-/// An occurrence of a fault.
+/// A single occurrence of a fault, with its drawn times and targets.
 #[derive(Clone, Debug)]
 pub struct DrawnFault {
-    /// Of which.
+    /// The fault that occurred.
     pub fault: FaultRef,
-    /// When it began.
+    /// The start time of the occurrence.
     pub from: SimTime,
-    /// When it was to end, if ever.
+    /// The scheduled end time, or `None` if the fault is permanent.
     pub until: Option<SimTime>,
-    /// Whom it hit.
+    /// The affected hosts.
     pub hosts: Vec<HostRef>,
 }
 
-/// Something that a workload did once.
+/// A single action of a workload, expressed as an equivalent scenario entry.
 #[derive(Clone, Debug)]
 pub struct WorkDeed {
-    /// When.
+    /// The time of the action.
     pub at: SimTime,
-    /// The list of a scenario in which an entry does the same: `step` or `fault`.
+    /// The scenario list that the equivalent entry belongs to: `step` or `fault`.
     pub list: &'static str,
-    /// The keys of that entry but for its time, as in an inline table: `boot = "desk-1"`.
+    /// The entry's keys other than its time, in inline table syntax, such as `boot = "desk-1"`.
     pub keys: String,
 }
 
 impl DrawnStory {
-    /// All that a workload did; `None` if that was too much to keep.
+    /// Returns all actions of `workload`, or `None` if there were too many to record.
     pub fn deeds_of(&self, workload: WorkloadRef) -> Option<&[WorkDeed]> {
         let deeds = self.deeds.get(workload.index()).map_or(&[][..], Vec::as_slice);
         (deeds.len() < DEEDS_MAX).then_some(deeds)
     }
 
-    /// The deeds that come next are those of this workload.
+    /// Attributes subsequent actions to `workload`.
     pub fn turn_to(&mut self, workload: WorkloadRef) {
         self.working = workload.index();
         self.deeds.resize_with(self.deeds.len().max(self.working + 1), Vec::new);

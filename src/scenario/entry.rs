@@ -1,26 +1,26 @@
-//! Entries of a scenario that make something happen: faults, steps and workloads, one way to speak of any.
+//! A uniform reference to the active entries of a scenario: faults, steps and workloads.
 //!
-//! A fault or a step is an entry of its own, unless it shares one with others (`each_of`): then they belong
-//! together, and the entry is all of them.
+//! Each fault or step is its own entry, unless `each_of` expands one entry into several. Those form
+//! a bundle, which is treated as one entry.
 
 use super::plan::Plan;
 use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
-/// Something that a scenario makes happen.
+/// A reference to a scenario entry that causes activity.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum EntryRef {
-    /// What clients do.
+    /// A workload, which generates client activity.
     Workload(WorkloadRef),
-    /// What breaks.
+    /// An injected fault.
     Fault(FaultRef),
-    /// What operators and users do.
+    /// A step taken by an operator or user.
     Step(StepRef),
-    /// Several faults or steps that belong together.
+    /// Several faults or steps expanded from one entry.
     Bundle(BundleRef),
 }
 
 impl Plan {
-    /// Every entry that makes something happen: workloads, faults, steps, each in the order of the file.
+    /// Returns all active entries: workloads, then faults, then steps, each in file order.
     pub fn entries(&self) -> Vec<EntryRef> {
         let workloads = (0..self.workloads.len() as u32).map(WorkloadRef).map(EntryRef::Workload);
         let faults = (0..self.faults.len() as u32).map(FaultRef).map(EntryRef::Fault);
@@ -31,7 +31,7 @@ impl Plan {
         entries
     }
 
-    /// The entry of the file to which a fault or step belongs: itself, or the one that it shares.
+    /// Returns the bundle that `entry` belongs to, or `entry` itself if it is in none.
     pub fn whole(&self, entry: EntryRef) -> EntryRef {
         let bundle = match entry {
             EntryRef::Fault(fault) => self.faults[fault.index()].bundle,
@@ -41,7 +41,7 @@ impl Plan {
         bundle.map_or(entry, EntryRef::Bundle)
     }
 
-    /// The labels of the faults or steps that share an entry.
+    /// Returns the labels of the faults or steps in `bundle`.
     pub fn parts_of(&self, bundle: BundleRef) -> Vec<&str> {
         let of = |part: Option<BundleRef>| part == Some(bundle);
         let faults = self.faults.iter().filter(|f| of(f.bundle)).map(|f| f.label.as_str());
@@ -49,7 +49,7 @@ impl Plan {
         faults.chain(steps).collect()
     }
 
-    /// What an entry is called: a workload's name, the label of a fault or step.
+    /// Returns the name of a workload, or the label of a fault, step or bundle.
     pub fn label_of(&self, entry: EntryRef) -> &str {
         match entry {
             EntryRef::Workload(workload) => &self.workloads[workload.index()].name,
@@ -59,7 +59,8 @@ impl Plan {
         }
     }
 
-    /// Why no expectation depends on an entry, if the file says that none does.
+    /// Returns the scenario's stated reason why no expectation depends on `entry`, if it is marked
+    /// as background.
     pub fn background_of(&self, entry: EntryRef) -> Option<&str> {
         let reason = match entry {
             EntryRef::Workload(workload) => &self.workloads[workload.index()].background,

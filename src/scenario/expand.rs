@@ -1,21 +1,30 @@
-//! Templates: `desk-{1..200}` stands for two hundred names, `{01..20}` keeps the zero, `{north,south}`
-//! lists words, `{1..5,8}` does both; several braces multiply, the last one running fastest.
+//! Name templates.
+//!
+//! `desk-{1..200}` expands to two hundred names. `{01..20}` keeps leading zeros, `{north,south}`
+//! lists words, and `{1..5,8}` combines ranges and lists. Several brace groups form a Cartesian
+//! product in which the last group varies fastest.
 
 use super::values::Unfit;
 
-/// Most names one template may stand for.
+/// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;
 
-/// A name made from a template, and what stood in its first braces (`{n}` in other texts of the entry).
+/// A name produced by expanding a template.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expanded {
-    /// The name.
+    /// The name with all brace groups substituted.
     pub name: String,
-    /// The number or word of the first braces; empty without braces.
+    /// The value of the first brace group, which replaces `{n}` in the entry's other strings. Empty
+    /// if the template has no braces.
     pub number: String,
 }
 
-/// All names a template stands for, in order.
+/// Expands a template into its names, in order.
+///
+/// # Errors
+///
+/// Fails if braces are unmatched, nested or empty, if a range is invalid, or if there would be more
+/// than [`NAMES_MAX`] names.
 pub fn expand(template: &str) -> Result<Vec<Expanded>, Unfit> {
     let bad = |why: String| Unfit { why, meant: None };
     let mut names = vec![Expanded { name: String::new(), number: String::new() }];
@@ -50,7 +59,8 @@ pub fn expand(template: &str) -> Result<Vec<Expanded>, Unfit> {
     Ok(names)
 }
 
-/// The name of a template without its braces, for legends: `desk`. If that leaves nothing, its first word.
+/// Returns a template without its brace groups, such as `desk`, for use in legends. If nothing
+/// remains, returns the first word in the braces.
 pub fn label(template: &str) -> String {
     let mut label = String::new();
     let mut depth = 0u32;
@@ -68,7 +78,7 @@ pub fn label(template: &str) -> String {
     }
 }
 
-/// Whether a name matches a pattern in which `*` stands for any text.
+/// Returns `true` if `name` matches `pattern`, in which `*` matches any text.
 pub fn matches(pattern: &str, name: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
     let Some(mut left) = name.strip_prefix(first) else { return false };

@@ -1,34 +1,35 @@
-//! What must hold, and when: the expectations of a plan.
+//! The expectations of a plan: conditions, and the times at which they must hold.
 //!
-//! Conditions are plain data; what judges them reads them while the run goes on.
+//! Conditions are plain data, which the evaluator reads during the run.
 
 use super::condition::Condition;
 use super::types::{FaultRef, StepRef};
 use crate::metrics::Expected;
 use winstorm_base::{SimDuration, SimTime};
 
-/// An expectation.
+/// An expectation of a scenario: a named condition and when it must hold.
 #[derive(Debug)]
 pub struct ExpectPlan {
-    /// The sentence it is stated in.
+    /// The statement of the expectation, as written in the scenario.
     pub name: String,
-    /// When it must hold.
+    /// The times at which the condition must hold.
     pub kind: ExpectKind,
-    /// What must hold.
+    /// The condition to evaluate.
     pub condition: Condition,
-    /// Of a condition about look-ups: it fails, whatever their answers, if fewer than this are judged by it.
+    /// For a condition on lookups, the minimum number that it must evaluate. With fewer, the
+    /// expectation fails regardless of their outcomes.
     pub lookups_min: Option<u64>,
 }
 
 impl ExpectPlan {
-    /// Its name as reports show it.
+    /// Returns the expectation's name as shown in reports.
     pub fn title(&self) -> String {
         self.kind.word().title(&self.name)
     }
 }
 
 impl ExpectKind {
-    /// The key that it is written with.
+    /// Returns the scenario keyword for this kind of expectation.
     pub fn word(&self) -> Expected {
         match self {
             ExpectKind::Never(_) => Expected::Never,
@@ -39,46 +40,48 @@ impl ExpectKind {
     }
 }
 
-/// When a condition must hold.
+/// The times at which a condition must hold.
 #[derive(Clone, PartialEq, Debug)]
 pub enum ExpectKind {
-    /// At no moment of the period.
+    /// The condition must not hold at any time in the period.
     Never(Period),
-    /// At every moment of the period.
+    /// The condition must hold throughout the period.
     Always(Period),
-    /// By a deadline; not judged if `after` never comes, or the run ends before the deadline.
+    /// The condition must hold by a deadline. The result is inconclusive if `after` never occurs or
+    /// the run ends before the deadline.
     Goal {
-        /// From when the clock runs.
+        /// The moment from which the deadline is counted.
         after: Moment,
-        /// How long.
+        /// The time allowed from `after` until the condition holds.
         within: SimDuration,
-        /// How long it must then hold without a break; `None` for no longer than a moment.
+        /// How long the condition must then hold continuously; `None` if an instant is enough.
         stays: Option<SimDuration>,
     },
-    /// At one moment of the period at least.
+    /// The condition must hold at least once in the period.
     Reach(Period),
 }
 
-/// A stretch of the run.
+/// An interval of the run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Period {
-    /// Its beginning.
+    /// The start of the interval.
     pub from: Moment,
-    /// Its end; the end of the run if that moment never comes.
+    /// The end of the interval. If this moment never occurs, the interval lasts until the end of
+    /// the run.
     pub until: Moment,
 }
 
-/// A moment of the run.
+/// A point in a run, given as a time or relative to a fault or step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Moment {
-    /// This time.
+    /// A fixed simulation time.
     At(SimTime),
-    /// The beginning of a fault; of each occurrence, for one that repeats.
+    /// The start of a fault, or of each occurrence if the fault repeats.
     FaultBegins(FaultRef),
-    /// Its end; of each occurrence, for one that repeats.
+    /// The end of a fault, or of each occurrence if the fault repeats.
     FaultHeals(FaultRef),
-    /// The last end of any fault of the run.
+    /// The time at which the last fault of the run ends.
     LastHeal,
-    /// A step.
+    /// The time of a step.
     Step(StepRef),
 }

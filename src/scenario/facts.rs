@@ -1,43 +1,46 @@
-//! What words of the story tell of themselves to whoever asks, such as whether anybody ever registers a name.
-//! Who asks knows the fact, and not the words that may tell it.
+//! Typed metadata that scenario actions declare about themselves, such as whether they ever
+//! register a name.
+//!
+//! Consumers query by fact type, so they need not know which keywords declare a fact.
 
 use super::target::HostTarget;
 use super::types::HostRef;
 use std::any::Any;
 use winstorm_registry::KeyPath;
 
-/// Facts of whatever types.
+/// A collection of facts of arbitrary types.
 #[derive(Default)]
 pub struct Facts(Vec<Box<dyn Any + Send + Sync>>);
 
 impl Facts {
-    /// One more.
+    /// Adds a fact to the collection.
     pub fn add(&mut self, fact: impl Any + Send + Sync) {
         self.0.push(Box::new(fact));
     }
 
-    /// Those of one type.
+    /// Returns the facts of type `T`, in the order they were added.
     pub fn of<T: Any>(&self) -> impl Iterator<Item = &T> {
         self.0.iter().filter_map(|fact| fact.downcast_ref())
     }
 }
 
-/// These hosts are switched on.
+/// The fact that an action powers on these hosts.
 pub struct Boots(pub Vec<HostRef>);
 
-/// Hosts move to other subnets.
+/// The fact that an action moves hosts to other subnets.
 pub struct Moves;
 
-/// Registries are edited: at these hosts, and if a value is set, which one.
+/// The fact that an action edits the registry of the target hosts, with the key and value name if
+/// it sets a single value.
 pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 
-/// Names are looked up, by whichever protocol.
+/// The fact that an action performs lookups, by any protocol.
 pub struct LooksUp;
 
-/// The hosts of a workload want these names again and again.
+/// The fact that a workload's hosts look up these names repeatedly.
 pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 
-/// What a step changes may need so long to reach everybody.
+/// The fact that a step's change may take up to this long to reach all hosts.
 pub struct TakesUpTo(pub winstorm_base::SimDuration);
 
 /// Marks a group of hosts that run a server which others know by its address. Set it with

@@ -1,5 +1,5 @@
-//! Faults of a plan: what breaks, when, and for how long. Which there are stands in `faults` and in the
-//! folders of protocols.
+//! The faults of a plan: what breaks, when, and for how long. The concrete faults are defined with
+//! the built-in actions and by the protocol plugins.
 
 use super::occurrence::{Occurrence, Undo};
 use super::stage::Stage;
@@ -8,86 +8,89 @@ use super::types::{BundleRef, DurationRange, HostRef};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{Life, World};
 
-/// A fault.
+/// A fault of a scenario, with its schedule.
 #[derive(Debug)]
 pub struct FaultPlan {
-    /// Its label: given by the file, or made from what it does (`power_cut wins-a`). Unique.
+    /// A unique label, given in the file or derived from the fault's action (`power_cut wins-a`).
     pub label: String,
-    /// What breaks.
+    /// The behavior of the fault.
     pub what: Fault,
-    /// Its family in a swarm.
+    /// The name of the fault's family in a swarm.
     pub family: String,
-    /// When.
+    /// The times at which the fault begins.
     pub schedule: FaultSchedule,
-    /// How long, drawn each time, if the file says it.
+    /// The range from which each occurrence's duration is drawn, if the file specifies one.
     pub lasts: Option<DurationRange>,
-    /// Why no expectation depends on it, if the file says that none does.
+    /// The scenario's stated reason why no expectation depends on the fault, if it is marked as
+    /// background.
     pub background: Option<String>,
-    /// The entry of the file that it shares with others.
+    /// The bundle that the fault belongs to, if it shares an entry with other faults.
     pub bundle: Option<BundleRef>,
 }
 
 impl FaultPlan {
-    /// Whom an occurrence would hit now.
+    /// Returns the hosts that the occurrence `hit` would affect if it began now.
     pub fn victims(&self, hit: &Occurrence, stage: &Stage<'_>) -> Vec<HostRef> {
         self.what.hosts.as_ref().map_or(Vec::new(), |target| target.now(&hit.hosts, stage.world))
     }
 
-    /// Begins an occurrence of it.
+    /// Begins an occurrence of the fault, and records in `hit` how to undo it.
     pub fn begin(&self, hit: &mut Occurrence, stage: &mut Stage<'_>) {
         hit.label.clone_from(&self.label);
-        // Whoever is meant by words about this moment is hit until the end.
+        // Resolve dynamic targets once: the hosts selected now stay affected until the end.
         hit.hosts = self.victims(hit, stage);
         hit.in_vain = (self.what.in_vain)(&hit.hosts, stage.world);
         hit.packets = Some((stage.world.net.totals().sent, None));
         hit.undo = (self.what.begin)(hit, stage);
     }
 
-    /// How long it lasts, whoever says it; `None` for the rest of the run, and for faults that are over at
-    /// once.
+    /// Returns the duration given in the scenario, or else the fault's default. Returns `None` if
+    /// the fault is permanent or instantaneous.
     pub fn length(&self) -> Option<DurationRange> {
         self.lasts.or(self.what.usual_length.map(DurationRange::fixed))
     }
 }
 
-/// When a fault happens.
+/// The times at which a fault begins.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FaultSchedule {
-    /// Once.
+    /// Once, at the given time.
     At(SimTime),
     /// Once, at a time drawn from a window, both ends included.
     Between(SimTime, SimTime),
-    /// At `first`, then again and again until `until`; the gap runs from start to start.
+    /// At `first`, and then repeatedly until `until`.
     Every {
-        /// The first time.
+        /// The start of the first occurrence.
         first: SimTime,
-        /// From one start to the next, drawn each time.
+        /// The range from which each interval between starts is drawn.
         every: DurationRange,
-        /// Nothing starts at or after this.
+        /// The time at or after which no occurrence starts.
         until: SimTime,
     },
 }
 
-/// What breaks.
+/// The behavior of a fault: its targets, and how it begins and ends.
 pub struct Fault {
-    /// What happens, in words.
+    /// A human-readable description of the fault.
     pub says: String,
-    /// The hosts it hits; `None` for one that hits something else.
+    /// The target hosts; `None` if the fault does not target hosts.
     pub hosts: Option<HostTarget>,
-    /// Whether it is over as soon as it has happened, where the scenario does not say how long it lasts.
+    /// Whether the fault is instantaneous unless the scenario gives it a duration.
     pub is_over_at_once: bool,
-    /// How long it lasts where the scenario does not say it, if not for the rest of the run.
+    /// The duration used if the scenario gives none. `None` means the rest of the run.
     pub usual_length: Option<SimDuration>,
-    /// Begins an occurrence, and says what its end has to undo.
+    /// Begins an occurrence and returns the action that undoes it.
     pub begin: Box<dyn Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync>,
     pub in_vain: InVain,
 }
 
-/// Why a fault does nothing to any of the hosts it is about to hit, in words that go behind their names.
+/// Returns the reason why a fault would have no effect on any of its target hosts, as a phrase to
+/// follow their names.
 type InVain = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
 
 impl Fault {
-    /// A fault that hits no host in particular.
+    /// Creates a fault with no target hosts. `begin` starts an occurrence and returns the action
+    /// that undoes it.
     pub fn new(
         says: String,
         begin: impl Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync + 'static,
@@ -102,7 +105,8 @@ impl Fault {
         }
     }
 
-    /// A fault that does this to each of these hosts: when it begins (true), and when it is over.
+    /// Creates a fault that calls `act` for each target host, with `true` when an occurrence begins
+    /// and `false` when it ends.
     pub fn at_each(
         hosts: HostTarget,
         says: String,
@@ -112,17 +116,18 @@ impl Fault {
         Fault { hosts: Some(hosts), ..fault }
     }
 
-    /// It is over as soon as it has happened.
+    /// Marks the fault as instantaneous by default.
     pub fn over_at_once(self) -> Fault {
         Fault { is_over_at_once: true, ..self }
     }
 
-    /// Nothing comes of it where all its hosts are off.
+    /// Marks the fault as having no effect if all its target hosts are off.
     pub fn needs_power(self) -> Fault {
         self.in_vain(off_already)
     }
 
-    /// Nothing comes of it where this says why.
+    /// Sets the check that returns the reason why an occurrence would have no effect, if that is
+    /// the case.
     pub fn in_vain(
         self,
         why: impl Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync + 'static,
@@ -131,7 +136,8 @@ impl Fault {
     }
 }
 
-/// Why nothing that needs a running machine happens to hosts that are all off.
+/// Returns the no-effect reason "off already" if `hosts` is not empty and all of them are powered
+/// off.
 pub fn off_already(hosts: &[HostRef], world: &World) -> Option<&'static str> {
     let is_off = |host: &HostRef| world.host(host.id()).life() == Life::Off;
     (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("off already")

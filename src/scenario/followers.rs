@@ -1,9 +1,9 @@
-//! One root mistake, one message.
+//! Suppresses cascading errors, so that each root cause is reported once.
 //!
-//! A name that has a mistake of its own stays known, but nobody can say any more what fits it. So whatever
-//! refers to such a thing, or depends on what it stands on ([`Basis`]), is not asked further: it is asked
-//! again once the root is mended. A name that nothing in the file has is a mistake whatever else is wrong;
-//! it is told once, with all the places where it stands.
+//! A name whose definition has an error stays defined, but nothing can be checked against it.
+//! Errors in items that refer to it, or that depend on it ([`Basis`]), are therefore dropped until
+//! the root cause is fixed. An undefined name is always an error, and is reported once with all its
+//! locations.
 
 use super::check::meant_key;
 use super::diagnose::{Basis, Mistake, Mistakes, nearest};
@@ -33,28 +33,29 @@ const SORTS: [(&str, Sort); 8] = [
 
 struct Thing<'a> {
     sort: Sort,
-    /// The thing in which it is.
+    /// The index of the enclosing entity, if any.
     inside: Option<usize>,
-    /// What other parts of the file can call it.
+    /// The names by which other parts of the file can refer to the entity.
     names: Vec<String>,
-    /// The texts that stand in its own table, not in those below.
+    /// The strings in the entity's own table, excluding nested tables. Any of them may refer to
+    /// another entity.
     stands_on: Vec<&'a str>,
-    /// Whether it has a mistake, or stands on something that has.
+    /// Whether the entity has an error, or depends on one that does.
     broken: bool,
-    /// Whether it stands on something that has one.
+    /// Whether the entity depends on one that has an error.
     shaken: bool,
 }
 
-/// A key of a table; none stands for the table itself.
+/// A table's index and the index of a key in it. `None` denotes the table itself.
 type TableSlot = (usize, Option<usize>);
 
-/// A key or value.
+/// A key or value of the document, with its position in the outline.
 struct Token<'a> {
     span: Span,
     thing: Option<usize>,
     text: Option<&'a str>,
     slot: TableSlot,
-    /// The table that is its value.
+    /// The index of the table that is this key's value, if any.
     below: Option<usize>,
 }
 
@@ -63,17 +64,20 @@ struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
     things: Vec<Thing<'a>>,
     places: Vec<Token<'a>>,
-    /// The texts of each table without those of the tables in it, and where it stands.
+    /// For each table, its strings (excluding those of nested tables) and its slot in the enclosing
+    /// table.
     tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
-    /// Keys with a mistake.
+    /// The keys that have an error.
     faulty: BTreeSet<TableSlot>,
-    /// Keys of the language below which stand things with names, such as a host's services.
+    /// The language's keys whose values define named entities, such as a host's services.
     with_parts: Vec<&'static str>,
-    /// Those below which other things are named by keys, such as the subnets of a host's adapters.
+    /// The language's keys whose values refer to other entities by key, such as the subnets of a
+    /// host's adapters.
     with_references: Vec<&'static str>,
 }
 
-/// Turns a document into a plan, and tells each mistake of it once. Complete only if none was added.
+/// Lowers a document to a plan, reporting each root error once. The plan is complete only if no
+/// error was added.
 pub fn plan_of(
     plugins: &Plugins,
     root: &Table,
@@ -88,14 +92,14 @@ pub fn plan_of(
     plan
 }
 
-/// Takes out the mistakes that follow from others. The first `shapes` are of single keys and values: each of
-/// them is a root.
+/// Removes the errors that are consequences of others. The first `shapes` errors come from
+/// structural validation and are always kept.
 fn drop_followers(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Mistakes) {
     if out.len() < 2 || out.len() == shapes {
         return;
     }
     let mut file = Outline::read(plugins, root);
-    // Names that nothing has, with the places where they stand.
+    // Undefined names, each with the locations where it is used.
     let mut nobodys: BTreeMap<&str, Vec<Span>> = BTreeMap::new();
     let mut unfit = BTreeSet::new();
     let mut at = 0;
@@ -135,7 +139,7 @@ impl<'a> Outline<'a> {
             }
         }
         for entry in &root.entries {
-            // What stands below a misspelt `host` is hosts all the same.
+            // The entries under a misspelled `host` key are still treated as hosts.
             let key = match SCENARIO.find(plugins.vocabulary(), &entry.key) {
                 Some(key) => Some(key.name),
                 None => meant_key(plugins.vocabulary(), &entry.key, &SCENARIO),
@@ -170,7 +174,7 @@ impl<'a> Outline<'a> {
         file
     }
 
-    /// Finds the keys of a thing whose own keys are names.
+    /// Records the keys of `spec` whose values are tables keyed by names.
     fn learn(&mut self, plugins: &Plugins, spec: &Spec) {
         for key in spec.all_keys(plugins.vocabulary()) {
             match key.kind {
@@ -186,7 +190,7 @@ impl<'a> Outline<'a> {
         }
     }
 
-    /// Something with a name, and everything in it.
+    /// Adds a named entity and everything nested in it.
     fn named(
         &mut self,
         sort: Sort,
@@ -199,14 +203,15 @@ impl<'a> Outline<'a> {
         names.extend(others.into_iter().flatten().map(str::to_string));
         let thing = self.thing(sort, names, &entry.node, inside);
         let slot = self.shell(slot);
-        // What a table lacks is told at its name.
+        // Missing keys are reported at the table's name.
         let table = entry.node.table().map(|_| (self.tables.len(), None));
         let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
         self.places.push(Token { span, thing, text, slot: table.unwrap_or(slot), below: None });
         self.walk(&entry.node, thing, slot);
     }
 
-    /// A table of one key around something with a name: its neighbours do not concern it.
+    /// Adds a synthetic one-key table around an entity, so that errors in its siblings do not
+    /// affect it.
     fn shell(&mut self, around: Option<TableSlot>) -> TableSlot {
         self.tables.push((Vec::new(), around));
         (self.tables.len() - 1, Some(0))
@@ -261,13 +266,13 @@ impl<'a> Outline<'a> {
         }
     }
 
-    /// Whether a key of a thing, perhaps misspelt, has a table of things with names.
+    /// Returns `true` if an entity's `key`, possibly misspelled, holds a table of named entities.
     fn has_parts(&self, thing: usize, key: &str) -> bool {
         matches!(self.things[thing].sort, Sort::Host | Sort::Joined | Sort::Part)
             && nearest(key, self.with_parts.iter().copied()).is_some()
     }
 
-    /// The key or value at which a mistake points, or in which it does.
+    /// Returns the index of the key or value that `span` points at or into.
     fn place(&self, span: Span) -> Option<usize> {
         let start = (span.source, span.start);
         let after =
@@ -282,7 +287,7 @@ impl<'a> Outline<'a> {
         };
         let leans = |text: &&str| self.leans(text, *thing);
         match mistake.basis {
-            // What is called so nowhere is a mistake in itself.
+            // An undefined name is a root error, unless it may refer to a broken entity.
             Basis::Name => {
                 return text.is_some_and(|text| names_in(&self.setups, text).iter().any(leans));
             }
@@ -301,19 +306,19 @@ impl<'a> Outline<'a> {
             || below.is_some_and(|table| texts(table).any(leans))
     }
 
-    /// Whether another key of a table around this one has a mistake, or a table lacks one.
+    /// Returns `true` if an enclosing table has an error in another key, or lacks a required key.
     fn is_beside_a_mistake(&self, slot: TableSlot) -> bool {
         std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
         })
     }
 
-    /// A thing and those in which it is, from the inside out.
+    /// Returns an entity and its ancestors, innermost first.
     fn outwards(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
         std::iter::successors(thing, |&thing| self.things[thing].inside)
     }
 
-    /// Whether a text means something broken, other than the thing in which it stands.
+    /// Returns `true` if `text` may refer to a broken entity other than `own` and its ancestors.
     fn leans(&self, text: &str, own: Option<usize>) -> bool {
         let is_around = |thing: usize| self.outwards(own).any(|outer| outer == thing);
         let is_broken = |thing: &Thing<'_>| {
@@ -326,7 +331,8 @@ impl<'a> Outline<'a> {
         })
     }
 
-    /// Something has a mistake here, and nothing certain can be said of what stands on it.
+    /// Marks the entities that enclose a token as broken, together with everything that depends on
+    /// them.
     fn breaks(&mut self, place: usize) {
         Vec::from_iter(self.outwards(self.places[place].thing))
             .into_iter()
@@ -355,7 +361,7 @@ impl<'a> Outline<'a> {
 }
 
 impl Thing<'_> {
-    /// Whether a text of the file may mean this thing, alone or among others.
+    /// Returns `true` if `text` may refer to this entity, alone or among others.
     fn is_meant(&self, setups: &[&dyn Setup], text: &str) -> bool {
         let text = text.trim();
         match text {
@@ -369,7 +375,8 @@ impl Thing<'_> {
             return true;
         }
         let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
-        // `one of wins-*`, `owner-of files`, `heal of the cut`, `mars/files/disk`.
+        // Handle forms such as `one of wins-*`, `owner-of files`, `heal of the cut` and
+        // `mars/files/disk`.
         let rest = text.rsplit_once(" of ").or(text.split_once(' ')).map(|(_, rest)| rest);
         let dotted = || self.names.iter().any(|name| has_part(text, &slug(name)));
         called(text)
@@ -379,7 +386,8 @@ impl Thing<'_> {
     }
 }
 
-/// What has to be a name in a text: all of it, or behind a protocol's word for a role only whose role it is.
+/// Returns the parts of `text` that must be names: the whole text or, after a protocol's role
+/// keyword, only the subjects of that role.
 fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     match text.split_once(" of ") {
         Some((role, of)) if setups.iter().any(|setup| setup.may_mean(role, Sort::Host)) => {
@@ -389,7 +397,8 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     }
 }
 
-/// What a fault or step may be called: by its label, even one that is not written as such.
+/// Returns the labels by which a fault or step may be referred to, including those under a
+/// misspelled key and the derived label.
 fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
     let made = if kind == "step" { made_step_label(table) } else { made_label(vocabulary, table) };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
@@ -397,7 +406,7 @@ fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
     said.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()
 }
 
-/// Whether a word, perhaps a pattern, can stand for a name, perhaps a template.
+/// Returns `true` if `word`, which may be a pattern, could match `name`, which may be a template.
 fn may_mean(word: &str, name: &str) -> bool {
     let fixed = |text: &str| text.find(['*', '{']).map(|at| text[..at].to_lowercase());
     let plain = word.split_once('#').map_or(word, |(base, _)| base).to_lowercase();
@@ -410,7 +419,7 @@ fn may_mean(word: &str, name: &str) -> bool {
     }
 }
 
-/// Whether a dotted name, such as that of a measure, has this part.
+/// Returns `true` if a dotted name, such as a metric's, has the component `part`.
 fn has_part(text: &str, part: &str) -> bool {
     let mut at = text.match_indices(part);
     let ends = |i: usize| i == text.len() || text[i..].starts_with('.');

@@ -1,4 +1,4 @@
-//! A look at one host at one moment, for those who put its state into tables.
+//! A read-only view of one host at one instant, used to fill state tables.
 
 use super::plan::Plan;
 use super::types::HostRef;
@@ -7,31 +7,31 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_sim::{Host, World};
 
-/// A host in its world.
+/// A host at one instant, with access to the plan and the world.
 #[derive(Copy, Clone)]
 pub struct Glance<'a> {
-    /// The plan.
+    /// The plan being run.
     pub plan: &'a Plan,
-    /// The world.
+    /// The current state of the world.
     pub world: &'a World,
-    /// Which host.
+    /// The host being viewed.
     pub me: HostRef,
-    /// When.
+    /// The current simulation time.
     pub at: SimTime,
 }
 
 impl<'a> Glance<'a> {
-    /// The host.
+    /// Returns the run-time state of the host being viewed.
     pub fn host(&self) -> &'a Host {
         self.world.host(self.me.id())
     }
 
-    /// Who has an address.
+    /// Returns a display name for the host that has `address`.
     pub fn who(&self, address: Ipv4Addr) -> String {
         machine_at(self.plan, self.world, address)
     }
 
-    /// `in 5min`, `3s ago` or `never`, by the host's own clock.
+    /// Formats `stamp` relative to the host's own clock, as in `in 5min`, `3s ago` or `never`.
     pub fn when(&self, stamp: WallTime) -> String {
         let now = self.host().wall(self.at);
         match stamp.0.checked_sub(now.0) {
@@ -41,7 +41,8 @@ impl<'a> Glance<'a> {
         }
     }
 
-    /// The same of a moment of the run.
+    /// Formats a simulation time relative to the host's own clock. `SimTime::MAX` is shown as
+    /// `never`.
     pub fn when_at(&self, at: SimTime) -> String {
         self.when(if at == SimTime::MAX { WallTime::NEVER } else { self.host().wall(at) })
     }

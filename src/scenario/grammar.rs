@@ -1,48 +1,47 @@
-//! The grammar of tables: what a key is, which kinds of values there are, and what a table takes.
+//! The building blocks of the scenario grammar: keys, value types and table specifications.
 //!
-//! The words of the language itself stand in `language`, those of the protocols beside their machines. All
-//! are written with what is here.
+//! The core language and the protocol plugins define their own keywords using these types.
 
-/// What a value must be.
+/// The type of value that a key accepts.
 #[derive(Copy, Clone)]
 pub enum Kind {
     /// Any text.
     Text,
-    /// true or false.
+    /// A boolean.
     Switch,
-    /// A whole number between two bounds.
+    /// An integer between two inclusive bounds.
     Number(u64, u64),
-    /// A length of time.
+    /// A duration, which may be zero.
     Duration,
-    /// A length of time that is not zero.
+    /// A non-zero duration.
     Interval,
-    /// A length of time or a range of them.
+    /// A duration or a range of durations.
     Range,
-    /// A length of time forwards or backwards.
+    /// A positive or negative duration.
     Signed,
-    /// The same, or a range.
+    /// A signed duration or a range of them.
     SignedRange,
-    /// How much a clock gains, in ppm, or a range.
+    /// A clock drift in ppm, or a range of drifts.
     Drift,
-    /// A moment of the run.
+    /// A point in time within the run.
     Time,
-    /// A moment or a range.
+    /// A point in time or a range of times.
     TimeRange,
-    /// A time of day.
+    /// A time of day, such as `02:00`.
     TimeOfDay,
-    /// A date.
+    /// A date, such as `1998-03-02`.
     Calendar,
-    /// A probability or share.
+    /// A probability or proportion, written as a ratio or a percentage.
     Odds,
-    /// A number or a share.
+    /// A count or a proportion.
     Amount,
-    /// A number, a share or a length of time.
+    /// A count, a proportion or a duration.
     Limit,
-    /// Bits a second.
+    /// A data rate, such as `64kbit/s`.
     Bandwidth,
-    /// Bytes.
+    /// A size in bytes, such as `64KB`.
     Size,
-    /// One of these words.
+    /// A keyword from the given list.
     Word(&'static [&'static str]),
     /// An IPv4 address.
     Address,
@@ -52,47 +51,48 @@ pub enum Kind {
     Name,
     /// A NetBIOS name without suffix.
     BareName,
-    /// The name of something in this file; the word says of what.
+    /// The name of something defined in the scenario. The string is its kind, for messages.
     Ref(&'static str),
-    /// A host, or an address.
+    /// A host name or an IPv4 address.
     HostOrAddress,
-    /// A set of hosts: a text or a list of texts.
+    /// A set of hosts, written as a string or a list of strings.
     Hosts,
-    /// One name or several, of links, routers, subnets: the word says of what.
+    /// A name or a list of names, such as of links, routers or subnets. The string is their kind,
+    /// for messages.
     Refs(&'static str),
-    /// A moment: a time, a fault, a step, `heal`.
+    /// A time, the label of a fault or step, or `heal`.
     Moment,
-    /// A list.
+    /// A list whose items have the given type.
     List(&'static Kind),
-    /// A table.
+    /// A table with the given specification.
     Table(&'static Spec),
-    /// A table of things the file names; the word says of what.
+    /// A table keyed by user-defined names. The string is the kind of thing named, for messages.
     Named(&'static str, &'static Kind),
-    /// One of these.
+    /// A value of any of the given types.
     Either(&'static [Kind]),
-    /// Anything.
+    /// Any value, which is not checked here.
     Any,
-    /// What a sweep varies.
+    /// The table of settings that a sweep varies.
     Vary,
 }
 
-/// One key of a table.
+/// The specification of one key of a table.
 #[derive(Copy, Clone)]
 pub struct Key {
-    /// Its name.
+    /// The key as written in a scenario.
     pub name: &'static str,
-    /// What its value must be.
+    /// The type of value that the key accepts.
     pub kind: Kind,
-    /// Whether it must be there.
+    /// Whether the key is required.
     pub required: bool,
-    /// What it means, with its default.
+    /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
 }
 
-/// One of several keys must be there, and no two of them.
+/// A group of keys of which exactly one is required.
 #[derive(Copy, Clone)]
 pub struct Choice {
-    /// What they decide: `what breaks`.
+    /// A phrase for what the choice determines, such as `what breaks`.
     pub decides: &'static str,
     /// The kind of keyword whose keys, from all plugins, are alternatives.
     pub keywords: Option<KeywordKind>,
@@ -146,36 +146,40 @@ impl Vocabulary {
     }
 }
 
-/// A table: what it is and what it takes.
+/// The specification of a table: its description and the keys it accepts.
 pub struct Spec {
-    /// `a WINS server`.
+    /// A noun phrase for the table in messages, such as `a WINS server`.
     pub what: &'static str,
-    /// Its keys.
+    /// The table's own keys.
     pub keys: &'static [Key],
-    /// More keys, kept apart: single parameters of a profile, or those every medium takes.
+    /// Additional keys from a separate list, such as a profile's parameters or the keys common to
+    /// all media.
     pub more: &'static [Key],
-    /// Keys of which exactly one must be there.
+    /// Groups of keys of which exactly one is required.
     pub choices: &'static [Choice],
     /// The kind of keyword whose keys install services in this table, if it describes a host or router.
     pub services: Option<KeywordKind>,
 }
 
-/// Words of other tools that mean the same, in small letters and with underscores, and what they are here:
-/// the first of these keys, or words of a list, that can stand where the word does.
+/// Synonyms from other tools, as pairs of `(foreign terms, local equivalents)`.
+///
+/// Foreign terms are lowercase with underscores. The first equivalent key or keyword that is valid
+/// in the context is suggested.
 pub type OtherWords = &'static [(&'static [&'static str], &'static [&'static str])];
 
-/// Keys that a protocol brings to a table of the language.
+/// Keys that a plugin adds to a table of the core language.
 pub struct Brought {
-    /// The table, by what it is: `a host`.
+    /// The target table, identified by its description, such as `a host`.
     pub to: &'static str,
-    /// The key there behind which messages list them, as those most used come first; empty for the end.
+    /// The existing key after which messages list these keys, or empty to list them last. The most
+    /// used keys come first.
     pub behind: &'static str,
-    /// The keys.
+    /// The keys to add.
     pub keys: &'static [Key],
 }
 
 impl Spec {
-    /// Every key, those of choices included.
+    /// Returns all keys in display order, including those of choices and plugins.
     pub fn all_keys(&self, vocabulary: &Vocabulary) -> impl Iterator<Item = &'static Key> + use<> {
         let chosen = self.choices.iter().flat_map(|choice| choice.keys(vocabulary));
         let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();
@@ -190,11 +194,13 @@ impl Spec {
         }
         all.into_iter()
     }
-    /// Whether a key stands beside what an entry is about, such as when it happens.
+    /// Returns `true` if `name` is one of the table's common keys, such as an entry's time, rather
+    /// than a key that selects its action.
     pub fn is_beside(&self, name: &str) -> bool {
         self.keys.iter().chain(self.more).any(|key| key.name == name)
     }
-    /// Keys that must be there. Those of an entry that stands for several may be in each of them instead.
+    /// Returns the required keys. An entry that expands to several has none, because each part may
+    /// supply them instead.
     pub fn required(
         &self,
         vocabulary: &Vocabulary,
@@ -202,7 +208,7 @@ impl Spec {
     ) -> impl Iterator<Item = &'static Key> + use<> {
         self.all_keys(vocabulary).filter(move |k| k.required && !stands_for_several)
     }
-    /// The key of this name.
+    /// Returns the key called `name`, if the table accepts it.
     pub fn find(&self, vocabulary: &Vocabulary, name: &str) -> Option<&'static Key> {
         self.all_keys(vocabulary).find(|k| k.name == name)
     }
@@ -212,22 +218,22 @@ impl Spec {
     }
 }
 
-/// A key that may be missing.
+/// Creates an optional key.
 pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key { name, kind, required: false, doc }
 }
-/// A key that must be there.
+/// Creates a required key.
 pub const fn must(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key { name, kind, required: true, doc }
 }
-/// A key that takes the data of a registry value.
+/// Creates an optional key that takes the data of a registry value.
 pub const fn data(name: &'static str, doc: &'static str) -> Key {
     key(name, Kind::Any, doc)
 }
-/// A table of these keys.
+/// Creates the specification of a table with the given description and keys.
 pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
     Spec { what, keys, more: &[], choices: &[], services: None }
 }
 
-/// The key of the registry that a word is about.
+/// The required `key` field, which names the registry key that a keyword acts on.
 pub const REGISTRY_KEY: Key = must("key", Kind::Text, "The key, relative to HKLM.");

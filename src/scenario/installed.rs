@@ -1,4 +1,4 @@
-//! Services of hosts and routers that protocols bring: what a key of an entry comes to.
+//! Services that plugins install on hosts and routers, as specified by a key of a scenario entry.
 
 use super::facts::Facts;
 use super::types::HostRef;
@@ -6,22 +6,22 @@ use super::world_plan::WorldPlan;
 use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
 
-/// A service as a scenario installs it.
+/// A service to be installed by a scenario.
 pub struct Installed {
-    /// What it is, in words.
+    /// A human-readable description of the service.
     pub says: String,
-    /// Whether it starts before all others, because they need what it brings.
+    /// Whether the service starts before all others, because they depend on it.
     pub is_first: bool,
-    /// Whether it works on its host's processor and disk.
+    /// Whether the service uses its host's processor and disk.
     pub is_server: bool,
-    /// What it tells of itself.
+    /// Typed metadata that the service declares about itself.
     pub facts: Facts,
-    /// Installs it on a host.
+    /// Installs the service on a host.
     pub install: Box<dyn Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync>,
 }
 
 impl Installed {
-    /// A service that starts behind those that protocols set up.
+    /// Creates a non-server service that starts after those set up by the protocols.
     pub fn new(
         says: String,
         install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
@@ -36,11 +36,11 @@ impl Installed {
     }
 }
 
-/// Which hosts have it.
+/// A service together with the hosts on which it is installed.
 #[derive(Debug)]
 pub struct InstalledPlan {
-    /// Those of one entry, in order.
+    /// The hosts of one scenario entry, in order.
     pub hosts: Vec<HostRef>,
-    /// What they have.
+    /// The service to install on each host.
     pub what: Installed,
 }

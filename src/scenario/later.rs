@@ -1,16 +1,16 @@
-//! Windows from Vista on. NetBT, WINS and the browser have stayed those of XP and Server 2003; what has
-//! changed is how a short name is found.
+//! Windows releases from Vista onward. NetBT, WINS and the browser are unchanged from XP and Server
+//! 2003; only the resolution of short names differs.
 
-/// A release.
+/// A Windows release from Vista onward.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct LaterWindows {
-    /// Of the build that is meant.
+    /// The release year of the modelled build.
     pub year: u16,
-    /// What scenarios call it.
+    /// The keyword that selects the release in scenarios.
     pub word: &'static str,
-    /// What people do.
+    /// The product name shown to users.
     pub title: &'static str,
-    /// What it calls itself on the wire.
+    /// The major and minor version that the release reports on the wire.
     pub version: [u8; 2],
 }
 
@@ -24,7 +24,7 @@ const fn release(
 }
 
 impl LaterWindows {
-    /// All of them.
+    /// All supported releases, clients first.
     pub const ALL: &[LaterWindows] = &[
         release("vista", "Windows Vista", 2006, [6, 0]),
         release("w7", "Windows 7", 2009, [6, 1]),
@@ -39,7 +39,7 @@ impl LaterWindows {
         release("w2025", "Server 2025", 2024, [10, 0]),
     ];
 
-    /// Whether it has the services of a server.
+    /// Returns `true` for a Windows Server release.
     pub fn is_server(&self) -> bool {
         self.title.starts_with("Server")
     }

@@ -1,8 +1,9 @@
-//! Scenario files: a strict TOML language, pointed errors, and expansion into a [`Plan`].
+//! Scenario files: a strict TOML-based language, precise diagnostics, and expansion into a
+//! [`Plan`].
 //!
-//! A file becomes a plan in one step: every name is resolved to an index, every default is filled in,
-//! every template expanded, every mistake found. What comes out is plain data the world is built from;
-//! what does not hold together never comes out at all.
+//! Loading resolves every name to an index, fills in defaults, expands templates and reports all
+//! errors at once. The resulting plan is plain data from which the world is built. An inconsistent
+//! scenario never produces a plan.
 
 pub mod actions;
 pub mod check;
@@ -98,22 +99,25 @@ pub use witness::{Audience, Ended, Narrator, Saying, Witness, machine_at};
 pub use word::{Of, Protocol, Ruling, Watching, Word, table_word, word};
 pub use workload::{Next, Probe, ProbePlan, Source, Workload, WorkloadPlan};
 
-/// The calendar time at the start of a run unless the file says otherwise: Monday, 2 March 1998, 00:00 UTC,
-/// in seconds since 1970.
+/// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
+/// 00:00 UTC.
 pub const EPOCH_UNIX_S: u64 = 888_796_800;
 
-/// A moment as scenario files write it: `09:00`, `1d 09:00`, or a time from the start such as `9h 30min`.
+/// Parses a point in time in scenario syntax: `09:00`, `1d 09:00`, or an offset from the start such
+/// as `9h 30min`.
 ///
 /// # Errors
-/// What is wrong with it, in a few words.
+///
+/// Returns a short message if `text` is not a valid time.
 pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
     values::time(text).map_err(|unfit| unfit.why)
 }
 
-/// A duration as scenario files write it, `1.5s` or `1min 30s`, longer than nothing.
+/// Parses a non-zero duration in scenario syntax, such as `1.5s` or `1min 30s`.
 ///
 /// # Errors
-/// What is wrong with it, in a few words.
+///
+/// Returns a short message if `text` is not a valid duration or is zero.
 pub fn parse_interval(text: &str) -> Result<winstorm_base::SimDuration, String> {
     values::interval(text).map_err(|unfit| unfit.why)
 }

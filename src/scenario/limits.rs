@@ -1,23 +1,23 @@
-//! Numbers, shares and times that something is compared with.
+//! Limits on counts, proportions and durations.
 
 use winstorm_base::{Odds, SimDuration};
 
-/// Between two values, each of them included; open where there is `None`.
+/// An inclusive range. A bound of `None` is open.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Bounds<T> {
-    /// Not below this.
+    /// The inclusive lower bound, if any.
     pub at_least: Option<T>,
-    /// Not above this.
+    /// The inclusive upper bound, if any.
     pub at_most: Option<T>,
 }
 
-/// Those of a number.
+/// Bounds on a count.
 pub type CountRange = Bounds<u64>;
-/// Those of a measure. Times are compared in its own unit.
+/// Bounds on a metric. Durations are converted to the metric's unit for comparison.
 pub type Limit = Bounds<LimitValue>;
 
 impl<T: Copy> Bounds<T> {
-    /// Whether it is within.
+    /// Returns `true` if `n` is within the bounds.
     pub fn holds(&self, n: T) -> bool
     where
         T: Ord,
@@ -25,17 +25,19 @@ impl<T: Copy> Bounds<T> {
         self.at_least.is_none_or(|low| n >= low) && self.at_most.is_none_or(|high| n <= high)
     }
 
-    /// Whether anything is.
+    /// Returns `true` if neither bound is set.
     pub fn is_open(&self) -> bool {
         self.at_least.or(self.at_most).is_none()
     }
 
-    /// Whether something that only grows keeps them (true), or has broken them, for good.
+    /// Returns `true` if the current result `holds` can no longer change for a value that only
+    /// grows.
     pub fn is_final(&self, holds: bool) -> bool {
         if holds { self.at_most.is_none() } else { self.at_least.is_none() }
     }
 
-    /// `at least 5s, at most 10s`.
+    /// Describes the bounds, as in `at least 5s, at most 10s`. `between` separates them and `value`
+    /// formats each one.
     pub fn in_words(&self, between: &str, value: impl Fn(T) -> String) -> String {
         let low = self.at_least.map(|low| format!("at least {}", value(low)));
         let high = self.at_most.map(|high| format!("at most {}", value(high)));
@@ -43,21 +45,21 @@ impl<T: Copy> Bounds<T> {
     }
 }
 
-/// A number, or a share of all.
+/// An absolute count, or a proportion of a total.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Amount {
-    /// This many.
+    /// An absolute count.
     Count(u64),
-    /// This share.
+    /// A proportion of the total.
     Share(Odds),
 }
 
-/// A figure of a distribution.
+/// A summary statistic of a distribution.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Figure {
-    /// How many values there are.
+    /// The number of values.
     Count,
-    /// The smallest.
+    /// The smallest value.
     Min,
     /// The median.
     P50,
@@ -65,17 +67,17 @@ pub enum Figure {
     P90,
     /// The 99th percentile.
     P99,
-    /// The largest.
+    /// The largest value.
     #[default]
     Max,
 }
 
-/// A value a measure is compared with.
+/// A value that a metric is compared with.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LimitValue {
-    /// A length of time.
+    /// A duration, for metrics with a unit of time.
     Duration(SimDuration),
-    /// A number.
+    /// A plain count.
     Count(u64),
     /// A percentage.
     Share(Odds),

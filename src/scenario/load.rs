@@ -1,4 +1,4 @@
-//! From a file to a plan, or to all its mistakes.
+//! Loads a scenario file into a plan, or reports all its errors.
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
@@ -17,15 +17,16 @@ use std::path::{Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_wire::CodePage;
 
-/// Largest scenario, in bytes: it is a text a person writes.
+/// The maximum size of a scenario file in bytes. Scenarios are written by hand.
 pub const FILE_BYTES_MAX: u64 = 16 << 20;
 /// Loads a scenario from its text.
 ///
-/// `path` is what messages call it, `overrides` are `path=value` texts, `read_file` reads files the
-/// scenario names, relative to it.
+/// `path` is the name used in messages, and `overrides` are `path=value` strings. `read_file` reads
+/// the files that the scenario refers to, by paths relative to it.
 ///
 /// # Errors
-/// All mistakes of the file and of the overrides; nothing is half-loaded.
+///
+/// Returns all errors in the file and the overrides. No partial plan is produced.
 pub fn load(
     plugins: &Plugins,
     path: &str,
@@ -37,7 +38,7 @@ pub fn load(
     checked(plugins, path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
 }
 
-/// The plan and the document it was made from.
+/// Parses and validates a scenario, and returns the plan with the document it was built from.
 fn checked(
     plugins: &Plugins,
     path: &str,
@@ -49,7 +50,7 @@ fn checked(
     let mut mistakes = Mistakes::new(path, text, overrides, varied);
     let mut root = document::parse(text, &mut mistakes);
     if !mistakes.is_empty() {
-        // What TOML cannot read leaves holes that would look like mistakes of their own.
+        // Syntax errors leave gaps in the document that would cause spurious errors.
         return Err(mistakes);
     }
     for (n, set) in overrides.iter().enumerate() {
@@ -63,7 +64,7 @@ fn checked(
         vary_override(plugins.vocabulary(), &mut root, n as u32 + 1, vary)
             .unwrap_or_else(|mistake| mistakes.add(mistake));
     }
-    // Before the first name is read. The program has one code page, and so has a scenario.
+    // Set the process-wide code page before any name is parsed. A scenario has only one code page.
     code_page(&root, &mut mistakes).make_current();
     let start = Span { source: 0, start: 0, end: text.lines().next().map_or(0, str::len) as u32 };
     check_table(plugins.vocabulary(), &root, &SCENARIO, start, &mut mistakes);
@@ -75,10 +76,10 @@ fn checked(
     if mistakes.is_empty() { Ok((plan, root)) } else { Err(mistakes) }
 }
 
-/// The code page of the scenario's names.
+/// Returns the code page in which the scenario's names are written.
 fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
     let Some(node) = root.get("code_page") else { return CodePage::DEFAULT };
-    // What is no such number at all is told by the table of keys.
+    // Structural validation reports a value that is not a valid number.
     let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
     let page = number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from);
     page.unwrap_or_else(|error| {
@@ -87,20 +88,21 @@ fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
     })
 }
 
-/// Loads a scenario file; the files it names are read from its own folder.
+/// Loads a scenario file. The files it refers to are read relative to its folder.
 ///
 /// # Errors
-/// All mistakes of the file; a file that cannot be read is a mistake too.
+///
+/// Returns all errors in the scenario, including a failure to read a file.
 pub fn load_file(plugins: &Plugins, path: &Path, overrides: &[String]) -> Result<Plan, Mistakes> {
     load_sweep(plugins, path, overrides, &[]).map(|sweep| sweep.plan)
 }
 
-/// A scenario with everything that a sweep of it tries.
+/// A scenario together with the combinations of settings that a sweep runs.
 pub struct SweepPlan {
-    /// The scenario as the file has it.
+    /// The base scenario, with no variation applied.
     pub plan: Plan,
-    /// The combinations, in order: of each of the plan's `vary` the index of a value. One, without
-    /// choices, if nothing varies.
+    /// The combinations in order, each with one value index per axis of the plan's `vary`. If
+    /// nothing varies, there is one empty combination.
     pub combinations: Vec<Vec<usize>>,
     name: String,
     text: String,
@@ -109,11 +111,14 @@ pub struct SweepPlan {
     axes: Vec<Axis>,
 }
 
-/// Loads a scenario file for a sweep. `varied` are texts `path=value,value`, which replace what the file
-/// varies at that path, or name the alternatives wanted.
+/// Loads a scenario file for a sweep.
+///
+/// `varied` holds `path=value,value` strings. Each replaces what the file varies at that path, or
+/// selects among its named alternatives.
 ///
 /// # Errors
-/// All mistakes of the file, of what is set and of what varies: every combination has been checked.
+///
+/// Returns all errors in the file, the overrides and the variations. Every combination is checked.
 pub fn load_sweep(
     plugins: &Plugins,
     path: &Path,
@@ -123,7 +128,7 @@ pub fn load_sweep(
     load_text(plugins, path, read_scenario(path)?, overrides, varied)
 }
 
-/// Loads a text as if it stood in the file at `path`.
+/// Loads `text` as if it were the content of the file at `path`.
 pub fn load_text(
     plugins: &Plugins,
     path: &Path,
@@ -148,15 +153,20 @@ pub fn load_text(
 }
 
 impl SweepPlan {
-    /// The document with what is set, and without what varies.
+    /// Returns the document with the overrides applied and the variations removed.
     pub fn document(&self) -> &Table {
         &self.base
     }
 
-    /// The scenario of one combination.
+    /// Builds the plan of the combination at `index`.
     ///
     /// # Errors
-    /// A file that the scenario names has changed since it was checked.
+    ///
+    /// Fails if a file that the scenario refers to has changed since it was checked.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Mistakes> {
         let mut mistakes = Mistakes::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
@@ -181,14 +191,18 @@ impl SweepPlan {
         if mistakes.is_empty() { Ok(plan) } else { Err(mistakes) }
     }
 
-    /// The overrides `path=value` that make the file the scenario of this combination.
+    /// Returns the `path=value` overrides that select the combination at `index`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `index` is out of range.
     pub fn picks(&self, index: usize) -> Vec<String> {
         let choice = self.combinations[index].iter().zip(&self.plan.vary);
         choice.map(|(&i, axis)| axis.values[i].pick.clone()).collect()
     }
 }
 
-/// The text of a scenario file.
+/// Reads the text of a scenario file, reporting a failure as a diagnostic.
 fn read_scenario(path: &Path) -> Result<String, Mistakes> {
     let name = path.display().to_string();
     read_text(path).map_err(|why| {
@@ -201,16 +215,16 @@ fn read_scenario(path: &Path) -> Result<String, Mistakes> {
 
 fn read_text(path: &Path) -> Result<String, String> {
     let bytes = read_bytes(path, FILE_BYTES_MAX)?;
-    // With its mark, or known by a first letter of ASCII.
+    // Detect UTF-16 by its byte order mark, or by the zero byte of an initial ASCII character.
     if let [0xFF, 0xFE, ..] | [0xFE, 0xFF, ..] | [1..=0xFF, 0, ..] | [0, 1..=0xFF, ..] = bytes[..] {
         return Err("the text is UTF-16; save it as UTF-8".to_string());
     }
     String::from_utf8(bytes).map_err(|_| "the text is not UTF-8; save it as UTF-8".to_string())
 }
 
-/// A file that a scenario names. What it is encoded in is for its reader to find out.
+/// Reads a file that a scenario refers to. Detecting its encoding is left to the caller.
 fn read_named(path: &Path) -> Result<Vec<u8>, String> {
-    // It is read once for each variant, and a pipe or a terminal would keep the loader waiting.
+    // The file is read once per variant, so a pipe or terminal would block the loader.
     if path.exists() && !path.is_file() && !path.is_dir() {
         return Err("it is a device or a pipe, not a file".to_string());
     }
@@ -221,7 +235,7 @@ fn read_named(path: &Path) -> Result<Vec<u8>, String> {
     })
 }
 
-/// The comment a file opens with, which tells its story.
+/// Returns the lines of the file's opening comment, which describes the scenario.
 fn opening_comment(text: &str) -> Vec<String> {
     let lines = text.lines().map(str::trim).skip_while(|line| line.is_empty());
     let comment = lines.map_while(|line| line.strip_prefix('#'));

@@ -1,7 +1,8 @@
-//! One occurrence of a fault: whom it hits, what it does to packets, and what its end has to undo.
+//! The state of one occurrence of a fault: its target hosts, its effect on packets, and how to undo
+//! it.
 //!
-//! Rules of the network, and links and routers that are down, are remembered and taken back here. Packets
-//! that they stop are only counted, never used.
+//! An occurrence records the network rules it adds and the links and routers it takes down, and
+//! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
 use super::stage::{Lasting, Stage};
 use super::types::{FaultRef, HostRef};
@@ -10,50 +11,53 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::World;
 use winstorm_sim::net::{Carrier, Rule, RuleEffect, RuleId};
 
-/// A count at the begin and, if it is over, at the end.
+/// A counter's values at the start of an occurrence and, once it is over, at its end. `None` if
+/// counting never started.
 pub type CountSpan = Option<(u64, Option<u64>)>;
 
-/// One occurrence of a fault.
+/// The run-time state of one occurrence of a fault.
 pub struct Occurrence {
-    /// Its place among those of the run.
+    /// The index among all occurrences of the run.
     pub index: usize,
-    /// Which fault.
+    /// The fault that this is an occurrence of.
     pub fault: FaultRef,
-    /// When it begins.
+    /// The start time of the occurrence.
     pub from: SimTime,
-    /// When it ends; `None` if it lasts as long as the run, or is over at once.
+    /// The end time; `None` if the occurrence is permanent or instantaneous.
     pub until: Option<SimTime>,
-    /// The hosts it hits.
+    /// The affected hosts.
     pub hosts: Vec<HostRef>,
-    /// Why it did nothing to these, in words that go behind their names.
+    /// The reason why the occurrence had no effect on its hosts, as a phrase to follow their names.
     pub in_vain: Option<&'static str>,
-    /// Packets that the network had carried; `None` if it never began.
+    /// The network's total of sent packets at the start and end; `None` if the occurrence never
+    /// began.
     pub packets: CountSpan,
     rules: Vec<RuleId>,
     broken: Vec<Carrier>,
-    /// Packets that its hosts had missed, for faults that silence them.
+    /// The hosts' total of missed packets at the start and end, for faults that silence hosts.
     missed: CountSpan,
     pub(super) undo: Undo,
-    /// That of its fault, once it has begun.
+    /// The fault's label, set when the occurrence begins.
     pub(super) label: String,
 }
 
-/// What the end of an occurrence undoes, beyond what it does to packets.
+/// The action that reverts an occurrence when it ends. Network rules and broken links are reverted
+/// automatically.
 #[derive(Default)]
 pub struct Undo(Option<Box<dyn FnOnce(&mut Occurrence, &mut Stage<'_>)>>);
 
 impl Undo {
-    /// Nothing.
+    /// An undo action that does nothing.
     pub const NOTHING: Undo = Undo(None);
 
-    /// This.
+    /// Creates an undo action from a closure.
     pub fn by(undo: impl FnOnce(&mut Occurrence, &mut Stage<'_>) + 'static) -> Undo {
         Undo(Some(Box::new(undo)))
     }
 }
 
 impl Occurrence {
-    /// One that is to come.
+    /// Creates an occurrence that has not begun yet.
     pub fn new(
         fault: FaultRef,
         from: SimTime,
@@ -76,7 +80,7 @@ impl Occurrence {
         }
     }
 
-    /// Ends it, and undoes what it did.
+    /// Ends the occurrence and reverts its effects.
     pub fn end(&mut self, stage: &mut Stage<'_>) {
         if let Some((_, after)) = &mut self.packets {
             *after = Some(stage.world.net.totals().sent);
@@ -93,15 +97,16 @@ impl Occurrence {
         self.broken.iter().for_each(|&part| stage.mend(part, self.index));
     }
 
-    /// Has the network do this to packets until it ends. `more` tells apart several rules of one occurrence,
-    /// whose chances are their own.
+    /// Adds a network rule that lasts until the occurrence ends. `more` is a name suffix that gives
+    /// each rule of one occurrence its own random number stream.
     pub fn rule(&mut self, more: &str, effect: RuleEffect, stage: &mut Stage<'_>) {
         let name = format!("{}/{}{more}", self.label, self.index);
         let rule = Rule { name, begin: stage.now(), end: SimTime::MAX, effect };
         self.rules.push(stage.world.net.add_rule(rule));
     }
 
-    /// Does this at each of its hosts: now that it begins (true), and at its end.
+    /// Calls `act` with `true` for each affected host, and returns an undo action that calls it
+    /// with `false`.
     pub fn at_each(
         &self,
         stage: &mut Stage<'_>,
@@ -111,7 +116,7 @@ impl Occurrence {
         Undo::by(move |hit, stage| hit.hosts.iter().for_each(|&host| act(host, false, stage)))
     }
 
-    /// Keeps a link or router down until it ends.
+    /// Takes a link or router down until the occurrence ends.
     pub fn breaks(&mut self, part: Carrier, stage: &mut Stage<'_>) {
         if !self.broken.contains(&part) {
             self.broken.push(part);
@@ -119,7 +124,7 @@ impl Occurrence {
         }
     }
 
-    /// Its hosts are about to hear nothing: what they miss until it ends counts for it.
+    /// Attributes to this occurrence all packets that its hosts miss from now until it ends.
     pub fn silences_hosts(&mut self, world: &World) {
         self.missed = Some((self.missed_so_far(world), None));
     }
@@ -128,7 +133,7 @@ impl Occurrence {
         self.hosts.iter().map(|host| world.net.missed(ActorId(host.0))).sum()
     }
 
-    /// What it has done to packets; `None` for one that does nothing to any.
+    /// Returns the occurrence's effect on packets, or `None` if the fault does not act on packets.
     pub fn packets_hit(&self, lasting: &Lasting, world: &World) -> Option<PacketsHit> {
         let stopped = |count| PacketsHit { how: "stopped", count };
         let rules = self.rules.iter().map(|rule| {

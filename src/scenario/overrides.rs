@@ -1,7 +1,7 @@
-//! Overrides of the command line: `--set path=value` and `--vary path=value,value`.
+//! Command-line overrides: `--set path=value` and `--vary path=value,value`.
 //!
-//! They change the document before anything is checked, so a mistake in an override is reported like one in
-//! the file, pointing at the override.
+//! Overrides modify the document before validation, so an error in one is reported like an error in
+//! the file, but points at the override.
 
 use super::diagnose::Mistake;
 use super::document::{Table, override_value, span_of};
@@ -9,7 +9,11 @@ use super::paths::{set, sides, split_path};
 use super::vary::{apply_vary, choose};
 use crate::grammar::Vocabulary;
 
-/// Applies `path=value`, the n-th override (from 1).
+/// Applies the `path=value` override number `n`, counted from 1.
+///
+/// # Errors
+///
+/// Fails if `text` has no `=`, or if its path or alternative does not exist.
 pub fn apply_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -23,7 +27,12 @@ pub fn apply_override(
         .unwrap_or_else(|| set(vocabulary, root, &split_path(n, path), node))
 }
 
-/// Applies `path=v1,v2` of `--vary`, the n-th override: what the sweep tries instead of what the file says.
+/// Applies the `--vary` argument `path=v1,v2`, which is override number `n`. The values replace
+/// those that the file varies at that path.
+///
+/// # Errors
+///
+/// Fails if the path or a value is missing, or if the variation cannot be applied.
 pub fn vary_override(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -50,7 +59,7 @@ pub fn vary_override(
     apply_vary(vocabulary, root, path, span_of(n, 0..path.len()), nodes)
 }
 
-/// Where the values of a list are, parted at commas outside quotes and brackets.
+/// Returns the byte ranges of the values in a list, split at commas outside quotes and brackets.
 fn split_values(text: &str) -> Vec<std::ops::Range<usize>> {
     let (mut ranges, mut start, mut depth, mut quoted) = (Vec::new(), 0, 0usize, false);
     for (i, c) in text.char_indices() {

@@ -1,4 +1,5 @@
-//! How often each host of a workload does its work: the keys, the words and the gaps.
+//! The rate at which each host of a workload acts: its scenario keys, its description and the
+//! intervals drawn.
 
 use super::document::Table;
 use super::explain::amounts;
@@ -8,29 +9,29 @@ use super::lower::Build;
 use super::values;
 use winstorm_base::{SimDuration, SimTime, Stream};
 
-/// The pace of a workload.
+/// The timing of a workload's requests.
 #[derive(Copy, Clone)]
 pub struct WorkPace {
     law: GapLaw,
     every: SimDuration,
     from: SimTime,
-    /// Nothing begins at or after this.
+    /// The time at or after which no request begins.
     pub until: SimTime,
 }
 
-/// How gaps are distributed.
+/// The distribution of the intervals between requests.
 #[derive(Copy, Clone)]
 enum GapLaw {
-    /// Exponentially (independent users).
+    /// Exponential, which models independent users.
     Exponential,
-    /// Evenly from zero to twice the mean.
+    /// Uniform between zero and twice the mean.
     Uniform,
-    /// Always the mean, each host with a random start.
+    /// Constant, with a random phase for each host.
     Fixed,
 }
 
 impl WorkPace {
-    /// What a table says of it.
+    /// The scenario keys that configure the pace.
     pub const KEYS: &[Key] = &[
         must("every", Interval, "Mean time between two requests of one host."),
         key("law", Word(&["exponential", "uniform", "fixed"]), "Default exponential."),
@@ -38,7 +39,7 @@ impl WorkPace {
         key("until", Time, "When it ends. Default: the end of the run."),
     ];
 
-    /// Reads those keys.
+    /// Reads [`WorkPace::KEYS`] from `table`. Returns `None` if `every` is missing or invalid.
     pub fn read(build: &mut Build<'_>, table: &Table) -> Option<WorkPace> {
         let (from, until) = build.window(table);
         let law = match table.text("law") {
@@ -49,7 +50,7 @@ impl WorkPace {
         Some(WorkPace { law, every: table.parse("every", values::interval)?, from, until })
     }
 
-    /// `each every 5min on average, from 08:00 to 17:00`.
+    /// Describes the pace, as in `each every 5min on average, from 08:00 to 17:00`.
     pub fn in_words(self) -> String {
         let usual = match self.law {
             GapLaw::Exponential => "on average",
@@ -60,7 +61,7 @@ impl WorkPace {
         format!("each every {every} {usual}, {span}")
     }
 
-    /// When a host begins: as if it had been at it for ever.
+    /// Draws the time of a host's first request, as if the workload had already been running.
     pub fn first(self, stream: &mut Stream) -> SimTime {
         match self.law {
             GapLaw::Fixed => self.from + stream.duration(SimDuration::ZERO, self.every),
@@ -68,12 +69,13 @@ impl WorkPace {
         }
     }
 
-    /// How often a host has worked before `now`, if the gaps are fixed.
+    /// Returns the number of whole intervals that have elapsed by `now`, or `None` unless the
+    /// intervals are fixed.
     pub fn turn(self, now: SimTime) -> Option<u64> {
         matches!(self.law, GapLaw::Fixed).then(|| now.since(self.from).nanos() / self.every.nanos())
     }
 
-    /// From one time to the next; never nothing.
+    /// Draws the interval until the next request, which is at least one nanosecond.
     pub fn gap(self, stream: &mut Stream) -> SimDuration {
         SimDuration(1).max(match self.law {
             GapLaw::Exponential => stream.exponential(self.every),

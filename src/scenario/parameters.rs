@@ -1,8 +1,9 @@
-//! Single parameters of a profile: one line for each says the field, which is the key too, what its value is
-//! and what it means.
+//! Declarative parameter lists for profiles. Each line gives a field, whose name is also its key,
+//! with its value type and help text.
 //!
-//! The row in the table of keys and the setter come from that line. A kind that the field's type cannot hold,
-//! and a number beyond it, do not compile; neither does a list that forgets a field of its profile.
+//! The key's specification and its setter are generated from that line. A value type or numeric
+//! range that the field cannot hold is a compile error, and so is a list that omits a field of its
+//! profile.
 
 use super::document::{Entry, Item, Table, Toml, write_value};
 use super::grammar::{Key, Kind, key};
@@ -15,14 +16,14 @@ use winstorm_wire::name_service::NodeType;
 
 /// The parameters of a profile that a table can set one by one.
 pub struct Parameters<P: 'static> {
-    /// Their keys.
+    /// The keys of the parameters.
     pub keys: &'static [Key],
-    /// What sets each of them, in the same order.
+    /// The setter for each key, in the same order.
     pub setters: &'static [fn(&mut P, &Item) -> Option<()>],
 }
 
 impl<P> Parameters<P> {
-    /// What a table makes of the usual values.
+    /// Returns the defaults `usual` with the parameters in `table` applied.
     pub fn read(&self, table: Option<&Table>, usual: P) -> P {
         let mut profile = usual;
         for entry in table.iter().flat_map(|table| &table.entries) {
@@ -31,7 +32,8 @@ impl<P> Parameters<P> {
         profile
     }
 
-    /// Sets what a key stands for. Returns whether it is one of these, with a value that can be read.
+    /// Sets the parameter `key` from `node`. Returns `false` if the key is unknown or the value is
+    /// invalid.
     pub fn set(&self, profile: &mut P, key: &str, node: &Item) -> bool {
         let place = self.keys.iter().position(|known| known.name == key);
         place.is_some_and(|place| self.setters[place](profile, node).is_some())
@@ -40,33 +42,39 @@ impl<P> Parameters<P> {
 
 /// A type that a parameter can have.
 pub trait Setting: Sized {
-    /// How its values are written.
+    /// The syntax of the type's values in a scenario.
     const WRITTEN: Written;
-    /// The value, unless the check of shapes has already complained about it.
+    /// Reads a value. Returns `None` if it is invalid, which structural validation has already
+    /// reported.
     fn read(node: &Item) -> Option<Self>;
 }
 
-/// How the values of a type are written.
+/// The syntax of a parameter type's values.
 pub enum Written {
-    /// As true or false.
+    /// A boolean.
     Switch,
-    /// As lengths of time.
+    /// A duration.
     Time,
-    /// As whole numbers up to this.
+    /// An integer up to the given maximum.
     Number(u64),
-    /// In one way only, which a line of a list need not say.
+    /// A single possible kind, which a parameter list therefore need not specify.
     Only(Kind),
 }
 
-/// Sets a field, or a part of one, to the value that is read.
+/// Reads `node` into the part of `profile` selected by `place`. Returns `None` if the value is
+/// invalid.
 pub fn put<P, T: Setting>(profile: &mut P, node: &Item, place: fn(&mut P) -> &mut T) -> Option<()> {
     let value = T::read(node)?;
     *place(profile) = value;
     Some(())
 }
 
-/// The row of a parameter of type `T`; `kind` is empty where the type says it all. `unfit` is what the
-/// compiler says if they do not go together.
+/// Creates the key for a parameter of type `T`. `kind` is empty if the type determines it.
+///
+/// # Panics
+///
+/// Panics with the message `unfit` if `T` cannot hold all values of `kind`. In a constant, this is
+/// a compile error.
 pub const fn row<P, T: Setting>(
     (name, unfit): (&'static str, &'static str),
     kind: &[Kind],
@@ -98,7 +106,7 @@ impl Setting for SimDuration {
     }
 }
 
-/// What is there unless nothing is said.
+/// An optional parameter is `Some` whenever its key is present.
 impl<T: Setting> Setting for Option<T> {
     const WRITTEN: Written = T::WRITTEN;
     fn read(node: &Item) -> Option<Self> {
@@ -127,7 +135,7 @@ impl Setting for LimitValue {
     }
 }
 
-/// Whole numbers, and sizes where they have room for them.
+/// Implements [`Setting`] for integer types, which also accept sizes if they are wide enough.
 macro_rules! numbers {
     ($($type:ty)*) => { $(
         impl Setting for $type {
@@ -204,7 +212,7 @@ impl<T: ListItem> Setting for Vec<T> {
 }
 
 impl Table {
-    /// The value of a key; absent if it is not there or not valid.
+    /// Returns the value of `key`, or `None` if it is absent or invalid.
     pub fn value<T: Setting>(&self, key: &str) -> Option<T> {
         T::read(self.get(key)?)
     }
@@ -212,11 +220,12 @@ impl Table {
 
 words! { Figure { "count" => Count, "min" => Min, "p50" => P50, "p90" => P90, "p99" => P99, "max" => Max } }
 
-/// The list of a profile's parameters.
+/// Declares the parameters of a profile.
 ///
-/// A line is `field: Kind, "what it means";`, without the kind where the type has only one. Below `within`
-/// stand keys for parts of a field, `key = |profile| place, Kind, "what it means";`, and below `without` all
-/// fields that have no key of their own, each with the reason.
+/// Each line has the form `field: Kind, "help text";`, where the kind is omitted if the type has
+/// only one. The `within` block declares keys for parts of a field, as
+/// `key = |profile| place, Kind, "help text";`. The `without` block lists all fields that have no
+/// key of their own, each with the reason.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __parameters {
@@ -231,7 +240,7 @@ macro_rules! __parameters {
                 (stringify!($name), concat!("`", stringify!($name), "` cannot hold all of this kind"))
             };
         }
-        // A field that is nowhere in the list is missing in this pattern.
+        // This exhaustive pattern fails to compile if the list omits a field.
         const _: fn($profile) = |$profile { $($field: _,)* $($($other: _,)+)* }| ();
         Parameters {
             keys: &[
@@ -246,7 +255,7 @@ macro_rules! __parameters {
     }};
 }
 
-/// Sets all parameters of a profile that a table names. Those that were something else come back.
+/// Applies the parameters in `table` to `profile`, and returns those whose value changed.
 pub fn set_parameters<P: Clone + PartialEq>(
     parameters: &Parameters<P>,
     profile: &mut P,
@@ -274,7 +283,7 @@ mod tests {
         std::panic::catch_unwind(|| row::<T, T>(("key", ""), &[kind], "", |own| own)).is_ok()
     }
 
-    // What panics here does not compile in a list.
+    // A panic here corresponds to a compile error in a parameter list.
     #[test]
     fn a_kind_must_fit_the_type_of_its_field() {
         assert!(fits::<u8>(Kind::Number(1, 255)) && !fits::<u8>(Kind::Number(1, 256)));

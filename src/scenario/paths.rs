@@ -1,4 +1,4 @@
-//! Paths into a document, `link.wan.delay`: what stands there is set, or taken out.
+//! Sets and removes values in a document by dotted path, such as `link.wan.delay`.
 
 use super::diagnose::Mistake;
 use super::document::{Item, Span, Table, Toml, span_of};
@@ -6,19 +6,24 @@ use super::grammar::Kind;
 use super::language::SCENARIO;
 use crate::grammar::Vocabulary;
 
-/// A part of a path, and where it stands.
+/// A segment of a path, with its source location.
 type PathSegment = (String, Span);
 
-/// The two sides of `path=value`, which stands at `span`.
+/// Splits `path=value` at the first `=`.
+///
+/// # Errors
+///
+/// Returns a diagnostic at `span` if `text` has no `=`.
 pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
     let mistake = Mistake::new(span, "an override needs a path and a value");
     text.split_once('=').ok_or(mistake.hint("write path=value, such as link.wan.loss=1/100"))
 }
 
-/// Sets the value at a path; `span` is where the path stands.
+/// Sets the value at `path`, whose source location is `span`.
 ///
 /// # Errors
-/// The path leads nowhere; the document may be half changed then.
+///
+/// Fails if the path cannot be resolved. The document may then be partly modified.
 pub fn put(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -29,17 +34,18 @@ pub fn put(
     set(vocabulary, root, &path_at(path, span), node)
 }
 
-/// Takes out what stands at a path. An entry of a list leaves a gap, so that the numbers of the others stay,
-/// until [`sweep_out`] closes it.
+/// Removes the value at `path`. A removed list entry leaves a placeholder, so that the other
+/// entries keep their numbers until [`sweep_out`] is called.
 ///
 /// # Errors
-/// There is nothing at that path.
+///
+/// Fails if there is no value at `path`.
 pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Mistake> {
     let segments = path_at(path, span);
     take_from(root, &segments)
 }
 
-/// Closes the gaps that [`take`] left in lists.
+/// Removes the placeholders that [`take`] left in lists.
 pub fn sweep_out(root: &mut Table) {
     fn inside(node: &mut Item) {
         match &mut node.value {
@@ -54,7 +60,7 @@ pub fn sweep_out(root: &mut Table) {
     root.entries.iter_mut().for_each(|entry| inside(&mut entry.node));
 }
 
-/// What stands where an entry of a list was taken out.
+/// The placeholder for a removed list entry.
 const GAP: &str = "a gap";
 
 fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Mistake> {
@@ -77,7 +83,8 @@ fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Mistake> {
     Ok(())
 }
 
-/// Follows a path as long as it leads through lists: where it has come to, and what is left of it.
+/// Follows `path` for as long as it leads through lists, and returns the node reached and the
+/// remaining segments.
 fn through_lists<'n, 'p>(
     node: &'n mut Item,
     path: &'p [PathSegment],
@@ -108,7 +115,7 @@ fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
     split_path(0, path).into_iter().map(|(s, _)| (s, span)).collect()
 }
 
-/// Splits `host."desk-{1..9}".on` at its dots outside quotes.
+/// Splits a path such as `host."desk-{1..9}".on` at the dots outside quotes.
 pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     let mut segments = Vec::new();
     let (mut text, mut start, mut quoted) = (String::new(), 0, false);
@@ -126,10 +133,11 @@ pub fn split_path(n: u32, path: &str) -> Vec<PathSegment> {
     segments
 }
 
-/// Lists whose entries have labels. One that is not there yet can be set as a whole: it is added.
+/// The lists whose entries have labels. Setting a whole entry under a new label adds it.
 const LABELLED: [&str; 2] = ["fault", "step"];
 
-/// Adds a whole entry under a label that no entry of its list has; `node` comes back if it is none.
+/// Adds `node` as a new list entry if `path` names an unused label. Otherwise returns `node` as the
+/// error.
 fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Result<(), Item> {
     let [(list, list_span), (label, span)] = path else { return Err(node) };
     let Toml::Table(entry) = &mut node.value else { return Err(node) };
@@ -146,7 +154,11 @@ fn add_labelled(root: &mut Table, path: &[PathSegment], mut node: Item) -> Resul
     Ok(())
 }
 
-/// Sets the value at a path whose parts are known with their places.
+/// Sets the value at a path that has already been split into segments.
+///
+/// # Errors
+///
+/// Fails if the path cannot be resolved. The document may then be partly modified.
 pub fn set(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -154,13 +166,14 @@ pub fn set(
     node: Item,
 ) -> Result<(), Mistake> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
-    // Entries that the file names must exist.
+    // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
     set_in(root, path, node, if named { 2 } else { 1 })
 }
 
-/// `strict` counts the leading segments that must exist already, if something follows them.
+/// Sets the value at `path` within `table`. The first `strict` segments must already exist if other
+/// segments follow them.
 fn set_in(
     table: &mut Table,
     path: &[PathSegment],
@@ -168,7 +181,7 @@ fn set_in(
     strict: usize,
 ) -> Result<(), Mistake> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
-    // The first of its kind: `host.new` may come where there was no host.
+    // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
     let first = strict == 2 && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
         let mistake = Mistake::new(*span, format!("the scenario has no `{key}` to change"));
@@ -181,13 +194,13 @@ fn set_in(
         return Ok(());
     };
     if let Toml::Switch(true) = target.value {
-        // `wins = true` is a WINS server with nothing said about it, and something is said now.
+        // `wins = true` is shorthand for an empty table; expand it so that a key can be added.
         target.value = Toml::Table(Table::default());
     }
     set_in(table_above(target, next)?, left, node, strict.saturating_sub(path.len() - left.len()))
 }
 
-/// Which entry of a list a path means: its number from 1, or its label.
+/// Returns the index of the list entry that `key` selects, by number (from 1) or by label.
 fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Mistake> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));

@@ -1,8 +1,8 @@
-//! The plan: a scenario with everything decided, as plain data.
+//! The plan: a fully resolved scenario, as plain data.
 //!
-//! Rules: no text that still has to be interpreted, indices instead of names, every default filled in.
-//! An index always points into the list of its own plan. The order of every list is the order of the
-//! file, so the same file gives the same plan.
+//! A plan has no text left to interpret, uses indices instead of names, and has every default
+//! filled in. An index always refers to a list of the same plan. Every list is in file order, so
+//! the same file always produces the same plan.
 
 use super::expectation::ExpectPlan;
 use super::facts::LooksUp;
@@ -27,60 +27,61 @@ pub struct Plan {
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.
     pub story: Vec<String>,
-    /// The file as it is written; empty for a combination of a sweep.
+    /// The source text of the file; empty for a combination of a sweep.
     pub text: String,
-    /// How much simulated time the run takes.
+    /// The simulated duration of a run.
     pub duration: SimDuration,
-    /// The seed when the command line names none.
+    /// The seed used if the command line gives none.
     pub seed: u64,
     /// The calendar time of 00:00 of the first day, in seconds since 1970. Hosts' clocks,
     /// captures and the timeline count from it.
     pub epoch_unix_s: u64,
-    /// The code page in which its names are written.
+    /// The code page in which the scenario's names are written.
     pub code_page: CodePage,
-    /// Its network and its hosts.
+    /// The network and its hosts.
     pub world: WorldPlan,
-    /// Services that protocols bring.
+    /// The services that plugins install.
     pub installed: Vec<InstalledPlan>,
-    /// What clients do.
+    /// The workloads, which generate client activity.
     pub workloads: Vec<WorkloadPlan>,
-    /// What breaks.
+    /// The faults to inject.
     pub faults: Vec<FaultPlan>,
-    /// How that is thinned out for each seed.
+    /// The rules for selecting a subset of the faults for each seed, if the scenario is a swarm.
     pub swarm: Option<SwarmPlan>,
-    /// What operators and users do.
+    /// The actions of operators and users.
     pub steps: Vec<StepPlan>,
-    /// Entries that stand for several faults or steps.
+    /// The entries that expand to several faults or steps.
     pub bundles: Vec<BundlePlan>,
-    /// What is measured beyond the standard measures.
+    /// The probes, which record data beyond the standard metrics.
     pub probes: Vec<ProbePlan>,
-    /// What must hold.
+    /// The expectations, which determine the verdict.
     pub expects: Vec<Arc<ExpectPlan>>,
-    /// A digest of workloads, faults, steps and probes as they are written, and of all files that are read.
+    /// A digest of the source of all workloads, faults, steps and probes, and of all files read.
     pub said: u64,
-    /// The moment of the change whose impact is asked for.
+    /// The time of the change whose impact is to be analyzed, if any.
     pub impact_since: Option<SimTime>,
-    /// What readers of that impact must know.
+    /// Limitations that readers of the impact analysis need to know about.
     pub impact_caveats: Vec<String>,
-    /// What a sweep may vary.
+    /// The settings that a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.
     pub kb: Option<KbPlan>,
-    /// What the file says without effect, or with another one than it seems.
+    /// Warnings about settings that have no effect or a surprising one.
     pub notes: Vec<Note>,
-    /// The files it was read from: the scenario itself, then those it names.
+    /// The files that the plan was read from: the scenario itself, then those it refers to.
     pub files: Vec<PathBuf>,
-    /// Whether the scenario names a small size of itself, which [`SMALL`](super::SMALL) chooses.
+    /// Whether the scenario defines a small variant, which [`SMALL`](super::SMALL) selects.
     pub has_small: bool,
 }
 
 impl Plan {
-    /// Whether anybody looks a name up.
+    /// Returns `true` if any workload, step or probe performs lookups.
     pub fn has_lookups(&self) -> bool {
         self.facts::<LooksUp>().next().is_some()
     }
 
-    /// What workloads, steps and probes tell of one type, in this order, each with the time of its step.
+    /// Returns the facts of type `T` declared by workloads, steps and probes, in that order. Each
+    /// comes with the time of its step, or zero for workloads and probes.
     pub fn facts<T: Any>(&self) -> impl Iterator<Item = (SimTime, &T)> {
         let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.what.facts));
         let steps = self.steps.iter().map(|step| (step.at, &step.what.facts));
@@ -92,7 +93,7 @@ impl Plan {
     }
 }
 
-/// A plan is that of a world, with a story.
+/// A plan extends a [`WorldPlan`] with faults, steps and workloads.
 impl std::ops::Deref for Plan {
     type Target = WorldPlan;
     fn deref(&self) -> &WorldPlan {

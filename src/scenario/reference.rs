@@ -1,5 +1,5 @@
-//! The reference of what scenarios are made of, for people: every word of their story with what it is in real
-//! life, and every measure. It is written from the lists that the program reads scenarios with.
+//! Generates the scenario reference, which lists every keyword with its real-world meaning, and
+//! every metric. It is built from the same tables that the loader uses.
 
 use super::check::describe;
 use super::grammar::{Key, Kind, Spec};
@@ -17,7 +17,7 @@ const HEAD: &str = "# Reference\n\n\
     [`scenarios/README.md`](../scenarios/README.md). This page is written by the program; to refresh it: \
     `WINSTORM_REFRESH_REFERENCE=1 cargo test --test suite words::`.\n";
 
-/// The reference, as Markdown.
+/// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
     let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
     page.part("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
@@ -38,16 +38,17 @@ pub fn reference(plugins: &Plugins) -> String {
     text
 }
 
-/// The page so far.
+/// The reference page under construction.
 struct ReferencePage<'a> {
     plugins: &'a Plugins,
     text: String,
-    /// Tables within the keys that were listed.
+    /// The nested tables of the keys listed so far.
     inner: Vec<&'static Spec>,
 }
 
 impl ReferencePage<'_> {
-    /// All words of one kind, after the keys that stand beside each of them.
+    /// Writes the section for one kind of keyword: first the keys common to all of them, then each
+    /// keyword.
     fn part<T>(&mut self, title: &str, entry: &Spec, of: Of<T>) {
         let (name, what) = title.split_once(": ").unwrap_or((title, ""));
         self.text +=
@@ -74,7 +75,7 @@ impl ReferencePage<'_> {
     fn line(&mut self, key: &Key) {
         let must = if key.required { " (must be there)" } else { "" };
         let mut within = Vec::new();
-        // Entries that belong together have the words of their part, which are there already.
+        // Skip `each_of`, whose entries take the keys already listed in this section.
         if key.name != EACH_OF {
             add_tables(self.plugins.vocabulary(), &key.kind, &mut within);
             add_tables(self.plugins.vocabulary(), &key.kind, &mut self.inner);
@@ -87,7 +88,7 @@ impl ReferencePage<'_> {
         self.text += &format!("- `{}`{must}: {}{more}\n", key.name, key.doc);
     }
 
-    /// The text, and behind it each table once that its keys lead to.
+    /// Appends a section for each nested table, and returns the finished page.
     fn with_inner_tables(mut self) -> String {
         self.text += "\n## Tables within these\n";
         for table in self.inner.clone() {

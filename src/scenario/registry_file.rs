@@ -1,4 +1,4 @@
-//! What a scenario writes into registries, and where it says so.
+//! Registry contents that a scenario specifies, and their source locations.
 
 use super::document::Item;
 use super::types::HostRef;
@@ -9,48 +9,58 @@ use winstorm_registry::{KeyPath, RegFile, Registry};
 /// A `.reg` text, checked when the scenario was loaded.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RegistryFile {
-    /// The file's name as the scenario has it; empty for a text in the scenario itself.
+    /// The file name as written in the scenario; empty for text embedded in the scenario.
     pub path: String,
-    /// What it asks for.
+    /// The parsed registry edits.
     pub contents: Arc<RegFile>,
-    /// Its text, for messages about its lines.
+    /// The source text, for messages that quote its lines.
     pub text: Arc<str>,
 }
 
 impl RegistryFile {
-    /// A line of its text, counted from 1.
+    /// Returns line `number` of the text, counted from 1, or an empty string if there is no such
+    /// line.
     pub fn line(&self, number: u32) -> &str {
         let lines = self.text.split(if self.text.contains('\n') { '\n' } else { '\r' });
         lines.into_iter().nth(number.saturating_sub(1) as usize).unwrap_or_default()
     }
 }
 
-/// Where values of a registry come from.
+/// The part of a scenario that specifies some registry values.
 #[derive(Copy, Clone)]
 pub enum SaidIn<'a> {
-    /// The files of a host.
+    /// The registry files of a host.
     Host(HostRef),
-    /// A step, with the value that says what is written, and the file if it is one.
+    /// A step, with the scenario value that specifies the write, and the `.reg` file if it uses
+    /// one.
     Step(&'a Item, Option<&'a RegistryFile>),
 }
 
-/// Values of a registry as a scenario gives them.
+/// Registry values specified by a scenario.
 pub struct Values<'a> {
-    /// They, and nothing else.
+    /// A registry that contains only these values.
     pub registry: Registry,
-    /// Where they come from.
+    /// The part of the scenario that specifies the values.
     pub origin: SaidIn<'a>,
 }
 
-/// A key that is a constant of this program.
+/// Parses a registry key path that is a constant in the source code.
+///
+/// # Panics
+///
+/// Panics if `text` is not a valid key path.
 pub fn known_key(text: &str) -> KeyPath {
     KeyPath::parse(text).expect("a constant of this program")
 }
 
-/// The key of a service.
+/// Returns the registry key of the Windows service `service`.
+///
+/// # Panics
+///
+/// Panics if `service` does not form a valid key path.
 pub fn service_key(service: &str) -> KeyPath {
     known_key(&format!("{SERVICES}\\{service}"))
 }
 
-/// What is said of a value that a step writes and a service refuses.
+/// The hint shown when a service rejects a value that a step writes.
 pub const STAYS: &str = "the service stays with what it had";

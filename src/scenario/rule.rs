@@ -1,51 +1,55 @@
-//! Rules that a scenario asks for by name (`rules_hold`): what a protocol promises whatever the faults. They
-//! cost a look at every record or lease, so nobody judges them unless asked.
+//! Invariants that a scenario enables by name (`rules_hold`): the guarantees of a protocol under
+//! any faults.
+//!
+//! Checking them means inspecting every record or lease, so they are checked only on request.
 
 use super::plan::Plan;
 use super::types::HostRef;
 use winstorm_base::SimTime;
 use winstorm_sim::{Happening, HostId, World};
 
-/// Rules that one referee judges.
+/// A set of invariants that share one checker.
 pub struct RuleBook {
-    /// The short name of each, and what it says.
+    /// The invariants in this set.
     pub rules: &'static [NamedRule],
-    /// Whether a plan has anything that they are about.
+    /// Returns whether a plan contains anything that these invariants apply to.
     pub apply_to: fn(&Plan) -> bool,
-    /// A referee that has seen nothing yet.
+    /// Creates a checker in its initial state.
     pub referee: fn() -> Box<dyn Referee>,
 }
 
-/// A rule.
+/// A named property that must hold throughout a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NamedRule {
-    /// What scenarios and failures call it: `lease-kept`.
+    /// The name used in scenarios and failure reports, such as `lease-kept`.
     pub name: &'static str,
-    /// What it says, as a clause.
+    /// The property, phrased as a clause.
     pub says: &'static str,
 }
 
-/// Holds what happens against some rules. It states symptoms, and knows nothing of what causes them.
+/// Checks the events of a run against a set of invariants.
+///
+/// A checker reports symptoms; it knows nothing about their causes.
 pub trait Referee {
-    /// Something happened to a host.
+    /// Checks the invariants after a host event.
     fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>);
 
-    /// Nothing more has happened before `now`.
+    /// Notifies the checker that no further events occurred before `now`.
     fn time_passed(&mut self, _now: SimTime, _run: &mut Refereed<'_>) {}
 }
 
-/// The run as a referee has it.
+/// An invariant checker's view of the run.
 pub struct Refereed<'a> {
-    /// The plan.
+    /// The plan being run.
     pub plan: &'a Plan,
-    /// The world, as the whole event has left it.
+    /// The state of the world after the current kernel event has been fully processed.
     pub world: &'a World,
-    /// Takes a breach: of which rule, when, and what was so.
+    /// Reports a violation, given the invariant, the time and a description of the observed state.
     pub broken: &'a mut dyn FnMut(NamedRule, SimTime, String),
 }
 
 impl<'a> Refereed<'a> {
-    /// What the scenario calls a host.
+    /// Returns the name of `host` in the scenario.
     pub fn name_of(&self, host: HostId) -> &'a str {
         self.plan.name_of(HostRef(host.0))
     }

@@ -1,8 +1,8 @@
-//! The JSON schema of the scenario language, for editors that complete and check while one types.
+//! The JSON schema of the scenario language, for completion and validation in editors.
 //!
-//! Written from the table of keys alone, so that it cannot know other keys than the program does. A
-//! schema sees one value at a time: it knows keys, types, words and how units are written. Whether names
-//! exist and things fit together is what `winstorm check` says.
+//! The schema is generated from the table of keys alone, so it always has the same keys as the
+//! program. A schema validates one value at a time: it covers keys, types, keywords and the syntax
+//! of units. Name resolution and consistency checks are left to `winstorm check`.
 
 use super::check::describe;
 use super::language::{EACH_OF, Kind, SCENARIO, Spec};
@@ -10,11 +10,11 @@ use crate::grammar::Vocabulary;
 use crate::plugins::Plugins;
 use serde_json::{Map, Value, json};
 
-/// A number of things with decimals, as durations and sizes begin.
+/// Pattern for the decimal number at the start of a duration or size.
 const NUMBER: &str = r"\d+(\.\d+)?";
-/// A length of time, without spaces around it.
+/// Pattern for a duration, without surrounding spaces.
 const DURATION: &str = r"\d+(\.\d+)? ?(d|h|min|s|ms|us|ns)( \d+(\.\d+)? ?(d|h|min|s|ms|us|ns))*";
-/// A time of day.
+/// Pattern for a time of day.
 const CLOCK: &str = r"\d{1,2}:\d{2}(:\d{2}(\.\d+)?)?";
 
 /// The schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
@@ -31,23 +31,24 @@ pub fn schema(plugins: &Plugins) -> String {
     root.insert("$schema".into(), json!("https://json-schema.org/draft/2020-12/schema"));
     root.insert("title".into(), json!("A winstorm scenario"));
     root.insert("$defs".into(), Value::Object(tables.done));
-    let mut text = serde_json::to_string_pretty(&Value::Object(root)).unwrap_or_default();
+    let mut text =
+        serde_json::to_string_pretty(&Value::Object(root)).expect("a JSON value always serializes");
     text.push('\n');
     text
 }
 
-/// Tables written so far, by the name they have under `$defs`.
+/// The table schemas generated so far, keyed by their name under `$defs`.
 struct SchemaTables<'a> {
     vocabulary: &'a Vocabulary,
     done: Map<String, Value>,
 }
 
 impl SchemaTables<'_> {
-    /// A reference to a table, which is written the first time it is met.
+    /// Returns a `$ref` to the table `spec`, generating its schema on first use.
     fn reference(&mut self, spec: &Spec) -> Value {
         let name = def_name(spec);
         if !self.done.contains_key(&name) {
-            // The place is taken first: a table may contain itself.
+            // Reserve the name first, because a table may contain itself.
             self.done.insert(name.clone(), Value::Null);
             let table = self.table(spec);
             self.done.insert(name.clone(), table);
@@ -121,7 +122,7 @@ impl SchemaTables<'_> {
     }
 }
 
-/// Paths with lists of values, and names with alternatives.
+/// Returns the schema of the `vary` table: paths with lists of values, and names with alternatives.
 fn vary() -> Value {
     let path = json!({ "type": "string", "minLength": 1 });
     let remove = json!({
@@ -140,7 +141,7 @@ fn vary() -> Value {
     ] } })
 }
 
-/// A value that is written as a text, with the pattern of its unit where it has one.
+/// Returns the schema of a string value, with the pattern for its unit if it has one.
 fn text(kind: &Kind) -> Value {
     let mut value = json!({ "type": "string", "minLength": 1 });
     if !matches!(kind, Kind::Text) {
@@ -169,7 +170,7 @@ fn text(kind: &Kind) -> Value {
     value
 }
 
-/// `a WINS server` is `wins-server`.
+/// Returns a table's name under `$defs`; for example, `a WINS server` becomes `wins-server`.
 fn def_name(spec: &Spec) -> String {
     let words = spec.what.trim_start_matches("an ").trim_start_matches("a ");
     words.to_lowercase().replace(' ', "-")

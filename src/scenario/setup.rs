@@ -1,8 +1,8 @@
-//! What a protocol adds to the places and machines of a scenario: tables and keys of its own, parts of the
-//! plan, words for hosts, what `explain` says of them, and what they come to in a world.
+//! The hooks through which a protocol extends the topology and hosts of a scenario: its own tables
+//! and keys, parts of the plan, host selectors, `explain` output, and installation into a world.
 //!
-//! A service that is one key of a host, and that nothing else refers to, needs none of this: it is an
-//! [`Installed`](super::Installed).
+//! A service that is configured by one host key, and that nothing else refers to, needs none of
+//! this: it is an [`Installed`](super::Installed).
 
 use super::document::{Span, Table};
 use super::fault::FaultPlan;
@@ -20,127 +20,144 @@ use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
 use winstorm_wire::NameError;
 
-/// What a protocol sets up. Each method is asked of all protocols, in the order of their list; those that
-/// read and build stand here in the order in which they are called.
+/// Hooks for loading and installing a protocol.
+///
+/// Each method is called on all plugins in registration order. The methods that read and build are
+/// listed in the order in which they are called.
 #[allow(unused_variables)]
 pub trait Setup: Sync {
-    /// Keys that it brings to the tables of the language.
+    /// Returns the keys that this protocol adds to the tables of the scenario language.
     fn keys(&self) -> &'static [Brought] {
         &[]
     }
 
-    /// What the things in its table at the top of a file are, for mistakes that follow from theirs.
+    /// Returns the kind of entity defined by the top-level table `table`, or `None` if the table is
+    /// not this protocol's. Used to recognize errors that follow from an error in that table.
     fn sort_of(&self, table: &str) -> Option<Sort> {
         None
     }
 
-    /// Whether each host of an entry is set up by itself, as one that names partners is.
+    /// Returns whether each host of the entry `host` is configured individually, as a host that
+    /// names partners is.
     fn sets_apart(&self, host: &Table) -> bool {
         false
     }
 
-    /// A host is made from an entry, in which `{n}` stands for `number`. Later hosts are not known yet.
+    /// Called when `host` is created from `entry`, in which `{n}` stands for `number`. Later hosts
+    /// do not exist yet.
     fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {}
 
-    /// Reads its part of the file, as far as that is due.
+    /// Reads the part of the file that this protocol handles in `pass`.
     fn read(&self, build: &mut Build<'_>, pass: ReadPass) {}
 
-    /// Whether anything of a plan may speak it.
+    /// Returns whether anything in `plan` may use this protocol.
     fn is_in(&self, plan: &Plan) -> bool {
         true
     }
 
-    /// Sets of hosts that it has words for, as messages list them: `domain NAME`.
+    /// Returns the host selectors that this protocol defines, as diagnostics list them, such as
+    /// `domain NAME`.
     fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
         &[]
     }
 
-    /// The hosts of such a set.
+    /// Resolves one of this protocol's host selectors to its hosts.
     fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
         None
     }
 
-    /// Hosts that a word stands for alone, never in a list: whoever owns something at a moment.
+    /// Parses a dynamic target, such as the current owner of a resource. Such a target always
+    /// appears alone, never in a list.
     fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
         None
     }
 
-    /// Whether such words in a text may mean anything of a sort, whatever it is called.
+    /// Returns whether the selectors in `text` may refer to any entity of the kind `sort`,
+    /// regardless of its name.
     fn may_mean(&self, text: &str, sort: Sort) -> bool {
         false
     }
 
-    /// A server that is no host, by name or address: where it answers, and the host that stands for it.
+    /// Looks up a virtual server by name or address. Returns its address and the host that
+    /// represents it.
     fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
         None
     }
 
-    /// Complains of hosts that cannot take part in the workload that names them at `span`.
+    /// Reports the `hosts` that cannot take part in the workload that names them at `span`.
     fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {}
 
-    /// Its services of which a host's registry says nothing that counts, and why.
+    /// Returns this protocol's services whose registry settings have no effect on `host`, each with
+    /// the reason.
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         Vec::new()
     }
 
-    /// Says what has no effect, or another than it seems, of what a step writes into registries.
+    /// Reports registry values written by a step that have no effect, or a surprising one.
     fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {}
 
-    /// What can stand for a word in capitals in the names of its measures; `within` is what stands for the
-    /// word before it.
+    /// Returns the possible values of the uppercase placeholder `word` in this protocol's metric
+    /// names. `within` is the value of the preceding placeholder.
     fn measured(&self, plan: &WorldPlan, word: &str, within: Option<&str>) -> Option<Vec<String>> {
         None
     }
 
-    /// What is missing for a measure to be recorded, whose name refers to these faults.
+    /// Returns what the plan lacks to record a metric whose name refers to `faults`, or `None` if
+    /// nothing is missing.
     fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
         None
     }
 
-    /// Adds what it has to say to an explained plan.
+    /// Adds this protocol's sections to the output of `explain`.
     fn explain(&self, plan: &Plan, said: &mut Explained) {}
 
-    /// Installs its services: behind those that bring an address, before any other.
+    /// Installs this protocol's services, after the services that obtain an address and before all
+    /// others.
     ///
     /// # Errors
-    /// A name of the plan is none, which the loader has excluded.
+    ///
+    /// Returns an error if the plan contains an invalid name, which the loader has already ruled
+    /// out.
     fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
         Ok(())
     }
 
-    /// Sets up what is made of several hosts, when each has all its services, adapters and its registry.
+    /// Sets up entities that span several hosts, once every host has its services, adapters and
+    /// registry.
     fn join(&self, raw: &mut RawWorld<'_>) {}
 }
 
-/// `None` for a word of somebody else; `Some(None)` for an own one with a mistake, which has been told.
+/// The result of offering a keyword to a plugin: `None` if the keyword belongs to another plugin,
+/// `Some(None)` if it belongs to this one but has an error, which has been reported.
 pub type IfOwn<T> = Option<Option<T>>;
 
-/// A service by its key in the registry, and why nothing there counts.
+/// A service's registry key, and the reason why the settings under it have no effect.
 pub type IdleService = (&'static str, &'static str);
 
-/// How far a file is read.
+/// A pass of the scenario loader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ReadPass {
-    /// The network is known, and no host yet: the time to keep addresses from them.
+    /// The network is known, but no hosts exist yet. Addresses can be reserved in this pass.
     Ground,
-    /// Hosts have addresses, registries and programs: the time for what is made of several.
+    /// Hosts have their addresses, registries and programs. Entities that span several hosts are
+    /// read in this pass.
     Joined,
-    /// Everything has its name: the time for settings, which may refer to any of it.
+    /// Every entity has its name. Settings, which may refer to any entity, are read in this pass.
     Settings,
 }
 
-/// Sorts of things, those first on which the others stand.
+/// The kinds of entity in a scenario, ordered so that each depends only on earlier kinds.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Sort {
     Subnet,
     Router,
     Link,
-    /// What hosts belong to.
+    /// An entity that hosts belong to.
     Ground,
     Host,
-    /// What is made of hosts.
+    /// An entity composed of several hosts.
     Joined,
-    /// Something with a name inside one of these two.
+    /// A named part of a host or of an entity composed of hosts.
     Part,
     Workload,
     /// A fault or step.
@@ -148,30 +165,32 @@ pub enum Sort {
     Expectation,
 }
 
-/// The cells of one row. The last one is wrapped; a line break in it begins a new line there.
+/// The cells of one row. The last cell is wrapped, and line breaks in it are preserved.
 pub type Cells = Vec<String>;
 
-/// What protocols say in an explained plan.
+/// The contributions of the protocols to the output of `explain`.
 #[derive(Default)]
 pub struct Explained {
-    /// Whether the bytes of some name depend on the code page.
+    /// Whether the encoding of some name depends on the code page.
     pub needs_code_page: bool,
-    /// Sections that come before the hosts, by title. Hosts that are set apart are told here.
+    /// Sections before the hosts, each with its title. Individually configured hosts are described
+    /// here.
     pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
-    /// Lines about the other hosts.
+    /// Lines about the remaining hosts, by host group.
     pub of_hosts: BTreeMap<GroupRef, Vec<String>>,
-    /// Sections that come behind them.
+    /// Sections after the hosts, each with its title.
     pub behind_hosts: Vec<(&'static str, Vec<Cells>)>,
 }
 
-/// A world that is being built: the network is there, and all hosts, switched off.
+/// A world under construction: the network and all hosts exist, and the hosts are powered off.
 pub struct RawWorld<'a> {
-    /// The plan.
+    /// The plan that the world is built from.
     pub plan: &'a WorldPlan,
-    /// The world.
+    /// The world being built.
     pub world: &'a mut World,
-    /// What is to come.
+    /// The kernel, for scheduling events.
     pub sched: &'a mut Kernel,
-    /// Names of all actors, for traces and digests: who adds one names it here.
+    /// The names of all actors, for traces and digests. Code that adds an actor must add its name
+    /// here.
     pub actor_names: &'a mut Vec<String>,
 }

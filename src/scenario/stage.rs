@@ -1,5 +1,5 @@
-//! The stage: a running world as the story of a scenario acts on it, with what lasts from one act to the
-//! next.
+//! The context in which faults, steps and workloads act on a running world, and the state that
+//! persists between their actions.
 
 use super::drawn::{DrawnStory, WorkDeed};
 use super::explain::hosts_in_words;
@@ -12,66 +12,69 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::Carrier;
 use winstorm_sim::{Death, Life, World, kind};
 
-/// What a fault holds of a host that it keeps down: see [`Stage::hold`].
+/// The key under which a fault holds a host that it keeps powered off. See [`Stage::hold`].
 pub const DOWN: &str = "down";
 
-/// Where the parts of a plan are in the world.
+/// The kernel actors that run the parts of a plan.
 #[derive(Clone, Debug)]
 pub struct Places {
     /// The actor of each fault.
     pub fault_actors: Vec<ActorId>,
     /// The actor of each workload.
     pub workload_actors: Vec<ActorId>,
-    /// The actor who makes steps.
+    /// The actor that executes steps.
     pub operator: ActorId,
 }
 
-/// What lasts from one act to the next.
+/// The state that persists between the actions of faults, steps and workloads.
 pub struct Lasting {
-    /// Where the parts of the plan are.
+    /// The actors that run the parts of the plan.
     pub places: Places,
-    /// The run's chances.
+    /// The source of the run's random number streams.
     pub streams: Streams,
-    /// What has been drawn, if somebody wants to know.
+    /// The record of randomly drawn actions, or `None` if recording is off.
     pub drawn: Option<DrawnStory>,
     next_request: u32,
-    /// The step that is being made, and whose requests are answered later.
+    /// The step being executed, to which later responses to its requests are attributed.
     stepping: Option<StepRef>,
     asked_by: BTreeMap<u32, StepRef>,
-    /// What is to be said of the step that is being made.
+    /// Notes on the outcome of the current step.
     remarks: Vec<String>,
-    /// What hosts go on with at a moment.
+    /// Deferred actions, by due time and host.
     later: BTreeMap<(SimTime, HostRef), Vec<Later>>,
-    /// What of which host is held by how many faults, with a number where there are several of a kind.
+    /// The number of faults that hold each (host, aspect, instance number).
     held: BTreeMap<(HostRef, &'static str, u32), u32>,
-    /// Hosts to be switched on when no fault keeps them down any more.
+    /// Hosts to boot once no fault keeps them powered off.
     to_boot: BTreeSet<HostRef>,
-    /// Links and routers that a fault has broken at some time.
+    /// Links and routers that a fault has taken down at some point in the run.
     broken: BTreeMap<Carrier, Broken>,
 }
 
 type Later = Box<dyn FnOnce(&mut Stage<'_>)>;
 
-/// A world, and who acts on it by which plan.
+/// The context through which a fault, step or workload acts on the world.
 pub struct Stage<'a> {
-    /// The plan.
+    /// The plan that the world was built from.
     pub plan: &'a WorldPlan,
-    /// The world.
+    /// The running world.
     pub world: &'a mut World,
-    /// What is to come.
+    /// The kernel, for scheduling events.
     pub sched: &'a mut Kernel,
-    /// What lasts.
+    /// The state that persists between actions.
     pub lasting: &'a mut Lasting,
 }
 
 impl Stage<'_> {
-    /// The time.
+    /// Returns the current simulated time.
     pub fn now(&self) -> SimTime {
         self.sched.now()
     }
 
-    /// A fault `begins` to hold something of a host, as others may too, or lets go of it. Returns whether
-    /// that is to be acted on: not while another still holds what it lets go of.
+    /// Acquires (if `begins`) or releases a fault's hold on the aspect `what` of `host`. Several
+    /// faults may hold the same aspect; `number` distinguishes instances of it.
+    ///
+    /// Returns whether the caller should apply the change, which is `false` on release while
+    /// another fault still has a hold.
     pub fn hold(&mut self, host: HostRef, what: &'static str, number: u32, begins: bool) -> bool {
         let before = self.lasting.held.remove(&(host, what, number)).unwrap_or(0);
         let count = if begins { before + 1 } else { before.saturating_sub(1) };
@@ -79,13 +82,14 @@ impl Stage<'_> {
         begins || count == 0
     }
 
-    /// The numbers of what faults hold of a host.
+    /// Returns the instance numbers of the aspect `what` of `host` that faults currently hold.
     pub fn held(&self, host: HostRef, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.lasting.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
     }
 
-    /// Keeps a host down; one that runs starts again when no fault does so any more.
+    /// Keeps `host` powered off. A host that was running boots again when the last such hold is
+    /// released.
     pub fn keep_down(&mut self, host: HostRef) {
         self.hold(host, DOWN, 0, true);
         if self.world.host(host.id()).life() != Life::Off {
@@ -93,14 +97,14 @@ impl Stage<'_> {
         }
     }
 
-    /// One fault less keeps a host down.
+    /// Releases one hold taken by `keep_down`.
     pub fn let_up(&mut self, host: HostRef) {
         if self.hold(host, DOWN, 0, false) && self.lasting.to_boot.remove(&host) {
             self.boot(host);
         }
     }
 
-    /// Switches a host on, as soon as no fault keeps it down.
+    /// Boots `host` as soon as no fault keeps it powered off.
     pub fn boot(&mut self, host: HostRef) {
         if self.held(host, DOWN).next().is_some() {
             self.lasting.to_boot.insert(host);
@@ -108,7 +112,7 @@ impl Stage<'_> {
         }
         let id = host.id();
         if matches!(self.world.host(id).life(), Life::ShuttingDown | Life::Paused) {
-            // Whoever presses the button does not wait for a machine that hangs.
+            // An operator who presses the power button does not wait for a hung host.
             self.world.kill(id, Death::PowerCut, self.sched);
         }
         let range = self.plan.group_of(host).boot_takes;
@@ -116,7 +120,8 @@ impl Stage<'_> {
         self.world.boot(id, takes, self.sched);
     }
 
-    /// Makes a step. Returns what came of it at once, in words that go behind its own.
+    /// Executes a step. Returns the notes on its immediate outcome, as a suffix for its
+    /// description.
     pub(super) fn make(&mut self, step: StepRef, act: impl Fn(&mut Stage<'_>)) -> String {
         self.lasting.stepping = Some(step);
         act(self);
@@ -124,17 +129,17 @@ impl Stage<'_> {
         self.lasting.remarks.drain(..).map(|remark| format!("; {remark}")).collect()
     }
 
-    /// The number of the step that is being made.
+    /// Returns the index of the current step, or 0 outside a step.
     pub fn step_number(&self) -> u32 {
         self.lasting.stepping.map_or(0, |step| step.0)
     }
 
-    /// Chance for one purpose of the step that is being made.
+    /// Returns the random number stream of the current step for `purpose`.
     pub fn chance(&self, purpose: &str) -> Stream {
         self.lasting.streams.stream(&format!("step/{}/{purpose}", self.step_number()))
     }
 
-    /// The hosts that the step means.
+    /// Resolves `target` to the hosts that the current step acts on.
     pub fn targets(&mut self, target: &HostTarget) -> Vec<HostRef> {
         let hosts = target.now(&target.draw(&mut self.chance("target")), self.world);
         if target.choose != Choose::All {
@@ -143,8 +148,10 @@ impl Stage<'_> {
         hosts
     }
 
-    /// A workload tells which entry of `list` (`step`, `fault`) would do what it has a host do `at` a moment:
-    /// see [`WorkDeed`]. `keys` gets the name of the host.
+    /// Records a workload's action on `host` at time `at` as the equivalent entry of `list` (`step`
+    /// or `fault`). See [`WorkDeed`].
+    ///
+    /// `keys` receives the name of the host and returns the keys of the entry.
     pub fn as_if(
         &mut self,
         list: &'static str,
@@ -157,12 +164,13 @@ impl Stage<'_> {
         }
     }
 
-    /// Says something of what came of the step.
+    /// Adds a note on the outcome of the current step.
     pub fn remark(&mut self, remark: impl Into<String>) {
         self.lasting.remarks.push(remark.into());
     }
 
-    /// Says at which hosts nothing comes of the step, and why at the first of them.
+    /// Notes on how many of `hosts` the current step has no effect, with the reason for the first
+    /// such host.
     pub fn remark_idle(
         &mut self,
         hosts: &[HostRef],
@@ -179,19 +187,19 @@ impl Stage<'_> {
         self.remark(format!("nothing comes of it{at}: {name} {why}"));
     }
 
-    /// A number for a request whose answer comes later.
+    /// Allocates an ID for a request that is answered later.
     pub fn next_request(&mut self) -> u32 {
         let request = self.lasting.next_request;
         self.lasting.next_request = request.wrapping_add(1);
         request
     }
 
-    /// The answer to a request will belong to the step that is being made.
+    /// Attributes the future response to `request` to the current step.
     pub fn awaits(&mut self, request: u32) {
         self.lasting.asked_by.extend(self.lasting.stepping.map(|step| (request, step)));
     }
 
-    /// A host goes on with this at a moment to come.
+    /// Schedules `act` to run for `host` at time `at`.
     pub fn later(
         &mut self,
         at: SimTime,
@@ -202,13 +210,13 @@ impl Stage<'_> {
         self.sched.schedule(at, ActorId(host.0), kind::LATER);
     }
 
-    /// It does so now.
+    /// Runs the deferred actions of `host` that are due now.
     pub fn go_on(&mut self, host: HostRef) {
         let acts = self.lasting.later.remove(&(self.now(), host)).unwrap_or_default();
         acts.into_iter().for_each(|act| act(self));
     }
 
-    /// An occurrence of a fault breaks a link or router, which may be down already.
+    /// Takes a link or router down for the fault occurrence `by`. The part may already be down.
     pub(super) fn break_down(&mut self, part: Carrier, by: usize) {
         let broken = self.lasting.broken.entry(part).or_default();
         broken.by.push(by);
@@ -216,7 +224,8 @@ impl Stage<'_> {
         self.set_up(part, false);
     }
 
-    /// It is over: what no other keeps down works again.
+    /// Ends the fault occurrence `by`, and brings `part` back up unless another occurrence keeps it
+    /// down.
     pub(super) fn mend(&mut self, part: Carrier, by: usize) {
         let broken = self.lasting.broken.entry(part).or_default();
         broken.by.retain(|other| *other != by);
@@ -235,7 +244,7 @@ impl Stage<'_> {
 }
 
 impl Lasting {
-    /// Nothing has happened yet.
+    /// Creates the state for the start of a run.
     pub fn new(places: Places, streams: Streams) -> Lasting {
         Lasting {
             places,
@@ -252,18 +261,19 @@ impl Lasting {
         }
     }
 
-    /// The step behind a request, taken out.
+    /// Removes and returns the step that issued `request`, if a step did.
     pub fn step_of(&mut self, request: u32) -> Option<StepRef> {
         self.asked_by.remove(&request)
     }
 
-    /// Packets that a link or router has stopped while it was down for one occurrence of a fault.
+    /// Returns the number of packets that a link or router dropped while the fault occurrence `by`
+    /// kept it down.
     pub(super) fn stopped(&self, part: Carrier, by: usize, world: &World) -> u64 {
         self.broken.get(&part).map_or(0, |broken| broken.share(by, world.net.stopped_by(part)))
     }
 }
 
-/// What keeps a host from doing anything for anybody.
+/// Returns why `host` cannot act, as a phrase that follows its name, or `None` if the host is on.
 pub fn away(host: HostRef, world: &World) -> Option<&'static str> {
     match world.host(host.id()).life() {
         Life::On => None,
@@ -274,25 +284,27 @@ pub fn away(host: HostRef, world: &World) -> Option<&'static str> {
     }
 }
 
-/// A link or router, and the faults that keep it down. What it stops counts for the one that began first.
+/// The outages of a link or router. Dropped packets are attributed to the active fault that began
+/// first.
 #[derive(Clone, Debug, Default)]
 struct Broken {
-    /// Occurrences, by begin.
+    /// The active fault occurrences, in order of start time.
     by: Vec<usize>,
-    /// Each of them that packets counted for, the last one at the end: with what the part had stopped until
-    /// then. It stays when its fault is over, since what was on a link when it fell is missed only later.
+    /// Each occurrence that drops have been attributed to, oldest first, with the part's drop count
+    /// at that point. An entry outlives its fault, because packets in flight when a link fails are
+    /// counted as lost only later.
     counts_for: Vec<(usize, u64)>,
 }
 
 impl Broken {
-    /// What counts for one occurrence, of all that the part has `stopped`.
+    /// Returns how many of the part's `stopped` packets are attributed to the occurrence `index`.
     fn share(&self, index: usize, stopped: u64) -> u64 {
         let until = self.counts_for.iter().skip(1).map(|(_, from)| *from).chain([stopped]);
         let spans = self.counts_for.iter().zip(until);
         spans.filter(|((of, _), _)| *of == index).map(|((_, from), until)| until - from).sum()
     }
 
-    /// The first that keeps it down now counts from here on.
+    /// Attributes further drops to the earliest active occurrence.
     fn hand_on(&mut self, stopped: u64) {
         let last = self.counts_for.last().map(|(of, _)| *of);
         if let Some(&first) = self.by.first().filter(|first| Some(**first) != last) {

@@ -1,5 +1,6 @@
-//! Steps of a plan: what operators and users do, and when. Which there are stands in `story` and in the
-//! folders of protocols.
+//! The steps of a plan: what operators and users do, and when.
+//!
+//! The individual steps are defined with the built-in actions and in the protocols.
 
 use super::facts::Facts;
 use super::stage::Stage;
@@ -9,59 +10,62 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_sim::World;
 
-/// Something an operator or user does.
+/// A scheduled action of an operator or user.
 #[derive(Debug)]
 pub struct StepPlan {
-    /// Its label: given by the file, or made from what it does. Unique.
+    /// The unique label, given in the file or derived from the action.
     pub label: String,
-    /// Whether the file gives the label.
+    /// Whether the label was given in the file.
     pub is_named: bool,
-    /// When.
+    /// The time at which the step is executed.
     pub at: SimTime,
-    /// What.
+    /// The action to execute.
     pub what: Step,
-    /// Why no expectation depends on it, if the file says that none does.
+    /// The reason why no expectation depends on this step, if the file declares it as background.
     pub background: Option<String>,
-    /// The entry of the file that it shares with others.
+    /// The file entry that this step shares with other steps, if any.
     pub bundle: Option<BundleRef>,
 }
 
 impl StepPlan {
-    /// Makes it, as the step of this number. Returns what was done, in words, with what came of it at once.
+    /// Executes this step, whose index is `step`. Returns its description, followed by its
+    /// immediate outcome.
     pub fn make(&self, step: StepRef, stage: &mut Stage<'_>) -> String {
         self.in_words() + &stage.make(step, &self.what.act)
     }
 
-    /// What is done, in the words of `explain`; after its label if the file gives one.
+    /// Returns the description that `explain` prints, preceded by the label if the file gives one.
     pub fn in_words(&self) -> String {
         let says = &self.what.says;
         if self.is_named { format!("{}: {says}", self.label) } else { says.clone() }
     }
 }
 
-/// What an operator or user does.
+/// An action of an operator or user.
 pub struct Step {
-    /// What is done, in words.
+    /// The description shown to users.
     pub says: String,
-    /// Hosts that do it themselves: nothing comes of it if none of them is ever on.
+    /// The hosts that perform the action themselves. The step has no effect if none of them is ever
+    /// on.
     pub by: Vec<HostRef>,
-    /// What it tells of itself.
+    /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
     act: Box<dyn Fn(&mut Stage<'_>) + Send + Sync>,
     takes_away: Option<Box<dyn Fn(&World) -> Gone + Send + Sync>>,
 }
 
-/// Whether what a step takes away is gone.
+/// A predicate that returns whether whatever a step removes is gone.
 pub type Gone = Arc<dyn Fn(&World) -> bool + Send + Sync>;
 
 impl Step {
-    /// This is done.
+    /// Creates a step that runs `act`.
     pub fn new(says: String, act: impl Fn(&mut Stage<'_>) + Send + Sync + 'static) -> Step {
         let (by, facts) = (Vec::new(), Facts::default());
         Step { says, by, facts, act: Box::new(act), takes_away: None }
     }
 
-    /// This is done at each of these hosts; where `why_not` says why nothing comes of it, that is remarked.
+    /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the
+    /// step has no effect on a host, the reason is noted.
     pub fn at_each(
         hosts: &[HostRef],
         says: String,
@@ -76,29 +80,31 @@ impl Step {
         Step { by: hosts.to_vec(), ..step }
     }
 
-    /// It tells this of itself.
+    /// Attaches `fact` to the step's metadata.
     pub fn tells(mut self, fact: impl Any + Send + Sync) -> Step {
         self.facts.add(fact);
         self
     }
 
-    /// It takes something away, which needs time: this says whether it is gone.
+    /// Marks the step as removing something, which takes time. `gone` returns whether the removal
+    /// is complete.
     pub fn takes_away(self, gone: impl Fn(&World) -> bool + Send + Sync + 'static) -> Step {
         let gone: Gone = Arc::new(gone);
         self.changes(move |_| gone.clone())
     }
 
-    /// The same, where it depends on how things are just before the step.
+    /// Marks the step as removing something, with a completion check that `from` builds from the
+    /// state of the world just before the step.
     pub fn changes(self, from: impl Fn(&World) -> Gone + Send + Sync + 'static) -> Step {
         Step { takes_away: Some(Box::new(from)), ..self }
     }
 
-    /// How to see whether it has taken effect, as things are just before it; `None` if that takes no time, or
-    /// if it takes nothing away.
+    /// Returns a check for whether the step has taken effect, given the `world` just before it.
+    /// Returns `None` if the step takes effect at once or removes nothing.
     ///
-    /// A goal after such a step must not be reached by what was there before. A step that brings something
-    /// (online, boot, register) is awaited from the beginning: how long it takes is what a goal wants to
-    /// know.
+    /// A goal that follows such a step must not be satisfied by the state before it. After a step
+    /// that adds something (online, boot, register), a goal is evaluated from the start, because
+    /// the time taken is what the goal measures.
     pub fn awaited(&self, world: &World) -> Option<Gone> {
         self.takes_away.as_ref().map(|from| from(world))
     }

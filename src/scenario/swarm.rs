@@ -1,47 +1,51 @@
-//! Swarm testing (Groce and others, ISSTA 2012): each seed has only some families of faults, because one kind
-//! of fault hides what another would show. Budgets keep faults within what is promised to be survived, and in
-//! the end all heal.
+//! Swarm testing (Groce et al., ISSTA 2012): each seed enables only some fault families, because
+//! one kind of fault can mask what another would reveal.
+//!
+//! Budgets keep the faults within what the system promises to survive, and all faults heal before
+//! the end.
 
 use super::types::HostRef;
 use winstorm_base::{Odds, SimDuration, SimTime, Streams};
 
-/// How the faults of a scenario are thinned out.
+/// The swarm settings, which select a subset of a scenario's faults for each seed.
 #[derive(Debug)]
 pub struct SwarmPlan {
-    /// In the order of the file.
+    /// The fault families, in file order.
     pub families: Vec<FaultFamily>,
-    /// No fault begins from then on, and all are over.
+    /// The time by which all faults have ended, and after which none begins.
     pub heal_at: SimTime,
-    /// What is promised to be survived.
+    /// The limits within which the system promises to survive faults.
     pub budgets: Vec<FaultBudget>,
-    /// Whether a fault beyond a budget is withheld. If not it happens, and only safety is judged.
+    /// Whether a fault that exceeds a budget is suppressed. Otherwise the fault occurs, and only
+    /// safety is evaluated.
     pub withholds: bool,
 }
 
-/// Faults that a seed has all of, or none.
+/// A set of faults that a seed enables either entirely or not at all.
 #[derive(Debug)]
 pub struct FaultFamily {
-    /// Its name.
+    /// The name of the family in the scenario.
     pub name: String,
-    /// How many seeds have it.
+    /// The probability that a seed enables the family.
     pub odds: Odds,
 }
 
-/// How much may be broken.
+/// A limit on the number and duration of faults.
 #[derive(Debug)]
 pub struct FaultBudget {
-    /// In words.
+    /// The description shown to users.
     pub says: String,
-    /// Of which hosts, in order; `None` counts faults, whatever they hit.
+    /// The hosts that the budget covers, sorted. `None` counts faults regardless of their target.
     pub hosts: Option<Vec<HostRef>>,
-    /// How many at a time.
+    /// The maximum number affected at the same time, or `None` for no limit.
     pub at_once: Option<u64>,
-    /// For how long each.
+    /// The maximum duration of each fault, or `None` for no limit.
     pub lasts: Option<SimDuration>,
 }
 
 impl SwarmPlan {
-    /// The families that a run has. Each draws from a stream of its own.
+    /// Returns the names of the families enabled in a run. Each family draws from its own random
+    /// number stream.
     pub fn families_of(&self, streams: Streams) -> Vec<&str> {
         let is_on =
             |it: &&FaultFamily| streams.stream(&format!("swarm/{}", it.name)).chance(it.odds);

@@ -1,68 +1,72 @@
-//! Hosts that something happens to: all of a set, some that chance draws, or whoever owns something then.
+//! The hosts that an action targets: a whole set, a random sample, or the current owner of
+//! something.
 
 use super::types::HostRef;
 use std::sync::Arc;
 use winstorm_base::Stream;
 use winstorm_sim::{Host, World};
 
-/// What a key says that takes them: names, or words for whoever owns something at that moment.
+/// Help text for a key that takes cluster nodes, by name or by their current role.
 pub const NODES: &str =
     "Which nodes: names, quorum-owner, owner-of GROUP, both-nodes, all but owner-of GROUP.";
 
-/// The same in a condition. From a failover to the group's return nobody is asked.
+/// Help text for a key that takes cluster nodes in a condition. No node is evaluated between a
+/// failover and the group's return.
 pub const JUDGED_NODES: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
      both-nodes, all but owner-of GROUP.";
 
-/// How many of a set.
+/// How hosts are selected from a set.
 #[derive(Clone, PartialEq)]
 pub enum Choose {
-    /// Every one.
+    /// All hosts.
     All,
-    /// One of them, drawn.
+    /// A single host, chosen at random.
     One,
-    /// Half of them (rounded up), drawn.
+    /// Half of the hosts (rounded up), chosen at random.
     Half,
-    /// This many, drawn; at most all.
+    /// The given number of hosts, chosen at random, or all if there are fewer.
     Count(u32),
-    /// Those of whom something is so at that moment.
+    /// The hosts that satisfy a predicate at the time of the action.
     Whoever(Arc<Whoever>),
 }
 
-/// Hosts by a part that they play, such as that of an owner.
+/// Hosts identified by their current role, such as the owner of a group.
 pub struct Whoever {
-    /// Who they are, in words.
+    /// The description of the role, as shown to users.
     pub says: String,
-    /// Whether a host is one of them now.
+    /// Returns whether a host currently has the role.
     pub is_meant: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
-    /// Whether anybody plays the part now, for those who judge: nobody does while it changes hands.
+    /// Returns whether any host currently has the role, which is `false` during a handover. Used to
+    /// evaluate conditions.
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
 }
 
-/// Among the same hosts, the same words mean the same.
+/// Targets over the same hosts are equal if their descriptions are.
 impl PartialEq for Whoever {
     fn eq(&self, other: &Whoever) -> bool {
         self.says == other.says
     }
 }
 
-/// Hosts something happens to, drawn anew at each occurrence.
+/// The hosts that an action applies to, selected anew at each occurrence.
 #[derive(Clone)]
 pub struct HostTarget {
-    /// From which hosts.
+    /// The candidate hosts.
     pub hosts: Vec<HostRef>,
-    /// How many of them.
+    /// How to select from the candidates.
     pub choose: Choose,
 }
 
 impl HostTarget {
-    /// Draws those that do not depend on the moment.
+    /// Draws the hosts that do not depend on the state of the world. Returns none for a dynamic
+    /// target.
     pub fn draw(&self, stream: &mut Stream) -> Vec<HostRef> {
         let count = match self.choose {
             Choose::All => return self.hosts.clone(),
             Choose::One => 1,
             Choose::Half => self.hosts.len().div_ceil(2),
             Choose::Count(n) => self.hosts.len().min(n as usize),
-            // Nobody owns anything yet.
+            // No host has a role yet.
             Choose::Whoever(_) => 0,
         };
         let mut hosts = self.hosts.clone();
@@ -72,7 +76,7 @@ impl HostTarget {
         hosts
     }
 
-    /// Whom it stands for now, with those that were drawn.
+    /// Returns the hosts currently targeted, given the hosts `drawn` earlier.
     pub fn now(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
         match &self.choose {
             Choose::All => self.hosts.clone(),
@@ -83,9 +87,11 @@ impl HostTarget {
         }
     }
 
-    /// Whether it is so of each host now. Who owns a group is who has it online: between two owners there is
-    /// nobody of whom it could be so, and of one that has taken the group and not yet restored its keys
-    /// nothing is said.
+    /// Returns whether at least one host is targeted and `holds` is true for each, or `None` while
+    /// the role is changing hands.
+    ///
+    /// The owner of a group is the node that has it online. There is no owner during a failover,
+    /// and a node that has taken the group but not yet restored its keys is not evaluated.
     pub fn each_now(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
         let is_there = !matches!(&self.choose, Choose::Whoever(who) if !(who.is_settled)(world));
         let hosts = self.now(&self.hosts, world);

@@ -1,6 +1,6 @@
-//! Small types that the parts of a plan share: references, ranges, places in a file.
+//! Small types shared by the parts of a plan: indices, ranges and source spans.
 //!
-//! Nothing here knows another part of the scenario language, so that any part may use it.
+//! This module depends on no other part of the scenario language, so that every part can use it.
 
 pub use winstorm_base::DurationRange;
 use winstorm_base::index_type;
@@ -32,84 +32,88 @@ index_type!(
     WorkloadRef
 );
 
-/// A stretch of bytes in the file (source 0) or in the n-th override (source n).
+/// A byte range in the scenario file (source 0) or in the n-th override (source n).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Span {
-    /// Which text.
+    /// The source text: 0 for the file, n for the n-th override.
     pub source: u32,
-    /// First byte.
+    /// The offset of the first byte.
     pub start: u32,
-    /// One past the last byte.
+    /// The offset just past the last byte.
     pub end: u32,
 }
 
-/// A parameter of a profile that the file sets to another value than the version has.
+/// A profile parameter that the file sets to a value other than the version's default.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Changed {
-    /// Its key: `renewal_interval`.
+    /// The parameter's key, such as `renewal_interval`.
     pub key: String,
-    /// Its value, as the file writes it.
+    /// The value as written in the file.
     pub value: String,
 }
 
-/// An entry that stands for several faults, or for several steps.
+/// A file entry that expands to several faults or several steps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BundlePlan {
-    /// Its label: given by the file, or made from that of the first. Unique.
+    /// The unique label, given in the file or derived from the label of the first member.
     pub label: String,
-    /// Why no expectation depends on them, if the file says that none does.
+    /// The reason why no expectation depends on the members, if the file declares them as
+    /// background.
     pub background: Option<String>,
 }
 
-/// Something a sweep may vary.
+/// A parameter that a sweep can vary.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VaryPlan {
-    /// Which value of the file, `link.wan.delay`, or the name of the alternatives.
+    /// The path of the varied value, such as `link.wan.delay`, or the name of the set of
+    /// alternatives.
     pub name: String,
-    /// What it can be.
+    /// The values or alternatives to try.
     pub values: Vec<VaryValue>,
 }
 
 /// A value that a sweep tries, or a named alternative.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VaryValue {
-    /// The value as it would stand in an override, a long one by its place in the list; or the
-    /// alternative's name.
+    /// The value as written in an override, or the name of the alternative. A long value is named
+    /// by its position in the list.
     pub name: String,
-    /// The override `path=value` that chooses it.
+    /// The override `path=value` that selects this value.
     pub pick: String,
-    /// What it sets and removes, one text each.
+    /// A description of each path that this value sets or removes.
     pub changes: Vec<String>,
 }
 
 /// The documented failure that a scenario reproduces.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KbPlan {
-    /// The article that reports it: `Q216585`.
+    /// The Knowledge Base article that reports the failure, such as `Q216585`.
     pub article: String,
     /// More articles about the same failure.
     pub also: Vec<String>,
-    /// Versions that have it.
+    /// The versions that have the failure.
     pub affected: String,
-    /// The version or the workaround that has not.
+    /// The version or workaround that fixes the failure.
     pub cured: String,
-    /// What people see.
+    /// The symptom that users observe.
     pub symptom: String,
-    /// Overrides `path=value` that cure the affected side.
+    /// Overrides `path=value` that fix the affected side.
     pub cure: Vec<String>,
-    /// Overrides `path=value` that give the failure to the other side.
+    /// Overrides `path=value` that introduce the failure on the unaffected side.
     pub harm: Vec<String>,
 }
 
 impl HostRef {
-    /// Its place among hosts in order. Most such lists have no gaps, which spares each look-up the search.
+    /// Returns the index of this host in the sorted slice `hosts`, if present.
+    ///
+    /// Most such lists are contiguous, in which case no search is needed.
     #[inline]
     pub fn place_in(self, hosts: &[HostRef]) -> Option<usize> {
         let place = self.0.checked_sub(hosts.first()?.0)? as usize;
         if hosts.get(place) == Some(&self) { Some(place) } else { hosts.binary_search(&self).ok() }
     }
 
-    /// The host in the world.
+    /// Returns the ID of this host in the world.
     pub const fn id(self) -> HostId {
         HostId(self.0)
     }

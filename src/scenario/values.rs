@@ -1,6 +1,8 @@
-//! Texts with units become values: durations, times of day, odds, bandwidths, sizes, addresses.
+//! Parsers for values with units: durations, times of day, probabilities, bandwidths, sizes and
+//! addresses.
 //!
-//! Everything is integers. An error says what was expected, and a correction where one is evident.
+//! All arithmetic uses integers. An error states what was expected, and suggests a correction where
+//! one is evident.
 
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
@@ -10,8 +12,9 @@ use winstorm_base::{Odds, Prefix, SimDuration, SimTime};
 
 pub use winstorm_base::parse::{Unfit, duration};
 
-/// Whether a text is the number of an article, Q and five or six digits, or stands for one: a section or note
-/// of a specification (`RAIW-3.1.4.3`), or a release that had a failure (`Samba-1.9.17`).
+/// Returns whether `text` is a Knowledge Base article number (Q and five or six digits) or an
+/// accepted substitute: a section or note of a specification (`RAIW-3.1.4.3`), or a release that
+/// had a failure (`Samba-1.9.17`).
 pub fn is_article(text: &str) -> bool {
     if let Some(("RAIW" | "BRWS" | "NBTE" | "Samba", section)) = text.split_once('-') {
         return section.split('.').all(|n| !n.is_empty() && n.bytes().all(|b| b.is_ascii_digit()));
@@ -21,10 +24,14 @@ pub fn is_article(text: &str) -> bool {
     })
 }
 
-/// Shortest time between two of the same: with less a run would hardly get on.
+/// The shortest allowed repetition interval. A run would barely advance with a shorter one.
 const INTERVAL_MIN: SimDuration = SimDuration::from_millis(1);
 
-/// The time between two of the same.
+/// Parses the interval of a repeating event.
+///
+/// # Errors
+///
+/// Returns an error if `text` is not a duration of at least 1 ms.
 pub fn interval(text: &str) -> Parsed<SimDuration> {
     match duration(text)? {
         d if d.is_zero() => unfit("it must be longer than 0"),
@@ -33,7 +40,11 @@ pub fn interval(text: &str) -> Parsed<SimDuration> {
     }
 }
 
-/// `20ms..40ms`, or one duration.
+/// Parses a duration range such as `20ms..40ms`, or a single duration.
+///
+/// # Errors
+///
+/// Returns an error if either end is invalid or the range is reversed.
 pub fn range(text: &str) -> Parsed<DurationRange> {
     let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (duration(low)?, duration(high)?);
@@ -44,7 +55,11 @@ pub fn range(text: &str) -> Parsed<DurationRange> {
     Ok(DurationRange { low, high })
 }
 
-/// `+2h`, `-30min`: nanoseconds.
+/// Parses a signed duration such as `+2h` or `-30min` into nanoseconds.
+///
+/// # Errors
+///
+/// Returns an error if the text after the sign is not a duration.
 pub fn signed(text: &str) -> Parsed<i64> {
     let (sign, rest) = sign(text.trim());
     let ns = duration(rest)?.0 as i64; // at most 100 years, well within an i64
@@ -55,12 +70,21 @@ fn sign(text: &str) -> (i64, &str) {
     text.strip_prefix('-').map_or((1, text.strip_prefix('+').unwrap_or(text)), |rest| (-1, rest))
 }
 
-/// `-2s..+2s`, or one signed duration.
+/// Parses a range such as `-2s..+2s`, or a single signed duration, into nanoseconds.
+///
+/// # Errors
+///
+/// Returns an error if either end is invalid or the range is reversed.
 pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", signed)
 }
 
-/// `+50ppm`, `-20ppm..20ppm`: parts per billion.
+/// Parses a clock drift such as `+50ppm` or `-20ppm..20ppm` into a range in parts per billion.
+///
+/// # Errors
+///
+/// Returns an error if either end is malformed or exceeds 100,000 whole ppm, or the range is
+/// reversed.
 pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", |text| {
         let text = text.trim();
@@ -76,14 +100,20 @@ pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     })
 }
 
-/// `low..high`, or one value for both; `backwards` is what is said if they are the wrong way round.
+/// Parses `low..high`, or a single value for both ends. `backwards` is the error message for a
+/// reversed range.
 fn pair<T: Ord>(text: &str, backwards: &str, one: impl Fn(&str) -> Parsed<T>) -> Parsed<(T, T)> {
     let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (one(low)?, one(high)?);
     if low > high { unfit(backwards) } else { Ok((low, high)) }
 }
 
-/// `09:00`, `09:00:30`, `2d 09:00`, or a duration from the start of the run.
+/// Parses a time such as `09:00`, `09:00:30` or `2d 09:00`, or a duration since the start of the
+/// run.
+///
+/// # Errors
+///
+/// Returns an error if the day count, time of day or duration is invalid.
 pub fn time(text: &str) -> Parsed<SimTime> {
     let text = text.trim();
     if !text.contains(':') {
@@ -100,12 +130,20 @@ pub fn time(text: &str) -> Parsed<SimTime> {
     Ok(SimTime::ZERO + days + time_of_day(clock)?)
 }
 
-/// `09:00..10:00`, or one time.
+/// Parses a time range such as `09:00..10:00`, or a single time.
+///
+/// # Errors
+///
+/// Returns an error if either end is invalid or the range is reversed.
 pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
     pair(text, "it ends before it starts", time)
 }
 
-/// `02:00` or `02:00:30`.
+/// Parses a time of day such as `02:00` or `02:00:30` into the time since midnight.
+///
+/// # Errors
+///
+/// Returns an error if a field is not a number or is out of range.
 pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
     let mut parts = text.trim().splitn(3, ':');
     let mut field = |name: &str, limit: u128| -> Parsed<u128> {
@@ -127,7 +165,12 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
     }
 }
 
-/// `1/200` or `0.5%`.
+/// Parses a probability such as `1/200` or `0.5%`.
+///
+/// # Errors
+///
+/// Returns an error if `text` is neither a ratio nor a percentage, exceeds 100%, or has too many
+/// digits.
 pub fn odds(text: &str) -> Parsed<Odds> {
     let text = text.trim();
     if let Some(number) = text.strip_suffix('%') {
@@ -165,7 +208,11 @@ fn ratio(up: u128, down: u128, too_much: &str) -> Parsed<Odds> {
     }
 }
 
-/// A share, or a plain number written as text.
+/// Parses a count, or a share written as a ratio or percentage.
+///
+/// # Errors
+///
+/// Returns an error if `text` is neither.
 pub fn amount(text: &str) -> Parsed<Amount> {
     match text.trim().parse::<u64>() {
         Ok(n) => Ok(Amount::Count(n)),
@@ -173,7 +220,11 @@ pub fn amount(text: &str) -> Parsed<Amount> {
     }
 }
 
-/// A duration, a percentage or a number.
+/// Parses a duration, a percentage or a count.
+///
+/// # Errors
+///
+/// Returns an error if `text` is none of these.
 pub fn limit(text: &str) -> Parsed<LimitValue> {
     if text.trim().ends_with('%') {
         return Ok(LimitValue::Share(odds(text)?));
@@ -184,7 +235,7 @@ pub fn limit(text: &str) -> Parsed<LimitValue> {
     }
 }
 
-/// The units of bandwidth, the largest first, and what people write for them.
+/// The bandwidth units, largest first: symbol, bits per second, and common misspellings.
 pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
     ("Gbit/s", 1_000_000_000, &["g", "gbit", "gbps", "gb/s", "gbit/s"]),
     ("Mbit/s", 1_000_000, &["m", "mbit", "mbps", "mb/s", "mbit/s"]),
@@ -192,10 +243,15 @@ pub const BANDWIDTHS: [(&str, u64, &[&str]); 4] = [
     ("bit/s", 1, &["bps", "bit"]),
 ];
 
-/// The units of sizes, the largest first.
+/// The size units, largest first, each with its number of bytes.
 pub const SIZES: [(&str, u64); 4] = [("GB", 1 << 30), ("MB", 1 << 20), ("KB", 1 << 10), ("B", 1)];
 
-/// `64kbit/s`.
+/// Parses a bandwidth such as `64kbit/s` into bits per second.
+///
+/// # Errors
+///
+/// Returns an error if the number or unit is invalid, or the bandwidth is zero or above 1000
+/// Gbit/s.
 pub fn bandwidth(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
     let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(name, ..)| *name == unit) else {
@@ -211,7 +267,11 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
     }
 }
 
-/// `64KB`, `2GB`: bytes.
+/// Parses a size such as `64KB` or `2GB` into bytes.
+///
+/// # Errors
+///
+/// Returns an error if the number or unit is invalid, or the size exceeds 2^50 bytes.
 pub fn size(text: &str) -> Parsed<u64> {
     let (number, unit) = split_unit(text.trim());
     let Some(&(_, scale)) = SIZES.iter().find(|(name, _)| *name == unit) else {
@@ -227,8 +287,10 @@ pub fn size(text: &str) -> Parsed<u64> {
     }
 }
 
-/// Any of the values above, or a range of them, as both its ends in the unit that measures of its kind have.
-/// For tables only: nothing in a run is decided by it.
+/// Parses any numeric value or range into (low, high, unit), in the unit that metrics of its kind
+/// use.
+///
+/// For output tables only: nothing in a run depends on the result.
 pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
     let one = |text: &str| {
         let share = |odds: Odds| f64::from(odds.numerator) * 100.0 / f64::from(odds.denominator);
@@ -248,18 +310,28 @@ pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
     (unit == other).then_some((low, high, unit))
 }
 
-/// `10.1.0.7`.
+/// Parses an IPv4 address such as `10.1.0.7`.
+///
+/// # Errors
+///
+/// Returns an error if `text` is not a dotted-decimal address.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
     text.trim().parse().or_else(|_| unfit(format!("`{text}` is no IPv4 address")))
 }
 
-/// The ends of `10.1.0.20..10.1.0.29`; a single address is both.
+/// Parses a range such as `10.1.0.20..10.1.0.29` into its first and last address. A single address
+/// is both.
 pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     address(first).ok().zip(address(last).ok())
 }
 
-/// `10.1.0.0/24`: network address and prefix length.
+/// Parses a network such as `10.1.0.0/24`.
+///
+/// # Errors
+///
+/// Returns an error if the address is invalid, the prefix length is missing or outside 8 to 30, or
+/// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
     let Some((network, prefix)) = text.trim().split_once('/') else {
         return Err(Unfit {
@@ -277,7 +349,12 @@ pub fn cidr(text: &str) -> Parsed<Prefix> {
     Ok(prefix)
 }
 
-/// `1998-03-02` or `1998-03-02 08:00`: seconds since 1970 (UTC).
+/// Parses a date such as `1998-03-02` or `1998-03-02 00:00` into seconds since 1970 (UTC).
+///
+/// # Errors
+///
+/// Returns an error if the date is invalid or outside 1980 to 2100, or a time other than midnight
+/// is given.
 pub fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
@@ -296,10 +373,11 @@ pub fn calendar(text: &str) -> Parsed<u64> {
     if day > days {
         return unfit(format!("{year}-{month:02} has {days} days"));
     }
-    // Days from the civil calendar, years counted from March.
+    // Convert the civil date to days, with years starting in March.
     let (y, m) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
     let era_days = 365 * y + y / 4 - y / 100 + y / 400 + (153 * m + 2) / 5 + day - 1 - 719_468;
-    // Every time of the file counts from there, and is a time of that day.
+    // All times in the file count from this instant and are read as times of day, so it must be
+    // midnight.
     if time_of_day(clock)?.secs() != 0 {
         return Err(Unfit {
             why: "the first day begins at 00:00".to_string(),
@@ -309,7 +387,7 @@ pub fn calendar(text: &str) -> Parsed<u64> {
     Ok(era_days as u64 * 86_400)
 }
 
-/// `nt40-sp3`: a release, and its service pack if one is named.
+/// Splits a version such as `nt40-sp3` into the release and the service pack, if one is named.
 pub fn version(word: &str) -> (&str, Option<u8>) {
     word.split_once("-sp").map_or((word, None), |(release, sp)| (release, sp.parse().ok()))
 }

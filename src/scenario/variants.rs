@@ -1,5 +1,6 @@
-//! Whether a scenario is as sound in each of its variants as in the file: every value and alternative of
-//! `vary`, every combination of them, the small size, and both sides of a reproduced failure.
+//! Checks that every variant of a scenario is as valid as the file itself: each value and
+//! alternative of `vary`, each combination of them, the small size, and both sides of a reproduced
+//! failure.
 
 use super::check::check_table;
 use super::diagnose::{Mistake, Mistakes};
@@ -12,15 +13,17 @@ use super::vary::{Variant, apply, axes, base, combinations, combined, small};
 use crate::plugins::Plugins;
 use std::cell::OnceCell;
 
-/// A sweep is refused beyond this many values of one file: each of them is checked as a scenario.
+/// The maximum number of varied values in one file. Each value is checked as a whole scenario.
 const VALUES_MAX: usize = 1000;
-/// And beyond this many combinations of them, for the same reason.
+/// The maximum number of combinations of varied values. Each combination is checked as a whole
+/// scenario.
 const COMBINATIONS_MAX: usize = 1000;
-/// A scenario with more hosts takes seconds to read. Its variants are checked in its small size, if it has
-/// one; whoever runs one of them reads that whole.
+/// The host count above which loading a scenario takes seconds. The variants of such a scenario are
+/// checked at its small size, if it has one; a variant is loaded in full when it is run.
 const HOSTS_MANY: usize = 100_000;
 
-/// Checks what `vary` holds, in a file with so many hosts. Mistakes of the file itself are in `out` already.
+/// Checks the `vary` table of a file with `hosts` hosts. `out` already contains the diagnostics of
+/// the file itself.
 pub fn check_vary(
     plugins: &Plugins,
     root: &Table,
@@ -76,7 +79,7 @@ pub fn check_vary(
     }
 }
 
-/// Checks the small size. Mistakes of the file itself are in `out` already.
+/// Checks the small size of a scenario. `out` already contains the diagnostics of the file itself.
 pub fn check_small(
     plugins: &Plugins,
     root: &Table,
@@ -88,12 +91,13 @@ pub fn check_small(
     Check::of(plugins, root, start, out, read_file).variant(root, &variant, out);
 }
 
-/// Checks a reproduced failure: a scenario with two sides, one that has a documented failure and one that has
-/// not. Mistakes of the file itself are in `out` already.
+/// Checks a scenario that reproduces a documented failure on one side and not on the other. `out`
+/// already contains the diagnostics of the file itself.
 ///
-/// `cure` and `harm` are overrides, as on the command line. With `cure` the affected side behaves as the
-/// other one, with `harm` the other way round; either must make an expectation of the scenario fail, or the
-/// scenario proves nothing. Here it is checked that they can be applied, and leave it as sound as it was.
+/// `cure` and `harm` are overrides, as on the command line. `cure` makes the affected side behave
+/// like the other side, and `harm` does the reverse. Each must make an expectation fail, or the
+/// scenario proves nothing. This function checks only that they can be applied and cause no new
+/// diagnostics.
 pub fn check_kb(
     plugins: &Plugins,
     root: &Table,
@@ -127,13 +131,13 @@ pub fn check_kb(
     }
 }
 
-/// What is needed to check a changed document.
+/// The state needed to check a modified document.
 struct Check<'a> {
     plugins: &'a Plugins,
     start: Span,
     root: Table,
     none: Mistakes,
-    /// The mistakes of the file as it stands, once a variant has any.
+    /// The diagnostics of the unmodified file, computed once a variant has any.
     known: OnceCell<Mistakes>,
     read_file: &'a ReadFile<'a>,
 }
@@ -156,7 +160,7 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// Tells what is wrong with one variant alone; a path that is none, once for all its values.
+    /// Reports the errors of a single variant. An invalid path is reported once for all its values.
     fn variant(&self, root: &Table, variant: &Variant, out: &mut Mistakes) {
         match apply(self.plugins.vocabulary(), root, variant)
             .map(|changed| self.new_mistakes(&changed))
@@ -173,7 +177,7 @@ impl<'a> Check<'a> {
         found
     }
 
-    /// Those that the file itself has not.
+    /// Returns the diagnostics of `root` that the unmodified file does not have.
     fn new_mistakes(&self, root: &Table) -> Vec<Mistake> {
         let found = self.mistakes(root);
         if found.is_empty() {

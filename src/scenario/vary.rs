@@ -1,9 +1,10 @@
-//! What a sweep varies: values of one path, or named alternatives that change several paths at once.
+//! The parameters that a sweep varies: values of one path, or named alternatives that change
+//! several paths at once.
 //!
-//! `vary` is a table. A path with a list gives its values; any other name with a table gives alternatives,
-//! each a table of paths and values, in which `remove` lists paths that are taken out. Each value must make a
-//! scenario as sound as the one in the file, and so must each combination: it is put in its place and the
-//! whole file is checked again. What goes wrong only then is a mistake of that value, reported there.
+//! `vary` is a table. A path maps to a list of values. Any other name maps to a table of
+//! alternatives, each a table of paths and values in which `remove` lists paths to delete. Every
+//! value and every combination must yield a scenario as valid as the file itself: the value is
+//! substituted and the whole file is checked again. Any new error is reported at that value.
 
 use super::diagnose::{Mistake, Mistakes, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
@@ -14,40 +15,41 @@ use crate::grammar::Vocabulary;
 use crate::metrics::definition::slug;
 use std::collections::BTreeMap;
 
-/// A value longer than this is called by its place in the list.
+/// The longest value, in characters, that is used as its own name. A longer value is named by its
+/// position in the list.
 const NAME_MAX: usize = 32;
-/// The key of an alternative that lists what is taken out.
+/// The key of an alternative that lists the paths to delete.
 const REMOVE: &str = "remove";
-/// The key of the small size.
+/// The key of the table that defines a scenario's small size.
 const SMALL: &str = "small";
 /// The override that chooses the small size of a scenario.
 pub const SMALL_PICK: &str = "small=true";
 
-/// One thing that varies.
+/// A dimension of a sweep.
 pub struct Axis {
-    /// The path, or the name of the alternatives.
+    /// The varied path, or the name of the set of alternatives.
     pub name: String,
-    /// What it can be.
+    /// The values or alternatives to try.
     pub variants: Vec<Variant>,
 }
 
-/// One value, or one alternative.
+/// A single value or alternative of an axis.
 #[derive(Clone)]
 pub struct Variant {
-    /// The value as it is written, or the alternative's name.
+    /// The value as written, or the name of the alternative.
     pub name: String,
-    /// The override that chooses it.
+    /// The override that selects this variant.
     pick: String,
-    /// Where it stands.
+    /// The location of the variant in the source.
     pub span: Span,
-    /// What is taken out, before anything is set.
+    /// The paths to delete before anything is set.
     removed: Vec<(String, Span)>,
-    /// What is set.
+    /// The paths to set, each with its location and new value.
     set: Vec<(String, Span, Item)>,
 }
 
 impl Axis {
-    /// The axis as a part of the plan.
+    /// Converts the axis to its representation in the plan.
     pub fn plan(&self) -> VaryPlan {
         let value = |v: &Variant| {
             let removed = v.removed.iter().map(|(path, _)| format!("without {path}"));
@@ -59,7 +61,7 @@ impl Axis {
     }
 }
 
-/// Reads the `vary` table; what is wrong with its shape goes to `out`.
+/// Reads the `vary` table and reports structural errors to `out`.
 pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Axis> {
     let Some(node) = root.get("vary") else { return Vec::new() };
     let Some(table) = node.table() else {
@@ -100,7 +102,8 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Ax
         };
         let mut known = BTreeMap::new();
         for variant in &variants {
-            // Names of alternatives end in names of files and columns, values are as they are written.
+            // Names of alternatives end up in file and column names, so compare their slugs. Values
+            // are compared as written.
             let plain = Some(slug(&variant.name)).filter(|_| variant.pick.starts_with("vary."));
             let plain = plain.filter(|plain| !plain.is_empty());
             if let Some(twin) = known.insert(plain.unwrap_or(variant.pick.clone()), &variant.name) {
@@ -132,7 +135,7 @@ fn one_value(path: &str, path_span: Span, index: usize, node: &Item) -> Variant 
     let value = bare_value(node);
     Variant {
         pick: format!("{path}={value}"),
-        // What is longer names no column and no line of a chart.
+        // A longer value is unusable as the name of a column or chart series.
         name: if value.chars().count() > NAME_MAX { format!("value {}", index + 1) } else { value },
         span: node.span,
         removed: Vec::new(),
@@ -184,10 +187,11 @@ fn alternative(
 }
 
 impl Variant {
-    /// A mistake that this variant makes, told where a reader looks for it.
+    /// Relocates or annotates a diagnostic caused by this variant, so that it points where a reader
+    /// would look.
     pub fn place(&self, mistake: Mistake) -> Mistake {
         let own = |(_, path, node): &(String, Span, Item)| {
-            // An unknown key at the end of a path is one mistake, not one for each value.
+            // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
             *path == mistake.span
                 || node.span.source == mistake.span.source && within.contains(&mistake.span.start)
@@ -202,7 +206,11 @@ impl Variant {
     }
 }
 
-/// The document with a variant in its place. A mistake points at the path that is none.
+/// Returns a copy of `root` with `variant` applied.
+///
+/// # Errors
+///
+/// Returns a diagnostic that points at the path if a path is invalid.
 pub fn apply(vocabulary: &Vocabulary, root: &Table, variant: &Variant) -> Result<Table, Mistake> {
     let mut changed = root.clone();
     for (path, span) in &variant.removed {
@@ -215,14 +223,14 @@ pub fn apply(vocabulary: &Vocabulary, root: &Table, variant: &Variant) -> Result
     Ok(changed)
 }
 
-/// The small size that a scenario names for itself; what is wrong with its shape goes to `out`.
+/// Reads the scenario's `small` table, if any, and reports structural errors to `out`.
 pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
     let variant = alternative(vocabulary, SMALL, SMALL, entry.key_span, &entry.node, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
-/// `--small`: the document in the small size that it names for itself.
+/// Applies `--small`: reduces the document to the small size that it defines.
 fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Mistake> {
     let Some(variant) = small(vocabulary, root, &mut Mistakes::default()) else {
         let mistake = Mistake::new(span, "the scenario names no small size of itself");
@@ -233,8 +241,8 @@ fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result
     Ok(())
 }
 
-/// `--set vary.NAME=ALTERNATIVE`: the document as that alternative has it, which no longer varies. `None`
-/// if this is no such override.
+/// Applies `--set vary.NAME=ALTERNATIVE`: selects the alternative and removes its axis. Returns
+/// `None` if the override is not of this form.
 pub fn choose(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -254,7 +262,7 @@ pub fn choose(
         return Some(Err(mistake.suggest(Some(near))));
     };
     alternatives.table()?;
-    // Mistakes of shape are told when the file itself is checked.
+    // Structural errors are reported when the file itself is checked.
     let mut ignored = Mistakes::default();
     let found = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
@@ -272,8 +280,12 @@ fn no_alternative(axis: &Axis, value: &str, span: Span) -> Mistake {
     Mistake::new(span, message).among(value, "there is", &names)
 }
 
-/// `--vary path=v1,v2` or `--vary NAME=a,b`: these values instead of those of the file, or of all its
-/// alternatives these.
+/// Applies `--vary path=v1,v2`, which replaces the file's values, or `--vary NAME=a,b`, which
+/// selects some of its alternatives.
+///
+/// # Errors
+///
+/// Returns a diagnostic if a named alternative does not exist.
 pub fn apply_vary(
     vocabulary: &Vocabulary,
     root: &mut Table,
@@ -304,7 +316,7 @@ pub fn apply_vary(
     Ok(())
 }
 
-/// What `--set` gives a path does not vary any more, whatever the file tries there.
+/// Stops varying `path`, because `--set` has fixed its value.
 pub fn pin(root: &mut Table, path: &str) {
     keep_axes(root, |axis| axis.key != path || axis.node.table().is_some());
 }
@@ -317,8 +329,8 @@ fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
     }
 }
 
-/// Finds what `--set` and `--vary` say of one path more than once: the later would quietly win. The places of
-/// `varied` follow those of `overrides`.
+/// Reports paths that `--set` and `--vary` specify more than once, where the later option would
+/// silently win. The source indices of `varied` follow those of `overrides`.
 pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes) {
     let path = |text: &str| {
         let path = text.split_once('=')?.0.trim();
@@ -355,22 +367,27 @@ pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes
     }
 }
 
-/// Whether a path is this one, or lies below it.
+/// Returns whether `path` equals `above` or lies below it.
 fn is_within(path: &str, above: &str) -> bool {
     path.strip_prefix(above).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// The document without `vary`, which the combinations start from.
+/// Returns the document without `vary`, to which combinations are applied.
 pub fn base(root: &Table) -> Table {
     let mut base = root.clone();
     base.entries.retain(|entry| entry.key != "vary");
     base
 }
 
-/// The document of a combination: of each axis the variant of this index.
+/// Returns the document for one combination. `choice` holds the index of a variant for each axis.
 ///
 /// # Errors
-/// A path that is none, which the check of all variants would have found.
+///
+/// Returns a diagnostic if a path is invalid, which checking the variants would have found.
+///
+/// # Panics
+///
+/// Panics if an index in `choice` is out of range.
 pub fn combined(
     vocabulary: &Vocabulary,
     base: &Table,
@@ -381,7 +398,8 @@ pub fn combined(
     variants.try_fold(base.clone(), |changed, variant| apply(vocabulary, &changed, variant))
 }
 
-/// All combinations, the last axis running fastest; one without choices if nothing varies.
+/// Returns all combinations of variant indices, with the last axis varying fastest. Returns one
+/// empty combination if nothing varies.
 pub fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
     let mut all = vec![Vec::new()];
     for axis in axes {

@@ -1,6 +1,9 @@
-//! How a protocol is watched. No machine knows whether its answer was right, or whether another node runs the
-//! same group: a [`Witness`] holds what machines tell against the world, and tells what it finds. A
-//! [`Watcher`](crate::metrics::Watcher) makes measures of what both have told, and never sees the world.
+//! The interfaces for observing a protocol.
+//!
+//! No state machine knows whether its answer was correct, or whether another node runs the same
+//! group. A [`Witness`] compares the events that state machines emit with the true state of the
+//! world, and emits its findings. A [`Watcher`](crate::metrics::Watcher) computes metrics from both
+//! kinds of event, and never sees the world.
 
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
@@ -13,12 +16,15 @@ use winstorm_sim::{Happening, What, World};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupWay;
 
-/// Says what is true, for one protocol. The world that it sees is as the whole event has left it.
+/// Compares one protocol's behaviour with ground truth.
+///
+/// An oracle sees the world as it is after the current kernel event has been fully processed.
 pub trait Witness: Any {
-    /// Something happened to a host.
+    /// Handles a host event.
     fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience);
 
-    /// All that an event has brought was told, or this host's processor has gone on in silence.
+    /// Called after all host events of a kernel event have been delivered, or after the processor
+    /// of the given host has made progress without emitting any.
     fn settled(
         &mut self,
         _at: SimTime,
@@ -28,67 +34,69 @@ pub trait Witness: Any {
     ) {
     }
 
-    /// The run is over. Returned are rules that were broken, as failed expectations.
+    /// Called at the end of the run. Returns the violated invariants as failed expectations.
     fn end(&mut self, at: SimTime, world: &World, out: &mut dyn Audience)
     -> Vec<ExpectationResult>;
 
-    /// News of its protocol in words, for a verdict that says by what it was broken; `host` is the name of
-    /// whom it happened to.
+    /// Describes an event of this protocol, for a verdict that names the cause of a failure. `host`
+    /// is the name of the event's host.
     fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String>;
 
-    /// What the server is called that answers at an address.
+    /// Returns the name of the server that answers at an address, if known.
     fn server_at(&self, _address: Ipv4Addr) -> Option<String> {
         None
     }
 
-    /// Whether a host's registry is among the files of a run, though the scenario puts nothing into it.
+    /// Returns whether a host's registry is included in the run's output files even though the
+    /// scenario sets nothing in it.
     fn shows_registry(&self, _host: HostRef) -> bool {
         false
     }
 
-    /// Further files of a run, for other tools: folder, name and bytes.
+    /// Returns additional output files for other tools, as (folder, name, contents).
     fn exports(&self, _world: &World) -> Vec<(&'static str, String, Vec<u8>)> {
         Vec::new()
     }
 }
 
-/// Puts the news of one protocol into words, as far as the timeline does not. It may be asked for a part of a
-/// run only.
+/// Formats the events of one protocol that the timeline does not already describe. A formatter may
+/// see only part of a run.
 pub trait Narrator {
-    /// What there is to say of a happening.
+    /// Describes a host event, or returns `None` if there is nothing to add.
     fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying>;
 }
 
-/// Of an [`Incident`](crate::metrics::Incident) of a host: its kind, what it says, and what it is about.
+/// The kind, description and subjects of a host's [`Incident`](crate::metrics::Incident).
 pub type Saying = (IncidentKind, String, Vec<String>);
 
-/// The end of a look-up.
+/// A completed name lookup.
 pub struct Ended<'a> {
-    /// Who asked when, and how it came out.
+    /// The client, start time and outcome of the lookup.
     pub lookup: Lookup,
-    /// What was asked for.
+    /// The name that was queried.
     pub name: NetbiosName,
     /// The addresses that were found.
     pub found: &'a [Ipv4Addr],
-    /// Who knew them.
+    /// The resolution method that produced the addresses.
     pub way: LookupWay,
 }
 
-/// Whom a witness speaks to. All is said of the present moment.
+/// Receives the findings of an oracle. Every call refers to the current simulated time.
 pub trait Audience {
-    /// Watchers hear this as they hear the world.
+    /// Emits an event, which collectors receive like an event of the world.
     fn tell(&mut self, host: HostRef, what: What<'_>);
-    /// A line of the timeline.
+    /// Adds a line to the timeline.
     fn note(&mut self, host: HostRef, text: String);
-    /// What came of a request, if a step made it.
+    /// Reports the outcome of `request`, if a step issued it.
     fn came_of(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
-    /// A look-up has ended.
+    /// Reports a completed lookup.
     fn looked_up(&mut self, ended: &Ended<'_>);
-    /// A client has found out that one of these hosts is gone.
+    /// Reports that a client has detected the failure of a host for which `is_gone` returns `true`.
     fn detected(&mut self, is_gone: &dyn Fn(HostRef) -> bool);
 }
 
-/// The name of the host that has an address now; the address if none has.
+/// Returns the name of the host that currently has `address`, or the address as text if no host has
+/// it.
 pub fn machine_at(plan: &WorldPlan, world: &World, address: Ipv4Addr) -> String {
     let host = world.net.interface_at(address).map(|at| HostRef(world.net.interface(at).2.0));
     host.map_or(address.to_string(), |host| plan.name_of(host).into())

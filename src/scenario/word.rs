@@ -1,5 +1,7 @@
-//! A word of a scenario's story, such as a fault. Everything about it stands side by side where it is made;
-//! the language, its schema, the reference and the tests of completeness go through the lists of these.
+//! Scenario keywords, such as the faults, and the plugins that register them.
+//!
+//! Everything about a keyword is defined in one place. The language, its schema, the reference and
+//! the completeness tests are all driven by the lists of keywords.
 
 use super::condition::Condition;
 use super::document::{Entry, Table};
@@ -22,48 +24,51 @@ use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{LogEntry, What};
 
-/// A word, and what it comes to in a plan.
+/// A scenario keyword, and the function that lowers it to a `T` in the plan.
 pub struct Word<T: 'static> {
-    /// Its key, with what its value may be and what it means.
+    /// The key, with the type and meaning of its value.
     pub key: Key,
-    /// What it is in real life, for whoever runs networks or teaches how they work.
+    /// Help text on what the keyword corresponds to in real networks, for administrators and
+    /// teachers.
     pub story: &'static str,
-    /// Makes of an entry what a plan holds; nothing if it has a mistake, which is then told.
+    /// Lowers an entry to its value in the plan, or reports an error and returns `None`.
     pub read: Read<T>,
 }
 
-/// What a protocol brings to the story of a scenario.
+/// Everything that a protocol registers with the simulator.
 pub struct Protocol {
-    /// What can break.
+    /// Keywords for faults that can be injected.
     pub faults: &'static [Word<Fault>],
-    /// What operators and users do.
+    /// Keywords for actions of operators and users.
     pub steps: &'static [Word<Step>],
-    /// What clients do.
+    /// Keywords for client workloads.
     pub workloads: &'static [Word<Workload>],
-    /// What is measured beyond the standard measures.
+    /// Keywords for measurements beyond the standard metrics.
     pub probes: &'static [Word<Probe>],
-    /// What must hold.
+    /// Keywords for conditions that expectations can require.
     pub conditions: &'static [Word<Condition>],
-    /// What runs on hosts: keys of their entries.
+    /// Keys of host entries that install a service.
     pub hosts: &'static [Word<Installed>],
-    /// What runs on routers.
+    /// Keys of router entries that install a service.
     pub routers: &'static [Word<Installed>],
-    /// Whether the host of an entry gets its address in the run: the plan has none for it then.
+    /// Returns whether the host of an entry obtains its address at run time, in which case the plan
+    /// assigns none.
     pub brings_address: fn(&Table) -> bool,
-    /// Addresses that the host of an entry gives to others, from and to: the plan gives them to nobody.
+    /// Returns the address ranges (first, last) that the host of an entry assigns to others. The
+    /// plan assigns these addresses to no host.
     pub gives_out: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
-    /// What other tools call its keys.
+    /// The names that other tools use for this plugin's keys.
     pub other_words: OtherWords,
-    /// What it sets up beyond that.
+    /// Hooks for any setup that keywords cannot express.
     pub setup: Option<&'static dyn Setup>,
-    /// Looks at the finished plan for what no single word can see.
+    /// Checks of the finished plan, for problems that no single keyword can detect.
     pub checks: &'static [fn(&mut Build<'_>)],
-    /// Who watches a run for it.
+    /// The oracles, collectors and formatters that observe a run.
     pub watching: Watching,
 }
 
 impl Protocol {
-    /// No word at all.
+    /// A plugin that registers nothing, for use with struct update syntax.
     pub const NOTHING: Protocol = Protocol {
         faults: &[],
         steps: &[],
@@ -81,45 +86,45 @@ impl Protocol {
     };
 }
 
-/// What a protocol brings to those who watch a run.
+/// The means by which a plugin observes and reports on a run.
 pub struct Watching {
-    /// Who says what is true, in a run that needs it.
+    /// Creates the oracle, or returns `None` if the plan needs none.
     pub witness: fn(&Arc<Plan>) -> Option<Box<dyn Witness>>,
-    /// Who measures, in a run that has anything to measure.
+    /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
     pub watcher: fn(&Arc<Plan>) -> Option<Box<dyn Watcher>>,
-    /// What is measured.
+    /// The definitions of the plugin's metrics, grouped by heading.
     pub measures: &'static [(Heading, &'static [&'static Definition])],
-    /// How much that matters, by the beginning of its names.
+    /// The importance of the metrics, by name prefix.
     pub ranks: &'static [(&'static str, Rank)],
-    /// What its charts are called.
+    /// The captions of the plugin's charts.
     pub charts: &'static [Caption],
-    /// What its machines can write to event logs.
+    /// Returns the entries that the plugin's state machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
-    /// What its witness judges every run by.
+    /// The invariants that the oracle checks in every run.
     pub rules: Option<Ruling>,
-    /// What it judges a run by if the scenario asks for it.
+    /// The invariants that are checked only if the scenario requests them.
     pub rule_books: &'static [RuleBook],
-    /// Who puts its news into words, while somebody traces.
+    /// Creates the formatter for the plugin's events, which is used while tracing.
     pub narrator: fn(&Arc<Plan>) -> Option<Box<dyn Narrator>>,
-    /// One of its packets in words; `None` for that of another protocol.
+    /// Describes a packet, or returns `None` if it belongs to another protocol.
     pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketWords>,
-    /// What a host has of it at a moment.
+    /// Adds a host's current protocol state to the state tables.
     pub state: fn(&Glance<'_>, &mut StateTables),
-    /// What a happening makes of the lanes on a page.
+    /// Updates the timeline lanes of a report page for a host event.
     pub lane: fn(&What<'_>, &Glance<'_>, &mut dyn LaneMarker),
 }
 
-/// Rules that hold beside the expectations of a file: one that is broken fails the run.
+/// Invariants that are checked in addition to a file's expectations. A violation fails the run.
 #[derive(Copy, Clone)]
 pub struct Ruling {
     /// The names of the invariants and the metric that counts their violations.
     pub group: InvariantGroup,
-    /// Whether a plan has anything that they are about.
+    /// Returns whether a plan contains anything that these invariants apply to.
     pub apply_to: fn(&Plan) -> bool,
 }
 
 impl Watching {
-    /// Nobody watches.
+    /// Instrumentation that observes nothing, for use with struct update syntax.
     pub const NOTHING: Watching = Watching {
         witness: |_| None,
         watcher: |_| None,
@@ -136,30 +141,30 @@ impl Watching {
     };
 }
 
-/// How a word is read.
+/// The function that lowers a keyword's entry.
 pub enum Read<T> {
-    /// From its entry, whatever stands there.
+    /// Reads the entry, whatever the type of its value.
     Entry(ReadFrom<Entry, T>),
-    /// From its table; any other value has been reported.
+    /// Reads the entry's table. A value of any other type has already been reported.
     Table(ReadFrom<Table, T>),
 }
 
 type ReadFrom<V, T> = fn(&mut Build<'_>, &V) -> Option<T>;
 
-/// The words of one kind that a protocol brings.
+/// A function that selects one kind of keyword from a plugin.
 pub type Of<T> = fn(&'static Protocol) -> &'static [Word<T>];
 
-/// A word.
+/// Creates a keyword whose reader accepts a value of any type.
 pub const fn word<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Word<T> {
     Word { key, story, read: Read::Entry(read) }
 }
 
-/// A word that takes a table.
+/// Creates a keyword whose value is a table.
 pub const fn table_word<T>(key: Key, story: &'static str, read: ReadFrom<Table, T>) -> Word<T> {
     Word { key, story, read: Read::Table(read) }
 }
 
-/// What is made of words can be run, and is shown by what it says.
+/// Implements `Debug` by printing the description, for types that contain closures.
 macro_rules! shown_by_words {
     ($($type:ty)*) => {$(
         impl std::fmt::Debug for $type {

@@ -1,5 +1,5 @@
-//! Workloads and probes of a plan: what clients do all day, and what is measured beyond the standard
-//! measures.
+//! The workloads and probes of a plan: the continuous activity of clients, and measurements beyond
+//! the standard metrics.
 
 use super::facts::Facts;
 use super::stage::Stage;
@@ -10,45 +10,47 @@ use winstorm_base::{SimDuration, SimTime, Stream};
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
-/// Something clients do.
+/// A named workload in a plan.
 #[derive(Debug)]
 pub struct WorkloadPlan {
-    /// Its name.
+    /// The name of the workload in the scenario.
     pub name: String,
-    /// What is done.
+    /// The activity that the clients perform.
     pub what: Workload,
-    /// Why no expectation depends on it, if the file says that none does.
+    /// The reason why no expectation depends on this workload, if the file declares it as
+    /// background.
     pub background: Option<String>,
 }
 
-/// What clients do.
+/// A recurring activity of client hosts.
 pub struct Workload {
-    /// What is done, in words.
+    /// The description shown to users.
     pub says: String,
-    /// Who does it.
+    /// The hosts that run the workload.
     pub hosts: Vec<HostRef>,
-    /// What it tells of itself.
+    /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
-    /// When a host begins.
+    /// Draws the time at which a host starts.
     pub first: Box<dyn Fn(&mut Stream) -> SimTime + Send + Sync>,
-    /// What a host does each time; without, it is only switched on, once.
+    /// The action that a host performs in each iteration. If `None`, the host is only booted, once.
     pub work: Option<Work>,
 }
 
-/// What a host does now, and when it does something next.
+/// Performs one iteration of a workload on a host, and returns when the next one is due.
 pub type Work = Box<dyn Fn(HostRef, &mut Stage<'_>, &mut Stream) -> Next + Send + Sync>;
 
-/// What comes next for a host.
+/// The schedule that follows an iteration of a workload on one host.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Next {
-    /// When it comes back from an outage that has begun.
+    /// The time at which the host returns from an outage that has just begun, if any.
     pub back: Option<SimTime>,
-    /// From now to the next time it does something; `None` if its work is over.
+    /// The delay until the next iteration, or `None` if the host has finished.
     pub after: Option<SimDuration>,
 }
 
 impl Workload {
-    /// These hosts do this.
+    /// Creates a workload in which `hosts` perform `work`, each starting at a time drawn by
+    /// `first`.
     pub fn new(
         says: String,
         hosts: Vec<HostRef>,
@@ -58,50 +60,51 @@ impl Workload {
         Workload { says, hosts, facts: Facts::default(), first: Box::new(first), work }
     }
 
-    /// It tells this of itself.
+    /// Attaches `fact` to the workload's metadata.
     pub fn tells(mut self, fact: impl Any + Send + Sync) -> Workload {
         self.facts.add(fact);
         self
     }
 }
 
-/// Something measured at intervals.
+/// A named probe in a plan, sampled at a fixed interval.
 #[derive(Debug)]
 pub struct ProbePlan {
-    /// Its name: the line in the chart.
+    /// The name of the probe's series in the chart.
     pub name: String,
-    /// How often.
+    /// The sampling interval.
     pub every: SimDuration,
-    /// What.
+    /// The quantity to sample.
     pub what: Probe,
 }
 
-/// What a probe measures.
+/// A quantity that is sampled periodically during a run.
 pub struct Probe {
-    /// In words.
+    /// The description shown to users.
     pub says: String,
-    /// The unit of its lines.
+    /// The unit of the sampled values.
     pub unit: &'static str,
-    /// Their names; none for one line that is called as the probe.
+    /// The names of the chart series. If empty, there is a single series named after the probe.
     pub lines: Vec<String>,
-    /// What it tells of itself.
+    /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
-    /// Where its values come from.
+    /// The source of the sampled values.
     pub from: Source,
 }
 
-/// Where the values of a probe come from.
+/// The source of a probe's values.
 pub enum Source {
-    /// From a look at the world: one a line, not a number while there is nothing to see.
+    /// A function that inspects the world and returns one value per series, or NaN where no value
+    /// is available.
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
-    /// From the look-ups by these hosts since the last time: how many succeeded.
+    /// The success of the lookups that these hosts made since the previous sample.
     Successes(Vec<HostRef>),
-    /// From a look-up that this host makes each time, past its cache: how long it takes.
+    /// The latency of a lookup that this host makes for each sample, bypassing its cache.
     Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut Stage<'_>) + Send + Sync>),
 }
 
 impl Probe {
-    /// One line.
+    /// Creates a probe with a single series.
     pub fn new(says: String, unit: &'static str, from: Source) -> Probe {
         Probe { says, unit, lines: Vec::new(), facts: Facts::default(), from }
     }

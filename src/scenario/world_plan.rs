@@ -1,8 +1,8 @@
-//! The part of a plan that a world is built from: its network, its hosts, and what protocols add to them.
-//! Faults and steps act with it at hand, and it knows none of them.
+//! The part of a plan from which a world is built: the network, the hosts, and the additions of
+//! protocols. Faults and steps use this part, but it does not refer to them.
 //!
-//! What hosts of one entry of the file share sits once in a [`GroupPlan`]; a [`HostPlan`] holds only
-//! what is its own, so that a hundred thousand hosts stay affordable.
+//! Settings shared by the hosts of one file entry are stored once, in a [`GroupPlan`]. A
+//! [`HostPlan`] holds only per-host data, so that a hundred thousand hosts remain affordable.
 
 use super::later::LaterWindows;
 use super::registry_file::RegistryFile;
@@ -16,39 +16,41 @@ use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
 use winstorm_sim::{AdapterSpec, HardwareSpec, ProgramSpec};
 
-/// What there is before anything happens.
+/// The initial network and hosts of a scenario.
 #[derive(Default, Debug)]
 pub struct WorldPlan {
-    /// Broadcast domains.
+    /// The subnets, each of which is a broadcast domain.
     pub subnets: Vec<SubnetPlan>,
-    /// Routers, the ones implied by links included.
+    /// The routers, including those implied by links.
     pub routers: Vec<RouterPlan>,
     /// Point-to-point links between routers.
     pub links: Vec<LinkPlan>,
-    /// One per `[host.…]` entry of the file: what its hosts share. Hosts that are set apart have one each.
+    /// The settings shared by the hosts of each `[host.…]` entry. An individually configured host
+    /// has its own group.
     pub groups: Vec<GroupPlan>,
-    /// Every host.
+    /// All hosts, indexed by `HostRef`.
     pub hosts: Vec<HostPlan>,
-    /// What protocols plan. Each reads its own, and gives it names in its folder.
+    /// Protocol-specific data. Each protocol reads only its own types, and defines its own
+    /// accessors.
     pub parts: Parts,
 }
 
-/// Lists, one of each type.
+/// A map from a type to a list of values of that type.
 #[derive(Default, Debug)]
 pub struct Parts(Vec<Box<dyn PlanPart>>);
 
-/// What a protocol can plan.
+/// Protocol-specific data that can be stored in a plan.
 pub trait PlanPart: Any + Debug + Send + Sync {}
 impl<T: Any + Debug + Send + Sync> PlanPart for T {}
 
 impl Parts {
-    /// All of one type.
+    /// Returns all values of type `T`.
     pub fn of<T: PlanPart>(&self) -> &[T] {
         let found = self.0.iter().find_map(|list| <dyn Any>::downcast_ref::<Vec<T>>(&**list));
         found.map_or(&[], Vec::as_slice)
     }
 
-    /// The same, to be changed.
+    /// Returns the list of values of type `T` for modification, creating it if necessary.
     pub fn of_mut<T: PlanPart>(&mut self) -> &mut Vec<T> {
         if !self.0.iter().any(|list| <dyn Any>::is::<Vec<T>>(&**list)) {
             self.0.push(Box::new(Vec::<T>::new()));
@@ -61,54 +63,56 @@ impl Parts {
 /// A broadcast domain.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubnetPlan {
-    /// Its name.
+    /// The name of the subnet in the scenario.
     pub name: String,
-    /// Its addresses.
+    /// The network address and prefix length.
     pub prefix: Prefix,
-    /// How datagrams fare inside it.
+    /// The delay, loss and bandwidth within the subnet.
     pub medium: MediumConfig,
 }
 
-/// A router.
+/// A router between subnets and links.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RouterPlan {
-    /// Its name.
+    /// The name of the router in the scenario.
     pub name: String,
-    /// The subnets it stands on, and its address there. Links are listed in [`WorldPlan::links`].
+    /// The attached subnets, each with the router's address on it. Links are listed in
+    /// [`WorldPlan::links`].
     pub attached: Vec<(SubnetId, Ipv4Addr)>,
-    /// Which broadcasts it passes on: none unless it is told so.
+    /// The broadcasts that the router forwards; none by default.
     pub config: RouterConfig,
-    /// Whether the file names it, or a link between two subnets implied it.
+    /// Whether the router is implied by a link between two subnets, rather than declared in the
+    /// file.
     pub implied: bool,
 }
 
 /// A point-to-point link between two routers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LinkPlan {
-    /// Its name.
+    /// The name of the link in the scenario.
     pub name: String,
-    /// The routers at its two ends, in the order of the file.
+    /// The routers at the two ends, in file order.
     pub ends: [RouterId; 2],
-    /// How datagrams fare in each direction.
+    /// The delay, loss and bandwidth in each direction.
     pub medium: MediumConfig,
 }
 
-/// Which system a host behaves like.
+/// The operating system that a host emulates.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum HostProfile {
     /// Windows NT 3.5 with this service pack (0 to 3).
     Nt35 {
-        /// Number of the service pack.
+        /// The service pack number, or 0 for none.
         sp: u8,
     },
     /// Windows NT 3.51 with this service pack (0 to 5).
     Nt351 {
-        /// Number of the service pack.
+        /// The service pack number, or 0 for none.
         sp: u8,
     },
     /// Windows NT 4.0 with this service pack (0 to 6; 6 stands for 6a).
     Nt40 {
-        /// Number of the service pack.
+        /// The service pack number, or 0 for none.
         sp: u8,
     },
     /// Windows 2000.
@@ -125,13 +129,13 @@ pub enum HostProfile {
     Xp,
     /// Samba 4.17 on Linux.
     Samba,
-    /// Windows from Vista and Server 2008 on.
+    /// Windows Vista, Server 2008 or later.
     Later(&'static LaterWindows),
 }
 
 impl HostProfile {
-    /// Why it cannot run a service that came with Microsoft's servers; `None` if it
-    /// is one of those.
+    /// Returns why this system cannot run `service`, a component of Microsoft's server editions, or
+    /// `None` if it can.
     pub fn lacks(self, service: &str) -> Option<String> {
         use HostProfile::*;
         match self {
@@ -164,39 +168,40 @@ impl std::fmt::Display for HostProfile {
     }
 }
 
-/// What the hosts of one entry of the file share.
+/// The settings shared by the hosts of one file entry.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupPlan {
-    /// The entry's name as written: `desk-{1..200}`.
+    /// The name of the entry as written, such as `desk-{1..200}`.
     pub template: String,
-    /// The name without its numbers, for legends: `desk`.
+    /// The name without its number range, for chart legends, such as `desk`.
     pub label: String,
-    /// The version they behave like.
+    /// The operating system that the hosts emulate.
     pub profile: HostProfile,
-    /// Their clocks.
+    /// The offset and drift of each host's clock.
     pub clock: ClockPlan,
-    /// Their processors.
+    /// The processing times and queue limits of each host's processor.
     pub cpu: CpuConfig,
-    /// Their disks.
+    /// The latencies and capacity of each host's disk.
     pub disk: DiskParams,
-    /// How long a restart takes from power-on to the first packet.
+    /// The time from power-on to the first packet.
     pub boot_takes: DurationRange,
-    /// Whether it is one host that is set up by itself, and explained by the protocol that wants it so.
+    /// Whether the group is a single, individually configured host, which the protocol that
+    /// requires this describes in `explain`.
     pub is_apart: bool,
-    /// Whether they are among the `clients`: a protocol says so of those who use its servers.
+    /// Whether the hosts belong to the set `clients`. A protocol sets this for the users of its
+    /// servers.
     pub are_clients: bool,
-    /// What is in their registries before the first boot, in this order.
+    /// The files imported into each host's registry before the first boot, in order.
     pub registry: Vec<RegistryFile>,
-    /// Services and programs that a scenario invents.
+    /// The services and programs that the scenario defines for these hosts.
     pub programs: Vec<ProgramSpec>,
 }
 
 impl GroupPlan {
-    /// From power-on to the first packet, unless the file says otherwise.
+    /// The default time from power-on to the first packet.
     pub const BOOT_TAKES: DurationRange = DurationRange::fixed(SimDuration::from_secs(30));
 
-    /// The processor of a host whose entry says nothing about it. Its room for waiting work is that of a
-    /// WINS server (Q154410).
+    /// The default processor. The queue limits are those of a WINS server (Q154410).
     pub const CPU: CpuConfig = CpuConfig {
         registration: SimDuration::from_millis(1),
         release: SimDuration::from_millis(1),
@@ -206,7 +211,7 @@ impl GroupPlan {
         queries_max: 25_000,
     };
 
-    /// What a server of this kind works on.
+    /// Returns the processor, disk and TCP parameters for a server in this group.
     pub fn hardware(&self) -> HardwareSpec {
         let tcp = match self.profile {
             HostProfile::W2k | HostProfile::W2k3 | HostProfile::Xp | HostProfile::Later(_) => {
@@ -218,76 +223,79 @@ impl GroupPlan {
     }
 }
 
-/// One host.
+/// The settings of a single host that it does not share with its group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HostPlan {
-    /// Its name in the scenario.
+    /// The name of the host in the scenario.
     pub name: String,
-    /// Its NetBIOS computer name without suffix, in capitals, 1 to 15 bytes; none if it is a router's.
+    /// The NetBIOS computer name: uppercase, 1 to 15 bytes, without a suffix. Empty if the host is
+    /// part of a router.
     pub computer: String,
-    /// The entry it comes from.
+    /// The group of the file entry that defines the host.
     pub group: GroupRef,
-    /// Where it stands.
+    /// The subnet of the primary adapter.
     pub subnet: SubnetId,
-    /// Its address there.
+    /// The address of the primary adapter.
     pub address: Ipv4Addr,
-    /// Its other adapters, such as one on the interconnect of a cluster.
+    /// Additional adapters, such as one on a cluster interconnect.
     pub interfaces: Vec<AdapterSpec>,
-    /// When it is switched on first.
+    /// When the host is first powered on.
     pub boot: Boot,
-    /// Whether a protocol's server works on its processor and disk.
+    /// Whether a protocol's server uses the host's processor and disk.
     pub has_server: bool,
-    /// Whether a protocol keeps something in its registry.
+    /// Whether a protocol stores data in the host's registry.
     pub needs_registry: bool,
 }
 
-/// When a host is switched on first.
+/// When a host is first powered on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Boot {
-    /// At a time drawn from `low` to `high`, both included.
+    /// At a time drawn from `low..=high`.
     Between {
-        /// The earliest.
+        /// The earliest boot time.
         low: SimTime,
-        /// The latest.
+        /// The latest boot time.
         high: SimTime,
     },
-    /// By this boot storm.
+    /// At a time chosen by the given boot storm workload.
     ByWorkload(WorkloadRef),
-    /// Not before a step switches it on.
+    /// Only when a step boots the host.
     Off,
 }
 
-/// A host's own clock.
+/// The error of a host's clock relative to true time.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClockPlan {
-    /// How far it is ahead of true time at the start, in nanoseconds: drawn from the first to the second.
+    /// The range (low, high) from which the initial offset is drawn, in nanoseconds. A positive
+    /// offset is ahead of true time.
     pub offset_ns: (i64, i64),
-    /// How much it gains, in parts per billion: drawn from the first to the second.
+    /// The range (low, high) from which the drift is drawn, in parts per billion. A positive drift
+    /// runs fast.
     pub drift_ppb: (i64, i64),
 }
 
 impl WorldPlan {
-    /// The host with this name.
+    /// Returns the host called `name`, if any.
     pub fn host(&self, name: &str) -> Option<HostRef> {
         self.hosts.iter().position(|h| h.name == name).map(|i| HostRef(i as u32))
     }
 
-    /// What a host is called.
+    /// Returns the name of `host` in the scenario.
     pub fn name_of(&self, host: HostRef) -> &str {
         &self.hosts[host.index()].name
     }
 
-    /// What a host shares with the others of its entry.
+    /// Returns the settings that `host` shares with the other hosts of its entry.
     pub fn group_of(&self, host: HostRef) -> &GroupPlan {
         &self.groups[self.hosts[host.index()].group.index()]
     }
 
-    /// Every host, in order.
+    /// Returns an iterator over all hosts, in order.
     pub fn host_refs(&self) -> impl Iterator<Item = HostRef> + use<> {
         (0..self.hosts.len() as u32).map(HostRef)
     }
 
-    /// The hosts of each group, after the first of them.
+    /// Returns an iterator over the groups, as (first host, all hosts of the group).
     pub fn by_group(&self) -> impl Iterator<Item = (HostRef, &[HostPlan])> {
         self.hosts.chunk_by(|a, b| a.group == b.group).scan(0, |next, hosts| {
             let first = std::mem::replace(next, *next + hosts.len() as u32);
@@ -295,44 +303,44 @@ impl WorldPlan {
         })
     }
 
-    /// What a protocol has planned for the group of a host.
+    /// Returns the protocol-specific data of type `T` for the group of `host`, if any.
     pub fn part_of_group<T: PlanPart>(&self, host: HostRef) -> Option<&T> {
         self.parts.of::<Option<T>>().get(self.hosts[host.index()].group.index())?.as_ref()
     }
 
-    /// Plans it.
+    /// Sets the protocol-specific data of type `T` for the group of `host`.
     pub fn set_part_of_group<T: PlanPart>(&mut self, host: HostRef, part: T) {
         let all = self.parts.of_mut();
         all.resize_with(self.groups.len(), || None);
         all[self.hosts[host.index()].group.index()] = Some(part);
     }
 
-    /// Whether a host has something installed, and so a registry.
+    /// Returns whether `host` has anything installed that requires a registry.
     pub fn has_registry(&self, host: HostRef) -> bool {
         let (own, group) = (&self.hosts[host.index()], self.group_of(host));
         let plain = group.registry.is_empty() && group.programs.is_empty();
         !plain || !own.interfaces.is_empty() || own.needs_registry
     }
 
-    /// How many hosts there are; what runs on a router is a part of that.
+    /// Returns the number of hosts, excluding those that are part of a router.
     pub fn host_count(&self) -> usize {
         self.hosts.iter().filter(|host| !host.computer.is_empty()).count()
     }
 }
 
 impl HostPlan {
-    /// All its adapters, the first one first: where each is connected, and its address there.
+    /// Returns the subnet and address of each adapter, starting with the primary one.
     pub fn adapters(&self) -> impl Iterator<Item = (SubnetId, Ipv4Addr)> {
         let more = self.interfaces.iter().map(|adapter| (adapter.subnet, adapter.address));
         std::iter::once((self.subnet, self.address)).chain(more)
     }
 
-    /// Its address on a subnet, if it stands there.
+    /// Returns the host's address on `subnet`, or `None` if it is not attached to it.
     pub fn address_on(&self, subnet: SubnetId) -> Option<Ipv4Addr> {
         self.adapters().find(|(on, _)| *on == subnet).map(|(_, address)| address)
     }
 
-    /// Whether one of its adapters has an address.
+    /// Returns whether any of the host's adapters has `address`.
     pub fn has(&self, address: Ipv4Addr) -> bool {
         self.adapters().any(|(_, own)| own == address)
     }

@@ -1,11 +1,13 @@
-//! Asking a name server or a node over real sockets, as a person at a terminal does.
+//! An interactive name service client that queries a name server or a node over real sockets.
 //!
-//! One request at a time: it is sent, repeated a few times, and the first answer that fits decides. A wait
-//! for acknowledgement (WACK) stretches the time by what it says, up to a limit, and nothing is repeated
-//! meanwhile (RFC 1002 4.2.16, 5.1.2.1). Answers of others, of other transactions and about other names are
-//! counted and otherwise ignored.
+//! One request is handled at a time. The request is retransmitted a few times, and the first
+//! matching response is the result. A wait for acknowledgement (WACK) extends the timeout by the
+//! time it specifies, up to a limit, and suspends retransmission (RFC 1002 4.2.16, 5.1.2.1).
+//! Responses from other hosts, for other transactions or about other names are counted and
+//! otherwise ignored.
 //!
-//! Promised: whatever comes back, an answer or an error within the time that the limits allow.
+//! Whatever the peer sends, the client returns a response or an error within the time that the
+//! limits allow.
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
@@ -23,81 +25,84 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The wait that a WACK may ask for, at most. Samba asks for 5 seconds and 4 for every address it must
-/// challenge: 105 for the 25 addresses a record can hold.
+/// Longest wait that a WACK may request. Samba requests 5 seconds plus 4 for every address it must
+/// challenge, which is 105 seconds for the 25 addresses that a record can hold.
 pub const WACK_MAX: Duration = Duration::from_secs(120);
-/// WACKs believed for one request. A server sends one; a peer that never ends must not hold us for ever.
+/// Maximum number of WACKs honored for one request. A server sends one; the limit keeps a peer from
+/// stalling the client forever.
 pub const WACKS_MAX: usize = 8;
-/// Datagrams looked at for one request. More than a flood of strangers' packets is not read.
+/// Maximum number of datagrams examined for one request. Bounds the work caused by a flood of
+/// unrelated packets.
 pub const DATAGRAMS_MAX: usize = 10_000;
 
-/// Where to ask, from where, how long and how often.
+/// The addresses, timeout and retry count for a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Asking {
-    /// The server or node.
+    /// The address of the name server or node.
     pub server: SocketAddrV4,
-    /// The local address and port; unspecified and 0 leave the choice to the system.
+    /// The local address and port. With an unspecified address or port 0, the operating system
+    /// chooses.
     pub from: SocketAddrV4,
-    /// How long one try waits: not zero.
+    /// The timeout of each attempt. Must not be zero.
     pub timeout: SimDuration,
-    /// How often the request is sent: at least once.
+    /// The maximum number of transmissions; at least one is made.
     pub tries: u32,
 }
 
-/// What is asked.
+/// A name service request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
-    /// Who holds this name?
+    /// Looks up the addresses that hold the name.
     Query,
-    /// I hold this name, at this address.
+    /// Registers the name for an address.
     Register {
-        /// The address registered.
+        /// The address to register.
         address: Ipv4Addr,
-        /// Group bit and node type.
+        /// The group bit and node type.
         flags: NbFlags,
-        /// Which of the three opcodes says it.
+        /// Selects one of the three registration opcodes.
         kind: RegisterKind,
-        /// Seconds the claimant offers; the server decides.
+        /// The requested time to live in seconds. The server decides the actual value.
         ttl: u32,
     },
-    /// I give this name up.
+    /// Releases the name.
     Release {
-        /// The address registered, `None` for the one the request is sent from.
+        /// The registered address, or `None` for the request's source address.
         address: Option<Ipv4Addr>,
-        /// Group bit and node type.
+        /// The group bit and node type.
         flags: NbFlags,
     },
-    /// Which names have you (RFC 1002 4.2.17)?
+    /// Requests the node's name table (RFC 1002 4.2.17).
     Status,
 }
 
-/// How a claim is made.
+/// The kind of registration request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RegisterKind {
-    /// Opcode 5.
+    /// An ordinary registration (opcode 5).
     Plain,
-    /// Opcode 8: the claim made before is renewed.
+    /// A refresh of an earlier registration (opcode 8).
     Refresh,
-    /// Opcode 15: one address of several (MS-NBTE 2.2.2).
+    /// A registration of one of several addresses (opcode 15, MS-NBTE 2.2.2).
     Multihomed,
 }
 
-/// What came back.
+/// The response to a [`Request`], with details of the exchange.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reply {
-    /// The code; [`Rcode::Ok`] is the positive answer.
+    /// The response code; [`Rcode::Ok`] for a positive response.
     pub rcode: Rcode,
-    /// Seconds, as the answer says.
+    /// The time to live in the response, in seconds.
     pub ttl: u32,
-    /// The address entries of the answer.
+    /// The address entries in the response.
     pub entries: Vec<NbEntry>,
     /// The node's names and statistics, in answers to [`Request::Status`].
     pub status: Option<Status>,
-    /// The waits asked for before the answer, in seconds.
+    /// The wait requested by each WACK before the response, in seconds.
     pub wacks: Vec<u32>,
-    /// How often the request was sent.
+    /// The number of times the request was sent.
     pub tries: u32,
-    /// From the first sending to the answer.
+    /// The time from the first transmission to the response.
     pub elapsed: SimDuration,
     /// The local address that was used.
     pub local: Ipv4Addr,
@@ -106,22 +111,22 @@ pub struct Reply {
 /// A node's name table.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Status {
-    /// Its names in its order.
+    /// The node's names, in the order in which the node listed them.
     pub names: Vec<NodeStatusName>,
-    /// Hardware address and counters, unless the answer was cut off before them.
+    /// The hardware address and counters, or `None` if the response was truncated before them.
     pub statistics: Option<NodeStatistics>,
 }
 
-/// Why a server gave nothing, in words that say how to proceed.
+/// An error from a request to a server. The message tells the user how to proceed.
 #[derive(Debug, Error)]
 pub enum AskError {
     /// The local address or port cannot be used.
     #[error("{0}")]
     Local(String),
-    /// What was to be pulled is not there.
+    /// The data to be pulled does not exist.
     #[error("{0}")]
     NotThere(String),
-    /// No answer came, or none that can be believed or kept.
+    /// No response arrived, or the response was invalid or could not be stored.
     #[error("{0}")]
     Failed(String),
 }
@@ -137,10 +142,12 @@ fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
     }
 }
 
-/// Asks once, with repetitions.
+/// Sends `request` and waits for the response, retransmitting on timeout.
 ///
 /// # Errors
-/// See [`AskError`]. A negative answer is a [`Reply`].
+///
+/// Returns [`AskError::Local`] if the local address cannot be bound, and [`AskError::Failed`] if
+/// sending fails or no valid response arrives. A negative response is a [`Reply`], not an error.
 pub fn ask(
     asking: &Asking,
     request: &Request,
@@ -154,7 +161,7 @@ pub fn ask(
     })?;
     let failed = |error: io::Error| {
         AskError::Failed(match (error.kind(), server.ip(), server.port()) {
-            // The machine is there, the service is not.
+            // The host is reachable, but the service is not running.
             (ErrorKind::ConnectionRefused, ip, port) => format!(
                 "nobody listens on UDP port {port} of {ip}: is the server running, and on this address? \
                  (--port asks another port)"
@@ -162,7 +169,7 @@ pub fn ask(
             _ => format!("cannot send to {server}: {error}"),
         })
     };
-    // Connected, so that the system keeps strangers out and says when nobody listens.
+    // Connect the socket so that the OS filters out other senders and reports a closed port.
     socket.connect(server).map_err(failed)?;
     let local = match socket.local_addr().map_err(failed)?.ip() {
         std::net::IpAddr::V4(local) => local,
@@ -182,7 +189,7 @@ pub fn ask(
     Err(AskError::Failed(format!("no answer from {server} to {requests}: {}", so_far.advice())))
 }
 
-/// One request.
+/// The state of one request.
 struct Talk<'a> {
     id: u16,
     request: &'a Request,
@@ -193,14 +200,14 @@ struct Talk<'a> {
     start: Instant,
 }
 
-/// How often it was sent, and what came and was no answer.
+/// The number of transmissions so far, and what has arrived other than the response.
 #[derive(Default)]
 struct Meanwhile {
     tries: u32,
     datagrams: usize,
-    /// The waits asked for, in seconds.
+    /// The wait requested by each WACK, in seconds.
     wacks: Vec<u32>,
-    /// Of datagrams that are no name service message, the last one's flaw.
+    /// The decoding error of the most recent malformed datagram.
     malformed: Option<DecodeError>,
 }
 
@@ -218,7 +225,7 @@ impl Meanwhile {
 }
 
 impl Talk<'_> {
-    /// The bytes of a request.
+    /// Encodes the request.
     fn compose(&self) -> Vec<u8> {
         let Talk { id, request, name, scope, local, .. } = *self;
         let mut bytes = Vec::new();
@@ -251,7 +258,8 @@ impl Talk<'_> {
         bytes
     }
 
-    /// Waits for the answer so long, or longer if a WACK says so.
+    /// Waits up to `timeout` for the response, or longer if a WACK requests it. Returns `None` if
+    /// no response arrives.
     fn wait(&self, timeout: SimDuration, so_far: &mut Meanwhile) -> io::Result<Option<Reply>> {
         let mut end = Instant::now() + duration(timeout);
         let mut buffer = [0; 65_536];
@@ -289,16 +297,18 @@ impl Talk<'_> {
     }
 
     fn is_meant(&self, packet: &NamePacket<'_>) -> bool {
-        // A refusal may name nothing at all; what it names must be ours.
+        // A negative response may omit the name, but a name that is present must match.
         let bare = packet.name().is_none() && packet.trailing.is_empty();
         let about = bare || packet.is_about(self.name, self.scope);
         packet.id == self.id && packet.flags.is_response() && about
     }
 
-    /// What a response says, if it is of the kind that answers the request.
+    /// Converts `packet` to a reply, or returns `None` if it is not a valid response to this kind
+    /// of request.
     fn reply(&self, packet: &NamePacket<'_>, so_far: &Meanwhile) -> Option<Reply> {
         let (opcode, record) = (packet.opcode(), packet.answer.as_ref());
-        // Refreshes are answered as registrations, by some with the opcode of the request.
+        // A refresh is answered like a registration, although some servers echo the request's
+        // opcode.
         let fits = match self.request {
             Request::Query | Request::Status => opcode == Opcode::Query,
             Request::Register { .. } => matches!(
@@ -339,7 +349,7 @@ impl Talk<'_> {
     }
 }
 
-/// A code by the name that RFC 1002 gives it, and what it means (4.2.6, 4.2.11, 4.2.14).
+/// Returns the RFC 1002 name of a response code and its meaning (4.2.6, 4.2.11, 4.2.14).
 pub fn rcode_words(rcode: Rcode) -> (&'static str, &'static str) {
     match rcode {
         Rcode::Ok => ("OK", "the answer is yes"),
@@ -354,7 +364,7 @@ pub fn rcode_words(rcode: Rcode) -> (&'static str, &'static str) {
     }
 }
 
-/// The node type as one letter.
+/// Returns the letter that denotes a node type.
 pub fn node_letter(node_type: NodeType) -> char {
     match node_type {
         NodeType::B => 'B',
@@ -368,7 +378,7 @@ pub(super) fn duration(length: SimDuration) -> Duration {
     Duration::from_nanos(length.nanos())
 }
 
-/// How long it is until then, unless the time is up.
+/// Returns the time remaining until `end`, or `None` if it has passed.
 pub(super) fn left_until(end: Instant) -> Option<Duration> {
     end.checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
 }

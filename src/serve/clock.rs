@@ -1,23 +1,23 @@
-//! The machine's clocks as the machines' time.
+//! Converts the system clocks to the time that the state machines use.
 //!
-//! Time runs from the start of the program and never jumps; wall time is nanoseconds since 1970 and follows
-//! the machine's clock, in steps: small differences are left alone, so that a recording needs to note
-//! only real changes.
+//! Monotonic time counts from program start and never jumps. Wall time is in nanoseconds since 1970
+//! and follows the system clock in steps. Small differences are ignored, so that a recording needs
+//! to store only real changes.
 
 #![expect(clippy::disallowed_types, reason = "the edge where wall time comes in")]
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use winstorm_base::{Now, SimTime, WallTime};
 
-/// Differences between the two clocks below this are not followed: a slewed clock would otherwise change
-/// the wall time of every input.
+/// Drift between the two clocks below this value is ignored. Otherwise a slewed clock would change
+/// the wall-time offset of every input.
 const TOLERANCE_NS: u64 = 1_000_000;
 
-/// Both clocks.
+/// A source of monotonic time and wall time.
 #[derive(Debug)]
 pub(super) struct RealClock {
     started: Instant,
-    /// Wall time of the start, as reckoned now.
+    /// The current estimate of the wall time at startup.
     epoch_ns: u64,
 }
 
@@ -28,7 +28,7 @@ impl RealClock {
         clock
     }
 
-    /// Both times now.
+    /// Returns the current monotonic time and wall time.
     pub(super) fn now(&mut self) -> Now {
         let time = u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX);
         let WallTime(wall) = time_of_day();
@@ -40,7 +40,7 @@ impl RealClock {
     }
 }
 
-/// What the machine's clock says.
+/// Returns the current time of the system clock.
 pub fn time_of_day() -> WallTime {
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     WallTime(u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX))

@@ -1,9 +1,12 @@
-//! The database's own thread: it writes one group of changes at a time while the next one gathers.
+//! The database thread, which writes one batch of changes while the next one accumulates (group
+//! commit).
 //!
-//! A group is the server's own list of store operations, filled and emptied without allocating: two lists
-//! go back and forth. A commit that fails is reported, and no further one is tried. When the journal has
-//! grown long, its changes move into the database on a third thread, while commits go on; which commit
-//! that began after is reported, because it decides which bytes the database's file ends up with.
+//! A batch is the server's own list of store operations. Two lists are passed back and forth, so no
+//! allocation is needed. A failed commit is reported, and no further commit is attempted.
+//!
+//! When the journal has grown long, a third thread checkpoints it into the database while commits
+//! continue. The commit after which the checkpoint began is reported, because it determines the
+//! final bytes of the database file.
 
 use super::restore::sync_names;
 use super::store_file::{StoreFile, backup_part};
@@ -16,62 +19,65 @@ use std::thread::{Builder, JoinHandle};
 use winstorm_base::Outbox;
 use winstorm_netbios::wins::{Backup, StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
 
-/// Store operations of one commit, with their bytes.
+/// The store operations of one commit, with their data.
 pub(super) type CommitBatch = Outbox<WinsOutput>;
 
-/// What one commit came to; whether it was followed by the beginning of a checkpoint.
+/// The result of a commit. The value is `true` if a checkpoint began after the commit.
 pub(super) type CommitOutcome = Result<bool, StoreError>;
 
-/// Operations that may be committed while a checkpoint runs: their changes stay in memory until the next
-/// one. A disk that cannot keep up slows the server down here.
+/// Maximum number of operations committed while a checkpoint runs; their changes stay in memory
+/// until the next checkpoint. At the limit, commits wait, so a slow disk slows the server down.
 const OPERATIONS_MAX: usize = 2_000_000;
 
-/// What the thread is asked for.
+/// A request to the database thread.
 #[derive(Debug)]
 enum Order {
     Commit(CommitBatch),
-    /// Copy what is committed into this file.
+    /// Copies the committed state to the given file.
     Backup(PathBuf),
 }
 
-/// What one backup came to: how many records are in it.
+/// The result of a backup: the number of records written, or an error message.
 pub(super) type BackedUp = Result<usize, String>;
 
-/// The thread, and the groups on their way.
+/// A handle to the database thread and the batches in flight.
 #[derive(Debug)]
 pub(super) struct Committer {
     work: SyncSender<Order>,
     done: Receiver<(CommitBatch, CommitOutcome)>,
     backed_up: Receiver<BackedUp>,
-    /// Backups that were asked for and have not been told of.
+    /// The number of requested backups whose results have not been collected.
     backups: usize,
     thread: JoinHandle<Result<(), StoreError>>,
-    /// Gathers the next commit.
+    /// The batch that accumulates changes for the next commit.
     gathering: CommitBatch,
-    /// Empty, to be filled next.
+    /// An empty batch to be filled next.
     spare: Option<CommitBatch>,
 }
 
-/// The thread's half.
+/// The state owned by the database thread.
 #[derive(Debug)]
 struct StoreThread {
     store: WinsStore,
     moving: Option<Receiver<(StoreCheckpoint, Result<(), StoreError>)>>,
     /// Operations committed since the checkpoint began.
     operations: usize,
-    /// The backup begun last: the next one waits for it, since both are written beside the same place.
+    /// The most recently started backup. The next backup waits for it, because both use the same
+    /// temporary file.
     copying: Option<JoinHandle<()>>,
 }
 
 impl Committer {
-    /// Starts the thread. `waker` is called after each commit.
+    /// Starts the database thread. `waker` is woken after each commit.
     ///
     /// # Errors
-    /// The machine starts no more threads.
+    ///
+    /// Returns an error if the thread cannot be spawned.
     pub(super) fn start(store: WinsStore, waker: Arc<Waker>) -> io::Result<Committer> {
         let (work, orders) = sync_channel(2);
         let (report, done) = sync_channel(1);
-        // Two at most: one that runs when the service stops, and the last.
+        // At most two results are outstanding: a backup that is running when the service stops, and
+        // the final one.
         let (told, backed_up) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
             let mut writer = StoreThread { store, moving: None, operations: 0, copying: None };
@@ -84,7 +90,7 @@ impl Committer {
                         if report.send((group, outcome)).is_err() {
                             break;
                         }
-                        // A loop that cannot be woken finds the report at its next deadline.
+                        // If waking fails, the event loop finds the result at its next deadline.
                         let _ = waker.wake();
                     }
                 }
@@ -101,29 +107,34 @@ impl Committer {
         self.gathering.push(WinsOutput::Store(op));
     }
 
-    /// Hands the gathered changes over. Only when no commit is under way.
+    /// Sends the accumulated changes to the database thread. Must not be called while a commit is
+    /// in progress.
     pub(super) fn begin(&mut self) {
         let next = self.spare.take().unwrap_or_default();
         let group = std::mem::replace(&mut self.gathering, next);
-        // Never full: the caller waits for the report before it hands over again.
+        // The channel is never full, because the caller waits for the result before starting
+        // another commit.
         let _ = self.work.try_send(Order::Commit(group));
     }
 
-    /// Asks for a copy of everything committed so far. False when one cannot be begun now.
+    /// Requests a backup of everything committed so far. Returns `false` if a backup cannot be
+    /// started now.
     pub(super) fn back_up(&mut self, path: PathBuf) -> bool {
         let begun = self.work.try_send(Order::Backup(path)).is_ok();
         self.backups += usize::from(begun);
         begun
     }
 
-    /// What the next backup came to, if it has ended; waits for it if asked to, and if there is one.
+    /// Returns the result of the next finished backup, if any. If `wait` is set and a backup is
+    /// pending, blocks until it finishes.
     pub(super) fn backed_up(&mut self, wait: bool) -> Option<BackedUp> {
         let made = receive(&self.backed_up, wait && self.backups > 0).and_then(Result::ok);
         self.backups -= usize::from(made.is_some());
         made
     }
 
-    /// The outcome of the commit under way, if it is there; waits for it if asked to.
+    /// Returns the outcome of the commit in progress, or `None` if it has not finished. Blocks if
+    /// `wait` is set.
     pub(super) fn finished(&mut self, wait: bool) -> Option<CommitOutcome> {
         Some(receive(&self.done, wait)?.and_then(|(group, outcome)| {
             self.spare = Some(group);
@@ -131,10 +142,13 @@ impl Committer {
         }))
     }
 
-    /// Ends the thread and closes the database: its file is then complete by itself.
+    /// Stops the thread and closes the database, leaving a file that is complete without its
+    /// journal.
     ///
     /// # Errors
-    /// The disk is full or failed; nothing that was durable is lost.
+    ///
+    /// Returns an error if the disk is full or has failed. Data that was already durable is not
+    /// lost.
     pub(super) fn close(self) -> Result<(), StoreError> {
         drop(self.work);
         self.thread.join().unwrap_or_else(|_| Err(gone()))
@@ -163,7 +177,7 @@ impl StoreThread {
         Ok(true)
     }
 
-    /// Begins a copy, which a thread of its own writes.
+    /// Starts a backup on a separate thread.
     fn backup(&mut self, path: PathBuf, told: Sender<BackedUp>, waker: Arc<Waker>) {
         let tell = told.clone();
         let begun = self.store.begin_backup().map_err(|error| error.to_string());
@@ -182,7 +196,7 @@ impl StoreThread {
         }
     }
 
-    /// Takes note of a checkpoint that is done, waiting for it if need be.
+    /// Completes the running checkpoint if it has finished. Blocks until then if `wait` is set.
     fn settle(&mut self, wait: bool) -> Result<(), StoreError> {
         let Some(moving) = &self.moving else { return Ok(()) };
         let Some(received) = receive(moving, wait) else { return Ok(()) };
@@ -199,8 +213,8 @@ impl StoreThread {
     }
 }
 
-/// Makes sure that a backup can be written in this place: the first one may be due in a day, and nobody would
-/// miss it until it is needed.
+/// Checks that a backup can be written to `path`. The first backup may not be due for a day, and a
+/// failure would go unnoticed until the backup is needed.
 pub(super) fn try_backup_place(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Err(io::ErrorKind::IsADirectory.into());
@@ -210,7 +224,7 @@ pub(super) fn try_backup_place(path: &Path) -> io::Result<()> {
     std::fs::remove_file(beside)
 }
 
-/// Writes a copy beside its place and moves it there when it is complete.
+/// Writes a backup to a temporary file next to `path`, then renames it to `path`.
 fn write_backup(backup: Backup, path: &Path) -> BackedUp {
     let beside = backup_part(path);
     let written = StoreFile::replace(&beside)
@@ -226,7 +240,8 @@ fn gone() -> StoreError {
     StoreError::Io("the thread that writes it has ended".into())
 }
 
-/// What another thread tells; `None` if it has not yet, and is not waited for.
+/// Receives a message from another thread. Returns `None` if there is none yet and `wait` is not
+/// set.
 fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
     match if wait { from.recv().map_err(Into::into) } else { from.try_recv() } {
         Err(TryRecvError::Empty) => None,
@@ -258,7 +273,7 @@ mod tests {
         let poll = Poll::new().expect("an event queue");
         let waker = Waker::new(poll.registry(), Token(0)).expect("a waker");
         let mut committer = Committer::start(store, Arc::new(waker)).expect("a thread");
-        // The service stops while a copy is being made.
+        // The service stops while a backup is being written.
         let copy = folder.path().join("copy");
         assert!(committer.back_up(copy.clone()) && committer.back_up(copy.clone()));
         assert_eq!(

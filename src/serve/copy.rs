@@ -1,4 +1,4 @@
-//! Another server's database, pulled into a file of ours.
+//! Pulls another server's database into a local database file.
 
 use super::ask::AskError;
 use super::clock::time_of_day;
@@ -16,25 +16,29 @@ use winstorm_netbios::wins::{
 };
 use winstorm_netbios::wire::replication::{OwnerRecord, ReplicaRecord};
 
-/// Changes between two commits of the store.
+/// Number of changes between two commits of the store.
 const COMMIT_EVERY: usize = 20_000;
 
-/// What a copy holds.
+/// A summary of a copied database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DatabaseCopy {
     /// The server's owner-version map.
     pub map: Vec<OwnerRecord>,
-    /// All records, tombstones too.
+    /// The number of records, including tombstones.
     pub records: u64,
-    /// The static ones among them.
+    /// The number of static records.
     pub statics: u64,
 }
 
-/// Pulls map and records into a database that no server has claimed, as replicas under `profile`. It takes
-/// the place of `path` once it is whole and durable: however this ends, no half copy is there.
+/// Pulls the owner-version map and the records into a new database that no server has claimed,
+/// storing them as replicas according to `profile`.
+///
+/// The copy replaces `path` only once it is complete and durable, so a partial copy is never left
+/// there.
 ///
 /// # Errors
-/// The pull fails, `accept` refuses it, or the file cannot be written.
+///
+/// Returns an error if the pull fails, `accept` rejects the copy, or the file cannot be written.
 pub fn copy_database(
     pulling: Pulling,
     path: &Path,
@@ -72,14 +76,15 @@ fn fill(
         }
         Ok(())
     })?;
-    // The maximum of an owner that was left out would keep its records from ever being pulled.
+    // Storing the highest version of a skipped owner would prevent its records from ever being
+    // pulled.
     for known in map.iter().filter(|it| pulling.owner.is_none_or(|only| only == it.owner)) {
         let (owner, version) = (Owner(known.owner), VersionId(known.version_max));
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
     let own = map.iter().find(|it| it.owner == *pulling.server.ip());
     if own.is_none() {
-        // A server without records of its own is still to be recognised in its copy.
+        // A server that owns no records must still be identifiable in its copy.
         let (owner, version) = (Owner(*pulling.server.ip()), VersionId::ZERO);
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
@@ -98,7 +103,8 @@ pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {
     store.apply(&StoreOp::Put { record }, &out);
 }
 
-/// The old server went on after `seen`, nobody knows how far: who takes its place must begin far above.
+/// Reserves versions far above `seen`. The old server may have issued any number of versions after
+/// `seen`, and its successor must not reuse them.
 pub(super) fn reserve_above(store: &mut WinsStore, seen: VersionId) {
     let upto = VersionId(seen.0.saturating_add(VERSION_JUMP));
     store.apply(&StoreOp::ReserveVersions { upto }, &Outbox::default());

@@ -1,71 +1,67 @@
-//! What a live server counts, and the line that shows it.
+//! The counters of a live server.
 
 use winstorm_netbios::wins::{Observation, RequestKind};
 
-/// Requests of one kind.
+/// Outcome counts for one kind of request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Requests {
-    /// Answered with yes.
+    /// Requests that received a positive response.
     pub ok: u64,
-    /// Answered with no.
+    /// Requests that received a negative response.
     pub failed: u64,
-    /// Let fall; the client repeats them.
+    /// Requests that were dropped; the client retransmits them.
     pub dropped: u64,
 }
 
-/// Everything counted since the start.
+/// All counters, cumulative since startup.
 #[derive(Clone, Debug, Default)]
 pub struct LiveCounters {
-    /// Registrations.
     pub registrations: Requests,
-    /// Refreshes.
     pub refreshes: Requests,
-    /// Releases.
     pub releases: Requests,
-    /// Queries.
     pub queries: Requests,
-    /// Requests about the host's own names that the host answered.
+    /// Requests for the host's own names that the host answered.
     pub host_answers: u64,
-    /// Claims to the host's own names that were refused.
+    /// Attempts to register the host's own names that were rejected.
     pub defended: u64,
-    /// Registrations answered early.
+    /// Registrations answered early by burst handling.
     pub burst: u64,
-    /// Challenges begun, and how many found the holder alive.
+    /// Challenges started.
     pub challenges: u64,
-    /// See `challenges`.
+    /// Challenges that found the holder alive.
     pub challenges_held: u64,
-    /// Replicas that met a stored record.
+    /// Replicas that conflicted with a stored record.
     pub conflicts: u64,
     /// Replicas stored.
     pub replicas: u64,
-    /// Records made, released, made tombstones and deleted by scavenging.
+    /// Records released, tombstoned or deleted by scavenging.
     pub scavenged: u64,
-    /// Datagrams received, sent, and sent in vain.
+    /// Datagrams received.
     pub received: u64,
-    /// See `received`.
+    /// Datagrams sent.
     pub sent: u64,
-    /// See `received`.
+    /// Datagrams that could not be sent.
     pub send_failures: u64,
-    /// Datagrams that are no name service packets.
+    /// Datagrams that were not valid name service packets.
     pub malformed: u64,
-    /// Datagrams refused because their source sent too many.
+    /// Datagrams dropped because their source exceeded the rate limit.
     pub flood_drops: u64,
-    /// Streams accepted, opened, turned away, and given up because the peer stalled.
+    /// Incoming connections accepted.
     pub accepted: u64,
-    /// See `accepted`.
+    /// Outgoing connections opened.
     pub opened: u64,
-    /// See `accepted`.
+    /// Incoming connections rejected.
     pub turned_away: u64,
-    /// See `accepted`.
+    /// Connections closed because the peer stalled.
     pub stalled: u64,
-    /// Commits.
+    /// Completed database commits.
     pub commits: u64,
-    /// Changes that the program given with `--on-change` was not told.
+    /// Changes that were not passed to the `--on-change` program.
     pub hooks_lost: u64,
 }
 
 impl LiveCounters {
-    /// Counts what the server observed.
+    /// Updates the counters for one observation of the server.
     pub fn observe(&mut self, observation: &Observation) {
         match *observation {
             Observation::Answered { request, positive: true, .. } => self.of(request).ok += 1,

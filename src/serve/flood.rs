@@ -1,20 +1,23 @@
-//! How much one address may ask: a token bucket per source, in a table of fixed size.
+//! Per-address rate limiting: a token bucket for each source, in a table of fixed size.
 //!
-//! The table is set-associative: an address has a few places, and a new one takes the place that was
-//! unused longest, so that a flood from many addresses costs no memory. What falls out of the table starts
-//! again with a full bucket, which lets a little more through, never less.
+//! The table is set-associative. An address maps to a few slots, and a new address evicts the least
+//! recently used one, so a flood from many addresses needs no extra memory. An evicted source
+//! starts again with a full bucket, so the limiter may admit slightly too much but never too
+//! little.
 
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, hash_bytes};
 
-/// Sources remembered: more than a server of this kind has clients in any second.
+/// Number of sources tracked. This exceeds the number of clients that a WINS server sees in any one
+/// second.
 const SOURCES_MAX: usize = 4096;
-/// Places an address may take.
+/// Number of slots that an address can occupy.
 const WAYS: usize = 4;
-/// Requests a second from one address. A site's router that hides a thousand hosts stays far below.
+/// Default limit in requests per second per address. A site router that hides a thousand hosts
+/// behind one address stays far below it.
 pub const RATE: u32 = 10_000;
 
-/// One source.
+/// The token bucket of one source address.
 #[derive(Copy, Clone, Debug, Default)]
 struct Bucket {
     address: u32,
@@ -22,7 +25,7 @@ struct Bucket {
     last: SimTime,
 }
 
-/// The limiter.
+/// A per-address request rate limiter.
 #[derive(Debug)]
 pub(super) struct FloodGate {
     rate: u32,
@@ -31,14 +34,15 @@ pub(super) struct FloodGate {
 }
 
 impl FloodGate {
-    /// Lets `rate` requests a second through from each address, twice as many at once. Zero lets
-    /// everything through. Programs on this machine are limited only when `loopback_too`.
+    /// Creates a limiter that admits `rate` requests per second from each address, in bursts of up
+    /// to twice that number. A rate of zero admits everything. Loopback addresses are limited only
+    /// if `loopback_too` is set.
     pub(super) fn new(rate: u32, loopback_too: bool) -> FloodGate {
         let size = if rate == 0 { 0 } else { SOURCES_MAX };
         FloodGate { rate, buckets: vec![Bucket::default(); size], loopback_too }
     }
 
-    /// Whether a request from this address may be looked at now.
+    /// Returns `true` if a request from `from` may be processed now, and consumes a token.
     pub(super) fn admits(&mut self, from: Ipv4Addr, now: SimTime) -> bool {
         if self.rate == 0 || (from.is_loopback() && !self.loopback_too) {
             return true;
@@ -56,7 +60,7 @@ impl FloodGate {
         admitted
     }
 
-    /// The address's bucket, made if need be.
+    /// Returns the bucket for `from`, creating it if necessary.
     fn bucket(&mut self, from: Ipv4Addr, now: SimTime, full: u32) -> &mut Bucket {
         let address = from.to_bits();
         let sets = self.buckets.len() / WAYS;

@@ -1,13 +1,16 @@
-//! `--on-change`: a program run for every name added, refreshed or deleted, as Samba's `wins hook` is
-//! (smb.conf(5)).
+//! Implements `--on-change`, which runs a program for every name that is added, refreshed or
+//! deleted, like Samba's `wins hook` (smb.conf(5)).
 //!
 //! ```text
 //! PROGRAM add|refresh|delete NAME TYPE TTL ADDRESS..
 //! ```
-//! The type is two hexadecimal digits, the time to live seconds (0 for static names and for names that are
-//! gone). Names with anything but letters, digits, `-`, `_` and `.` are left out: programs like these are
-//! often shell scripts. One program runs at a time, in the order of the changes, on a thread of its own;
-//! the server never waits for it. What no longer fits into the queue is counted and lost.
+//!
+//! `TYPE` is two hexadecimal digits. `TTL` is in seconds, and is 0 for static and deleted names.
+//! Names that contain anything but letters, digits, `-`, `_` and `.` are skipped, because such
+//! programs are often shell scripts.
+//!
+//! A dedicated thread runs one instance at a time, in the order of the changes; the server never
+//! waits for it. Changes that do not fit into the queue are counted and dropped.
 
 use super::platform::is_executable;
 use std::io;
@@ -21,23 +24,24 @@ use winstorm_netbios::nameserver::Turned;
 use winstorm_netbios::wins::{NameRecord, RecordState};
 use winstorm_wire::NetbiosName;
 
-/// Changes that wait for the program.
+/// Maximum number of changes waiting for the program.
 const QUEUE_MAX: usize = 4096;
-/// How long the program may take.
+/// Maximum run time of the program.
 const TIME_MAX: Duration = Duration::from_secs(10);
-/// How long a stopping server waits for changes that still wait.
+/// Maximum time for which a stopping server waits for queued changes.
 const STOP_MAX: Duration = Duration::from_secs(3);
-/// The first look whether a program has ended; each further one waits twice as long, up to the second.
+/// Initial interval for polling whether the program has exited. The interval doubles up to
+/// `LAST_LOOK`.
 const FIRST_LOOK: Duration = Duration::from_micros(500);
 const LAST_LOOK: Duration = Duration::from_millis(20);
 
-/// What the program is told.
+/// The arguments of one invocation of the program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct HookCall {
     arguments: Vec<String>,
 }
 
-/// The thread that runs the program.
+/// A handle to the thread that runs the program.
 #[derive(Debug)]
 pub(super) struct Hook {
     queue: SyncSender<HookCall>,
@@ -45,10 +49,12 @@ pub(super) struct Hook {
 }
 
 impl Hook {
-    /// Starts the thread.
+    /// Starts the hook thread.
     ///
     /// # Errors
-    /// The program is not there, or the machine starts no more threads.
+    ///
+    /// Returns an error if the program does not exist or is not executable, or if the thread cannot
+    /// be spawned.
     pub(super) fn start(program: &Path) -> io::Result<Hook> {
         if !program.is_file() {
             return Err(io::Error::new(io::ErrorKind::NotFound, "no such program"));
@@ -69,12 +75,12 @@ impl Hook {
         Ok(Hook { queue, ended })
     }
 
-    /// Queues a change; false when it is lost.
+    /// Queues a change. Returns `false` if the change was dropped.
     pub(super) fn tell(&self, change: HookCall) -> bool {
         self.queue.try_send(change).is_ok()
     }
 
-    /// Waits a little for what is queued.
+    /// Waits up to `STOP_MAX` for the queued changes to be processed.
     pub(super) fn finish(self) {
         drop(self.queue);
         let _ = self.ended.recv_timeout(STOP_MAX);
@@ -82,7 +88,8 @@ impl Hook {
 }
 
 impl HookCall {
-    /// A record was stored, after its state turned so; `None` when nobody needs to know.
+    /// Returns the invocation for a record stored with the state transition `turned`, or `None` if
+    /// the program should not run.
     pub(super) fn stored(
         record: &NameRecord,
         turned: Option<Turned>,
@@ -107,7 +114,8 @@ impl HookCall {
         Some(HookCall { arguments })
     }
 
-    /// A record that was held is gone.
+    /// Returns the invocation for a deleted record, or `None` if the record was not active or its
+    /// name is unsafe.
     pub(super) fn deleted(name: &NetbiosName, turned: Option<Turned>) -> Option<HookCall> {
         let (before, _) = turned?;
         if before != Some(RecordState::Active) {
@@ -122,16 +130,16 @@ fn words(operation: &str, base: &str, name: &NetbiosName, ttl: u64) -> Vec<Strin
     vec![operation.to_string(), base.to_string(), suffix, ttl.to_string()]
 }
 
-/// The name without padding, if it is safe in a shell's hands.
+/// Returns the name without padding, or `None` if it is not safe to pass to a shell script.
 fn safe_name(name: &NetbiosName) -> Option<&str> {
     let base = name.base();
     let safe = |b: &u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.');
-    // A leading hyphen would be taken for an option.
+    // A leading hyphen would be interpreted as an option.
     let fits = !base.is_empty() && base.iter().all(safe) && base[0] != b'-';
     std::str::from_utf8(base).ok().filter(|_| fits)
 }
 
-/// Runs the program once and sees its end.
+/// Runs the program once and waits for it to exit.
 fn run(program: &PathBuf, change: &HookCall) {
     let mut command = Command::new(program);
     command.args(&change.arguments);

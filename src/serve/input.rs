@@ -1,9 +1,9 @@
-//! The served host: what can happen to it, as a recording keeps it.
+//! The inputs of the served host, in the form in which a recording stores them.
 //!
-//! The live loop and a replay drive the same [`NameHost`] with the same inputs, so a recording reproduces its
-//! answers and its database; scenarios run that very object too.
+//! The event loop and a replay drive the same [`NameHost`] with the same inputs, so a recording
+//! reproduces the host's responses and its database. Scenarios run the same type.
 //!
-//! Not done: broadcasts, which a server bound to one address does not get.
+//! Broadcasts are not handled, because a server bound to one address does not receive them.
 
 use super::settings::Settings;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -17,20 +17,20 @@ use winstorm_netbios::wins::{
 use winstorm_wire::NameError;
 use winstorm_wire::name_service::NodeType;
 
-/// What can happen to a served host.
+/// An input to the served host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum HostInput<'a> {
     /// The service starts.
     Start,
-    /// The host registers its own names. Before the first reserve of versions is durable it could not.
+    /// The host registers its own names. This requires the first version reservation to be durable.
     Boot,
-    /// The service stops in an orderly way.
+    /// The service stops gracefully.
     Stop,
-    /// A datagram came to the name service's port.
+    /// A datagram arrived on the name service port.
     Datagram {
-        /// Its source.
+        /// The source address and port.
         from: SocketAddrV4,
-        /// Its payload.
+        /// The UDP payload.
         bytes: &'a [u8],
     },
     /// A peer connected to the replication port.
@@ -40,57 +40,46 @@ pub enum HostInput<'a> {
         /// The peer's address.
         peer: Ipv4Addr,
     },
-    /// A stream the host opened is connected.
-    StreamConnected {
-        /// Which.
-        stream: StreamId,
-    },
-    /// A stream the host opened could not be connected.
-    StreamRefused {
-        /// Which.
-        stream: StreamId,
-    },
+    /// An outgoing stream was established.
+    StreamConnected { stream: StreamId },
+    /// An outgoing stream failed to connect.
+    StreamRefused { stream: StreamId },
     /// Bytes arrived on a stream.
-    StreamData {
-        /// Which.
-        stream: StreamId,
-        /// The bytes.
-        bytes: &'a [u8],
-    },
-    /// A stream ended.
-    StreamClosed {
-        /// Which.
-        stream: StreamId,
-    },
-    /// A deadline may have come.
+    StreamData { stream: StreamId, bytes: &'a [u8] },
+    /// A stream was closed.
+    StreamClosed { stream: StreamId },
+    /// A deadline may have expired.
     Deadline,
-    /// A commit begins: it takes every store operation so far.
+    /// A commit begins, covering every store operation so far.
     Commit,
-    /// The commit under way is durable.
+    /// The commit in progress is durable.
     Durable {
-        /// Whether the store then began to move its journal into the database. Only the file's bytes depend
-        /// on it, not what the host does.
+        /// Whether the store then started a checkpoint. This affects only the bytes of the database
+        /// file, not the host's behavior.
         checkpoint: bool,
-        /// Whether the next commit has begun already: it takes everything stored before this input, and is
-        /// under way while the answers leave.
+        /// Whether the next commit has already begun. That commit covers everything stored before
+        /// this input and runs while the responses are sent.
         next: bool,
     },
-    /// The backup that was asked for is made, or could not be.
+    /// The requested backup has finished or failed.
     BackupDone {
-        /// Whether it is complete.
+        /// Whether the backup succeeded.
         ok: bool,
     },
-    /// Static mappings are to be imported.
+    /// Static mappings are imported.
     Statics {
         /// The text of an LMHOSTS file.
         text: &'a [u8],
     },
 }
 
-/// A host that has not started, with what its database held. Its own NetBT asks the server beside it.
+/// Creates a host, not yet started, from the contents of its database. The host's NetBT client uses
+/// the local WINS server.
 ///
 /// # Errors
-/// A name in the settings is none; [`Settings::config`] says so before.
+///
+/// Returns an error if a name in the settings is not a valid NetBIOS name. [`Settings::config`]
+/// detects this earlier.
 pub fn served_host(
     settings: &Settings,
     config: WinsConfig,
@@ -101,7 +90,7 @@ pub fn served_host(
     wins.load(loaded);
     let identity = Identity::new(&settings.name, &settings.workgroup, Role::Server)?;
     let mut profile = NbtProfile::named(&settings.profile).unwrap_or_else(NbtProfile::w2k3);
-    // Services of a program start together.
+    // All services of one process start at the same time.
     profile.service_spacing = SimDuration::ZERO;
     let node_type = Some(NodeType::P);
     let config = Arc::new(NbtConfig::new(profile, node_type));
@@ -113,11 +102,11 @@ pub fn served_host(
     Ok(host)
 }
 
-/// Gives the host an input.
+/// Delivers `input` to the host.
 pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl Effects) {
     let input = match input {
         HostInput::Datagram { from, bytes } => {
-            // There is no queue for the processor here: what waits are answers that wait for the disk.
+            // A live server has no CPU queue; the only backlog is responses that wait for the disk.
             let waiting = host.answers_waiting() as u32;
             if host.arrives(from, bytes, waiting, now, fx).is_some() {
                 host.serve(from, bytes, now, fx);

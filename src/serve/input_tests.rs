@@ -1,4 +1,5 @@
-//! The served host by itself: what it holds back, what it says to itself, and that a recording of it replays.
+//! Tests of the served host in isolation: deferred responses, registration with its own server, and
+//! replay of recordings.
 
 use super::super::record::{Recorder, Recording};
 use super::super::replay::{ReplayVerdict, replay};
@@ -16,7 +17,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 5);
 const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 9), 1500);
 
-/// What came out: datagrams, and how many store operations.
+/// The host's outputs: the datagrams sent and the number of store operations.
 #[derive(Debug, Default)]
 struct Seen {
     sent: Vec<(SocketAddrV4, Vec<u8>)>,
@@ -54,7 +55,8 @@ impl Effects for Seen {
 }
 
 impl Seen {
-    /// The codes of the answers to the client, in order; the others are forgotten.
+    /// Returns the response codes sent to the client, in order, and discards all captured
+    /// datagrams.
     fn codes(&mut self) -> Vec<Rcode> {
         let sent = std::mem::take(&mut self.sent);
         let mine = sent.iter().filter(|(to, _)| *to == CLIENT);
@@ -155,7 +157,8 @@ fn an_answer_about_what_is_being_written_waits_for_that_commit_only() {
     let mut bench = Bench::start(&settings(true));
     bench.register("FIRST");
     bench.input(HostInput::Commit);
-    // The same again in the same moment: nothing new to store, but not durable either.
+    // Repeating the request at the same instant stores nothing new, but the record is not yet
+    // durable either.
     let stored = bench.seen.stored;
     let query = claim("FIRST", compose::release);
     bench.input(HostInput::Datagram { from: CLIENT, bytes: &query });
@@ -181,7 +184,8 @@ fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
         assert_eq!(bench.seen.codes(), [Rcode::Active]);
     }
     assert_eq!(bench.seen.defended, 4);
-    // A program beside it gives the name up for the host's own address; the host is still there.
+    // Another local program releases the name for the host's own address, while the host is still
+    // running.
     let release =
         claim("OURSRV", |claim, out| compose::release(&Claim { address: OWN, ..*claim }, out));
     bench.input(HostInput::Datagram { from: CLIENT, bytes: &release });
@@ -248,11 +252,12 @@ fn a_storm_beyond_the_queue_is_answered_early() {
     for n in 0..60 {
         bench.register(&format!("HOST-{n}"));
     }
-    // Fifty wait for the disk; the others got a short time to live and are not stored.
+    // Fifty responses wait for the disk. The other requests received a short time to live and are
+    // not stored.
     assert_eq!((bench.host.answers_waiting(), bench.seen.codes().len()), (50, 10));
 }
 
-/// Runs a host with a recorder beside it; returns what the recording holds.
+/// Runs a host with a recorder attached and returns the path of the recording.
 fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::PathBuf {
     let settings = settings(true);
     let path = folder.join("recording");
@@ -308,7 +313,7 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
     path
 }
 
-/// Keeps store operations until a commit.
+/// Buffers store operations until a commit.
 struct Disk(Vec<Outbox<WinsOutput>>, Scratch);
 
 impl Effects for Disk {
@@ -335,7 +340,8 @@ fn a_recording_replays_and_a_different_host_is_found_at_its_first_difference() {
     let replayed = replay(Recording::read(&path).expect("readable")).expect("replayable");
     assert_eq!(replayed.verdict, ReplayVerdict::Same);
     assert_eq!(replayed.inputs, 93);
-    // A host that saw another claim than was written down: as if the program had changed.
+    // The host receives a different registration from the one recorded, as if the program had
+    // changed.
     let folder = tempfile::tempdir().expect("a folder");
     let path = record(folder.path(), |n, bytes| {
         if n == 45 {

@@ -1,11 +1,11 @@
-//! The subnets that this machine is on.
+//! Enumerates the subnets of the local host.
 
 use if_addrs::IfAddr;
 use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 
-/// Each address of this machine from which one can broadcast, with its subnet.
+/// Returns each local address that supports broadcast, with its subnet.
 pub(super) fn own_subnets() -> io::Result<Vec<(Ipv4Addr, Prefix)>> {
     let place = |interface: if_addrs::Interface| match interface.addr {
         IfAddr::V4(own) if !own.is_loopback() && !interface.is_p2p && own.prefixlen <= 30 => {

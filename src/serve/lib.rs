@@ -1,31 +1,36 @@
-//! The WINS server on real sockets: the machines of the simulation, a live loop around them, recordings
-//! and their replay.
+//! The WINS server on real sockets: the simulator's state machines, an event loop around them, and
+//! recording and replay.
 //!
-//! | file | does |
+//! | module | purpose |
 //! | --- | --- |
-//! | `settings` | how one server shall behave, checked |
-//! | `input` | what can happen to the served host |
-//! | `live` | the loop: one thread waits for every socket |
-//! | `options`, `opening` | what it is started with, and what it stands on |
-//! | `outside` | what the host asks of the world, done for real |
-//! | `commit`, `store_file` | the database's thread and its locked file |
+//! | `settings` | validated settings of one server |
+//! | `input` | the inputs of the served host |
+//! | `live` | the event loop: one thread polls every socket |
+//! | `options`, `startup` | startup options, and the resources opened at startup |
+//! | `effects` | performs the host's outputs with real I/O |
+//! | `commit`, `store_file` | the database thread and its locked file |
 //! | `sockets`, `streams`, `flood` | UDP 137, TCP 42, and their limits |
-//! | `clock` | the machine's clocks as the machines' time |
-//! | `hook` | the program run for every change |
-//! | `record`, `replay` | every input in a file, and the same again from it |
-//! | `restore` | a backup in the place of a damaged database |
-//! | `ask` | queries, registrations, releases and node status over UDP, one at a time |
+//! | `clock` | converts the system clocks to state machine time |
+//! | `hook` | the program that runs for every change |
+//! | `record`, `replay` | records every input to a file, and replays it |
+//! | `restore` | replaces a damaged database with a backup |
+//! | `client` | sends queries, registrations, releases and node status requests over UDP, one at a time |
 //! | `partner` | reads a WINS server's database by replication over TCP |
-//! | `browser` | the browser service on one subnet, with a loop of its own |
-//! | `survey` | asks a network for its browsers and their lists |
-//! | `interfaces`, `sessions` | what those two share: this machine's subnets, streams of port 139 |
-//! | `counters`, `log` | what is counted and logged |
-//! | `metrics`, `scrape` | the same for Prometheus, and its port |
-//! | `copy`, `takeover` | another server's database in a file, and a start from it |
-//! | `platform` | where Unix and Windows differ |
+//! | `browser` | the browser service on one subnet, with its own event loop |
+//! | `survey` | queries a network for its browsers and their lists |
+//! | `interfaces`, `sessions` | shared by `browser` and `survey`: the local subnets, and connections on port 139 |
+//! | `counters`, `log` | counters and logging |
+//! | `metrics`, `scrape` | the counters in Prometheus format, and the port that serves them |
+//! | `copy`, `takeover` | copies another server's database to a file, and starts from the copy |
+//! | `platform` | differences between Unix and Windows |
 //!
-//! Only here and in `cli` are sockets, threads, clocks and files touched. Promised: an answer of a strict
-//! server leaves after its record is durable; after SIGTERM everything is; no input stops the loop.
+//! Only this module and `cli` use sockets, threads, clocks and files.
+//!
+//! # Guarantees
+//!
+//! - A strict server sends a response only after its record is durable.
+//! - After SIGTERM, all changes are durable.
+//! - No input stops the event loop.
 
 pub mod ask;
 mod browser;

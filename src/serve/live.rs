@@ -1,9 +1,10 @@
-//! The live loop: one thread waits for every socket, hands what comes to the host, and lets the database's
-//! thread write in groups.
+//! The event loop of the live server. One thread polls every socket, passes inputs to the host, and
+//! sends batches of changes to the database thread.
 //!
-//! A turn of the loop: what the disk has done, a batch of datagrams, streams, deadlines, and then one
-//! commit for everything the turn has changed, unless one is still being written; what gathers
-//! meanwhile goes with the next. Answers of a strict server wait in the host for their commit.
+//! Each iteration handles finished commits, a batch of datagrams, streams and deadlines. It then
+//! starts one commit for everything that changed, unless a commit is still in progress; in that
+//! case the changes join the next commit. In strict mode, the host holds each response until its
+//! commit is durable.
 
 use super::clock::RealClock;
 use super::commit::{Committer, try_backup_place};
@@ -41,22 +42,26 @@ pub(super) const SIGNALS: Token = Token(3);
 const METRICS: Token = Token(4);
 const FIRST_STREAM: usize = 5;
 
-/// Datagrams taken in one turn before the disk and the streams have theirs.
+/// Maximum number of datagrams handled per iteration before the disk and the streams are serviced.
 const BATCH: usize = 128;
-/// The longest datagram the name service may carry and then some; longer ones are cut, and malformed.
+/// Size of the receive buffer, somewhat more than the longest valid name service datagram. Longer
+/// datagrams are truncated and therefore malformed.
 const DATAGRAM_BYTES: usize = 2048;
-/// Bytes read from a stream at once, and reads of one stream in a turn.
+/// Maximum number of bytes per read from a stream.
 const STREAM_BYTES: usize = 64 << 10;
+/// Maximum number of reads from one stream per iteration.
 const STREAM_READS: usize = 16;
-/// Streams and counters are looked after this often.
+/// Interval between checks for stalled streams and due counter reports.
 const HOUSEKEEPING: SimDuration = SimDuration::from_secs(1);
-/// Turns that a clean stop gives to streams with bytes to send.
+/// Time that a graceful shutdown allows streams to send their remaining bytes.
 const GOODBYE: Duration = Duration::from_millis(200);
 
-/// Serves until SIGINT or SIGTERM, then stops cleanly with everything durable.
+/// Runs the server until SIGINT or SIGTERM, then stops gracefully with all changes durable.
 ///
 /// # Errors
-/// See [`ServeError`]. A database that cannot be written ends the service (Q134958).
+///
+/// Returns a [`ServeError`] if startup fails or a requested recording or backup cannot be written.
+/// A database write failure stops the service (Q134958).
 pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
     let mut options = options.clone();
     if options.backup.is_none() {
@@ -82,23 +87,25 @@ struct Live {
     flood_log: Limited,
     stream_log: Limited,
     options: LiveOptions,
-    /// Why there is no whole recording, and no backup of the latest state.
+    /// The error that ended the recording early, if any.
     recording_failed: Option<ServeError>,
+    /// The error of the most recent backup, if it failed.
     backup_failed: Option<ServeError>,
     next_counters: SimTime,
     next_housekeeping: SimTime,
-    /// When a lazy commit is due.
+    /// The time at which the next lazy commit is due.
     lazy_due: Option<SimTime>,
-    /// Whether the socket may have more datagrams, the listener more connections, and these streams more
-    /// bytes.
+    /// Whether the socket may have more datagrams.
     more_datagrams: bool,
+    /// Whether the listener may have more connections.
     more_connections: bool,
+    /// Slots of the streams that may have more bytes.
     ready: Vec<usize>,
     datagram: Box<[u8]>,
     chunk: Box<[u8]>,
 }
 
-/// Everything checked and opened before the host starts.
+/// Startup: everything is validated and opened before the host starts.
 impl Live {
     fn start(options: &LiveOptions) -> Result<Live, ServeError> {
         let settings = &options.settings;
@@ -111,7 +118,8 @@ impl Live {
         if let Some(backup) = &options.backup {
             try_backup_place(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
         }
-        // After the checks: a mistake must not first show when the old server is gone.
+        // Take over only after validation, so that a configuration error cannot first appear once
+        // the old server is gone.
         if let Some(old) = options.take_over {
             takeover::prepare(old, options, &config.profile)?;
         }
@@ -184,8 +192,8 @@ impl Live {
         Ok(live)
     }
 
-    /// Starts the service: the first reserve of versions and the static mappings are durable before the
-    /// first request is looked at.
+    /// Starts the service. The first version reservation and the static mappings are made durable
+    /// before any request is handled.
     fn begin(&mut self, settings: &Settings, statics: Vec<Vec<u8>>) -> Result<(), ServeError> {
         self.input(HostInput::Start);
         self.commit_and_wait()?;
@@ -218,12 +226,13 @@ impl Live {
         Ok(())
     }
 
-    /// The server, which stays from the start to the end.
+    /// Returns the WINS server, which is installed for the whole run.
     fn served(&self) -> &WinsServer {
         self.host.wins().expect("it was installed at the start and nothing removes it")
     }
 
-    /// A live Samba 4.17 was seen to end each pull at a static record: nothing later reaches it.
+    /// Warns if static mappings will be replicated. A real Samba 4.17 was observed to end each pull
+    /// at a static record, so it never receives later records.
     fn warn_of_statics(&self, settings: &Settings) {
         let partners = settings.partners.iter().filter(|ip| !settings.only_dynamic.contains(ip));
         let partners: Vec<String> = partners.map(ToString::to_string).collect();
@@ -241,7 +250,7 @@ impl Live {
     }
 }
 
-/// The loop.
+/// The event loop.
 impl Live {
     fn run(&mut self) -> Result<(), ServeError> {
         let mut events = Events::with_capacity(256);
@@ -309,7 +318,7 @@ impl Live {
         self.outside.give(&mut self.host, input);
     }
 
-    /// How long to wait when nothing comes.
+    /// Returns how long to wait for an event.
     fn timeout(&mut self) -> Option<Duration> {
         if self.more_datagrams || self.more_connections || !self.ready.is_empty() {
             return Some(Duration::ZERO);
@@ -392,7 +401,7 @@ impl Live {
         self.stream_news();
     }
 
-    /// Tells the host what became of its streams. What it does about it may be news again.
+    /// Delivers pending stream events to the host. Handling one event may produce more.
     fn stream_news(&mut self) {
         while !self.outside.streams.news.is_empty() {
             for news in std::mem::take(&mut self.outside.streams.news) {
@@ -404,7 +413,7 @@ impl Live {
     fn housekeeping(&mut self) {
         let now = self.outside.now.time;
         self.next_housekeeping = now + HOUSEKEEPING;
-        // A listener that could not accept for want of file handles gets another chance.
+        // Retry accepting, in case the listener ran out of file descriptors.
         self.more_connections = true;
         for (peer, why) in self.outside.streams.give_up_on_stalled(now) {
             self.outside.counters.stalled += 1;
@@ -422,7 +431,7 @@ impl Live {
         }
     }
 
-    /// A recording that cannot be written ends; the service goes on.
+    /// Logs a write failure of the recording once. The recording ends, but the service continues.
     fn look_after_recording(&mut self) {
         if let Some(Recorder { path, failed: Some(error), .. }) = &self.outside.recorder
             && self.recording_failed.is_none()
@@ -451,9 +460,10 @@ impl Live {
     }
 }
 
-/// The database.
+/// Commits, backups and shutdown.
 impl Live {
-    /// Takes note of a commit that is done, waiting for it if asked to.
+    /// Handles the outcome of the commit in progress, if it has finished. Blocks until then if
+    /// `wait` is set.
     fn disk(&mut self, wait: bool) -> Result<(), ServeError> {
         if !self.host.is_committing() {
             return Ok(());
@@ -462,7 +472,7 @@ impl Live {
             None => Ok(()),
             Some(Ok(checkpoint)) => {
                 self.outside.counters.commits += 1;
-                // The disk writes what has gathered while the answers leave.
+                // Let the disk write the next batch while the responses are being sent.
                 let next = self.options.settings.strict && self.host.is_dirty();
                 if next {
                     self.outside.committer.begin();
@@ -478,8 +488,8 @@ impl Live {
         }
     }
 
-    /// Begins a commit where one is due: at once when strict, or when versions run short; otherwise when
-    /// changes have gathered for a while.
+    /// Starts a commit if one is due: immediately in strict mode or when reserved versions run low,
+    /// and otherwise after changes have accumulated for a while.
     fn commit_soon(&mut self) {
         if !self.host.is_dirty() || self.host.is_committing() {
             return;
@@ -495,7 +505,8 @@ impl Live {
         self.commit();
     }
 
-    /// Begins a backup that is due, once nothing waits to be committed; takes note of one that has ended.
+    /// Starts a due backup once all changes are committed, and handles the results of finished
+    /// backups.
     fn back_up(&mut self, wait: bool) {
         let durable = !self.host.is_dirty() && !self.host.is_committing();
         let begins = self.outside.backup_due && durable;
@@ -532,7 +543,7 @@ impl Live {
         }
     }
 
-    /// Ends the service: what it holds in memory reaches the disk, streams are closed.
+    /// Stops the service, writing all changes to disk and closing the streams.
     fn finish(mut self, outcome: Result<(), ServeError>) -> Result<(), ServeError> {
         let outcome = outcome.and_then(|()| {
             tracing::info!("stopping");
@@ -543,7 +554,8 @@ impl Live {
             Ok(())
         });
         self.say_goodbye();
-        // Nobody asked for these: they are left out when only warnings are wanted.
+        // The final counters were not explicitly requested, so omit them if only warnings are
+        // logged.
         if tracing::enabled!(tracing::Level::INFO) {
             self.show_counters();
         }
@@ -564,11 +576,11 @@ impl Live {
             Ok(()) => tracing::info!("stopped: everything is durable"),
             Err(error) => tracing::error!("stopped: {error}"),
         }
-        // Whoever asked for a recording or a backup goes by the exit code.
+        // A requested recording or backup that failed must be reflected in the exit code.
         outcome.and(recorded).and(self.backup_failed.map_or(Ok(()), Err))
     }
 
-    /// Lets closed streams send what is left.
+    /// Lets closed streams send their remaining bytes.
     fn say_goodbye(&mut self) {
         let mut events = Events::with_capacity(64);
         for _ in 0..5 {

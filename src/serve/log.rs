@@ -1,5 +1,5 @@
-//! The log: one line an event, as text or JSON, on standard error, and never so many that the log is the
-//! flood.
+//! Logging to standard error: one line per event, as text or JSON, rate-limited so that a flood of
+//! events cannot flood the log.
 
 use super::counters::LiveCounters;
 use clap::ValueEnum;
@@ -12,9 +12,11 @@ use tracing_subscriber::util::SubscriberInitExt;
 use winstorm_base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
 use winstorm_netbios::wins::{About, WinsEvent, WinsServer, WinsVersion};
 
-/// Lines about one kind of event come at most this often; the next one says how many were left out.
+/// Minimum interval between lines about one kind of event. The next line reports how many were
+/// suppressed.
 const EVERY: SimDuration = SimDuration::from_secs(1);
-/// Counters are shown whatever the level: somebody asked for them.
+/// Log target of the counters. Counters are explicitly requested, so they are shown at every log
+/// level.
 const COUNTERS: &str = "counters";
 
 /// How the log is written.
@@ -26,8 +28,10 @@ pub enum LogFormat {
     Json,
 }
 
-/// Sends the log to standard error: what an administrator wants to know; if `quiet` only warnings and errors,
-/// if `verbose` every change of a record as well. Later calls in one program change nothing.
+/// Starts logging to standard error at the level an administrator needs.
+///
+/// With `quiet`, only warnings and errors are logged; with `verbose`, every record change is logged
+/// too. Later calls in the same process have no effect.
 pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
     let level = match (quiet, verbose) {
         (true, _) => LevelFilter::WARN,
@@ -51,7 +55,7 @@ pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
     };
 }
 
-/// Lets one line a second through.
+/// Limits logging to one line per second.
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct Limited {
     next: SimTime,
@@ -59,7 +63,8 @@ pub(super) struct Limited {
 }
 
 impl Limited {
-    /// Whether a line may be written now, and how many were left out before it.
+    /// Returns the number of lines suppressed since the last one if a line may be written now, or
+    /// `None` if this line must be suppressed.
     pub(super) fn line(&mut self, now: SimTime) -> Option<u64> {
         if now < self.next {
             self.left_out += 1;
@@ -70,7 +75,7 @@ impl Limited {
     }
 }
 
-/// The event log of the server, each kind of event limited by itself.
+/// The server's event log. Each kind of event is rate-limited separately.
 #[derive(Debug)]
 pub(super) struct EventLog {
     version: WinsVersion,
@@ -82,9 +87,10 @@ impl EventLog {
         EventLog { version, limits: BTreeMap::new() }
     }
 
-    /// Writes an entry under the number of this version.
+    /// Logs `event` with the event ID that this WINS version uses.
     pub(super) fn write(&mut self, event: WinsEvent, about: About, now: SimTime) {
-        // Said with file, line and reason when the file was read.
+        // Skipped LMHOSTS lines were already logged with file, line and reason when the file was
+        // read.
         if matches!(event, WinsEvent::LmhostsNameSkipped | WinsEvent::LmhostsAddressSkipped) {
             return;
         }
@@ -111,7 +117,8 @@ impl EventLog {
     }
 }
 
-/// One line with everything counted so far, the open `streams`, and the answers `waiting` for the disk.
+/// Logs one line with all counters, the number of open `streams`, and the number of responses
+/// `waiting` for the disk.
 pub(super) fn counters(
     c: &LiveCounters,
     wins: &WinsServer,

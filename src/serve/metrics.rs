@@ -1,11 +1,12 @@
-//! The counters in the text format of Prometheus, version 0.0.4.
+//! Formats the counters in the Prometheus text format, version 0.0.4.
 
 use super::counters::LiveCounters;
 use std::fmt::Write;
 use winstorm_base::SimTime;
 use winstorm_netbios::wins::WinsServer;
 
-/// The whole page. It costs nothing per record: it is made in the loop that answers clients.
+/// Returns the complete metrics page. This runs on the event loop, so its cost must not depend on
+/// the number of records.
 pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> String {
     let mut text = String::new();
     let records = wins.core().names.len() as u64;
@@ -49,7 +50,7 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
     text
 }
 
-/// One metric with its samples, each of labels and a value.
+/// Appends one metric family. Each sample consists of its labels and a value.
 fn family(
     text: &mut String,
     name: &str,

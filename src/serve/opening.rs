@@ -1,4 +1,5 @@
-//! Opening what a live server stands on: signals, event queue, database, recording, static mappings.
+//! Opens the resources of a live server: signal handlers, event queue, database, recording and
+//! static mappings.
 
 use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
@@ -20,10 +21,10 @@ use winstorm_netbios::wins::{
 };
 use winstorm_wire::ScopeId;
 
-/// Lines of a file of static mappings that are said to be left out; more are counted.
+/// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
 const SKIPS_SHOWN: usize = 20;
 
-/// What signals asked for.
+/// Flags set by the signal handlers.
 #[derive(Debug)]
 pub(super) struct Signalled {
     pub(super) stop: Arc<AtomicBool>,
@@ -32,7 +33,8 @@ pub(super) struct Signalled {
 }
 
 impl Signalled {
-    /// Catches SIGINT, SIGTERM and SIGUSR1. A second SIGINT ends the program at once.
+    /// Installs handlers for SIGINT, SIGTERM and SIGUSR1. A second SIGINT terminates the program
+    /// immediately.
     pub(super) fn new(registry: &Registry, token: Token) -> io::Result<Signalled> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(AtomicBool::new(false));
@@ -45,7 +47,7 @@ impl Signalled {
     }
 }
 
-/// The database, and a recording that begins with it.
+/// Opens the database and, if requested, starts a recording from its current contents.
 pub(super) fn open_store(
     options: &LiveOptions,
     config: &WinsConfig,
@@ -55,7 +57,8 @@ pub(super) fn open_store(
     let beside = journal_path(&options.store);
     let had_journal = beside.exists();
     let journal = StoreFile::open(&beside).map_err(store_error)?;
-    // A power cut must not take the name of a file whose content is durable.
+    // Sync the directory, so that a power cut cannot lose the entry of a file whose contents are
+    // durable.
     sync_names(&options.store).map_err(|error| store_error(StoreError::Io(error.to_string())))?;
     let record = |path: &PathBuf| {
         Recorder::create(path, &options.settings, config, &file, &journal)
@@ -75,8 +78,8 @@ pub(super) fn open_store(
     }
 }
 
-/// The backup in the place of a damaged database, if there is one (Q167806). `_locked` is the damaged file,
-/// which nobody else shall open meanwhile.
+/// Replaces a damaged database with its backup, if there is one (Q167806), and opens the result.
+/// `_locked` keeps other processes from opening the damaged file in the meantime.
 fn open_backup(
     options: &LiveOptions,
     why: String,
@@ -102,7 +105,7 @@ fn open_backup(
     WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
 }
 
-/// Ends a recording with the digest of the closed database.
+/// Finishes a recording by writing the digest of the closed database.
 pub(super) fn finish_recording(
     recorder: Option<Recorder>,
     digest: u64,
@@ -118,7 +121,7 @@ pub(super) fn finish_recording(
     Ok(())
 }
 
-/// An event queue with both sockets and the signals.
+/// Creates an event queue with both sockets and the signals registered.
 pub(super) fn wait_for(
     names: &mut UdpSocket,
     replication: &mut TcpListener,
@@ -131,8 +134,10 @@ pub(super) fn wait_for(
     Ok((poll, asked))
 }
 
-/// The texts of the files of static mappings, each checked. Lines that will be skipped are said here, where
-/// file and reason are known, whether or not the rest is new to the database.
+/// Reads and validates the static mappings files, and returns their contents.
+///
+/// Skipped lines are logged here, where file and reason are known, even if the database already has
+/// the other mappings.
 pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError> {
     let read = |file: &PathBuf| {
         let wrong = |why: String| ServeError::Statics(file.clone(), why);
@@ -156,12 +161,12 @@ pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError
     files.iter().map(read).collect()
 }
 
-/// Whether every mapping of a file is in the database already, so that a restart gives no new versions to
-/// what has not changed.
+/// Returns `true` if the database already contains every mapping in `text`. Skipping such a file
+/// keeps a restart from assigning new versions to unchanged records.
 pub(super) fn is_imported(text: &[u8], core: &Core) -> bool {
     let Ok((entries, _)) = parse_lmhosts(text) else { return false };
     let is_stored = |mapping: &StaticMapping| {
-        // Of a list that is longer than a record, the newest are there.
+        // If the list exceeds a record's capacity, only the newest addresses are stored.
         let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));
         mapping.names(core.profile.version).all(|name| {
             core.names.get(&name, &ScopeId::none()).is_some_and(|stored| {

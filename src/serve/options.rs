@@ -1,4 +1,4 @@
-//! What a live server is started with, and why it may not start.
+//! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
 use super::ask::AskError;
 use super::flood::RATE;
@@ -70,39 +70,39 @@ fn flood_help() -> String {
     )
 }
 
-/// Why a server did not start, or had to stop.
+/// The reason why a server failed to start or had to stop.
 #[derive(Debug, Error)]
 pub enum ServeError {
-    /// The settings do not hold together.
+    /// The settings are invalid or inconsistent.
     #[error("{}", .0.join("\nerror: "))]
     Settings(Vec<String>),
-    /// A file of static mappings cannot be imported.
+    /// A static mappings file cannot be imported.
     #[error("--static {file}: {why}", file = .0.display(), why = .1)]
     Statics(PathBuf, String),
-    /// A socket cannot be had: why, and how to proceed.
+    /// A socket cannot be opened. The message gives the cause and how to proceed.
     #[error("{0}")]
     Socket(String),
-    /// The database.
+    /// The database cannot be opened, read or written.
     #[error("--store {file}: {error}{advice}", file = .0.display(), error = .1, advice = advice(.1))]
     Store(PathBuf, StoreError),
-    /// The old server's database cannot be had.
+    /// The old server's database cannot be copied.
     #[error("--take-over {0}: there is no copy yet, and the old server must answer for one: {1}")]
     TakeOver(Ipv4Addr, AskError),
-    /// The program to be run for changes.
+    /// The `--on-change` program cannot be used.
     #[error("--on-change {file}: {error}", file = .0.display(), error = .1)]
     Hook(PathBuf, io::Error),
-    /// The recording.
+    /// The recording cannot be written.
     #[error("--record {file}: {error}", file = .0.display(), error = .1)]
     Record(PathBuf, io::Error),
-    /// Where backups are to go.
+    /// A backup cannot be written.
     #[error("--backup {file}: {error}", file = .0.display(), error = .1)]
     Backup(PathBuf, io::Error),
-    /// Anything else the machine refuses.
+    /// Any other operating system error, with its context.
     #[error("{0}: {1}")]
     Machine(&'static str, io::Error),
 }
 
-/// What to do about it.
+/// Returns advice to append to the message of `error`.
 fn advice(error: &StoreError) -> &'static str {
     match error {
         StoreError::Damaged(_) => {
@@ -116,7 +116,7 @@ fn advice(error: &StoreError) -> &'static str {
 }
 
 impl ServeError {
-    /// Whether the user, not the machine, has to change something.
+    /// Returns `true` if the error is caused by the user's input rather than by the system.
     pub fn is_mistake(&self) -> bool {
         match self {
             ServeError::Settings(_) | ServeError::Statics(..) => true,

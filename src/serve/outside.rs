@@ -1,5 +1,5 @@
-//! The world of a served host: datagrams leave, streams open and close, changes gather for the disk, and
-//! whatever happens is counted and logged.
+//! Performs the outputs of a served host: sends datagrams, opens and closes streams, batches
+//! changes for the disk, and updates the counters and the log.
 
 use super::commit::Committer;
 use super::counters::LiveCounters;
@@ -19,12 +19,12 @@ use winstorm_netbios::wins::{
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::PORT;
 
-/// What a served host acts on.
+/// The I/O resources through which a served host acts.
 #[derive(Debug)]
 pub(super) struct LiveEffects {
     pub(super) socket: UdpSocket,
     pub(super) address: Ipv4Addr,
-    /// Where this server and its partners are reached.
+    /// The name service port used by this server and its partners.
     pub(super) name_port: u16,
     pub(super) replication_port: u16,
     pub(super) scratch: Scratch,
@@ -33,19 +33,19 @@ pub(super) struct LiveEffects {
     pub(super) recorder: Option<Recorder>,
     pub(super) counters: LiveCounters,
     pub(super) events: EventLog,
-    /// A backup is due, as soon as everything stored so far is durable.
+    /// Whether a backup should start as soon as everything stored so far is durable.
     pub(super) backup_due: bool,
-    /// The program run for every change.
+    /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
     pub(super) hook_log: Limited,
-    /// Strangers that get no static mappings.
+    /// Limits the log lines about non-partners that were denied static mappings.
     pub(super) statics_log: Limited,
-    /// The time of the input at hand.
+    /// The time of the input being processed.
     pub(super) now: Now,
 }
 
 impl LiveEffects {
-    /// Gives an input to the host and, if there is one, to the recording.
+    /// Delivers an input to the host and records it, if a recording is active.
     pub(super) fn give(&mut self, host: &mut NameHost, input: HostInput<'_>) {
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {
@@ -53,7 +53,7 @@ impl LiveEffects {
         }
     }
 
-    /// Queues a change for the program, if it is one.
+    /// Queues an invocation of the `--on-change` program if `op` is a relevant change.
     fn tell_hook(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>) {
         let change = match *op {
             StoreOp::Put { record } => NameRecord::decode(out.bytes(record))
@@ -82,17 +82,18 @@ impl Effects for LiveEffects {
     }
 
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
-        // Its server is this one, and nobody else is asked: what leaves are answers.
+        // The host queries only its own WINS server, so all outgoing packets are responses.
         if let NbtOutput::Send { to, bytes } = *output {
             self.send(to, out.bytes(bytes));
         }
     }
 
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
-        // Requests go to where names are served; answers to where they were asked for.
+        // Requests go to the configured name service port; responses go to the requester's port.
         let asks = is_request(bytes) && to.port() == PORT;
         let to = SocketAddrV4::new(*to.ip(), if asks { self.name_port } else { to.port() });
-        // A full buffer or an unreachable client loses an answer, as the network may; clients repeat.
+        // A full buffer or an unreachable client loses the response, just as the network might.
+        // Clients retransmit.
         match self.socket.send_to(bytes, SocketAddr::V4(to)) {
             Ok(_) => self.counters.sent += 1,
             Err(_) => self.counters.send_failures += 1,
@@ -143,11 +144,11 @@ impl Effects for LiveEffects {
                     );
                 }
             }
-            // Lines left out of an import are said with file and reason when the file is read.
+            // Lines skipped during an import are logged with file and reason when the file is read.
             Observation::State { name, kind, before, after } => {
                 tracing::debug!(%name, ?kind, ?before, ?after, "record");
             }
-            // A record may change without entering another state.
+            // A record can change without changing state.
             Observation::ReplicaApplied { name, owner, version } => {
                 let (owner, version) = (owner.address(), version.0);
                 tracing::debug!(%name, %owner, version, "replica stored");

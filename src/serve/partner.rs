@@ -1,9 +1,9 @@
-//! Reading a WINS server's database as a replication partner would (MS-WINSRA 3.1.5, 3.2.5), to look at it
-//! or to keep it. Nothing is told to the server but which records are wanted.
+//! Reads a WINS server's database as a replication partner would (MS-WINSRA 3.1.5, 3.2.5), to
+//! inspect or store it. The client only requests records and never sends any.
 //!
-//! The peer is not trusted: a message may claim at most `PACKET_LEN_MAX` bytes and must be whole within the
-//! time-out however slowly it drips, versions must rise and stay within what was asked for, and owners and
-//! records are counted against limits.
+//! The peer is not trusted. A message may declare at most `PACKET_LEN_MAX` bytes and must arrive
+//! completely within the timeout, however slowly it is sent. Versions must increase and stay within
+//! the requested range, and the numbers of owners and records are limited.
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
@@ -20,34 +20,38 @@ use winstorm_netbios::wire::replication::{
     VERSION_MINOR_W2K,
 };
 
-/// Owners of a map that are taken. A database of Windows held up to 255 until late 4.0 (Q219315), and no
-/// layout of servers that was ever recommended comes near this.
+/// Maximum number of owners accepted in an owner-version map. A Windows database held up to 255
+/// until late NT 4.0 (Q219315), and no recommended topology comes near this limit.
 pub const OWNERS_MAX: usize = 4096;
-/// Records that are taken unless the caller says otherwise: more than any WINS server is known to hold.
+/// Default limit on the number of records, which is more than any WINS server is known to hold.
 pub const RECORDS_MAX: u64 = 4_000_000;
-/// Messages that have nothing to do with our requests, such as notifications, before we give up.
+/// Maximum number of unsolicited messages, such as notifications, before the pull is aborted.
 const UNASKED_MAX: u32 = 64;
-/// Requests for one owner's records: a peer that sends one record at a time is not followed for ever.
+/// Maximum number of requests for one owner's records. Bounds the pull if a peer sends one record
+/// at a time.
 const ROUNDS_MAX: u32 = 10_000;
-/// Bytes taken from the connection at a time.
+/// Maximum number of bytes per read from the connection.
 const PIECE_LEN: usize = 64 * 1024;
-/// Our handle of the association, which the peer must send. Any but 0 will do: it is good on this connection.
+/// The local association handle, which the peer must include in its messages. Any nonzero value
+/// works, because a handle is specific to its connection.
 const HANDLE: u32 = 0x0077_696E;
 
-/// Where to pull from.
+/// The addresses and limits of a pull.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Pulling {
-    /// The server, as a rule at port 42.
+    /// The server's address, normally with port 42.
     pub server: SocketAddrV4,
-    /// The local address and port; unspecified and 0 leave the choice to the system.
+    /// The local address and port. With an unspecified address or port 0, the operating system
+    /// chooses.
     pub from: SocketAddrV4,
-    /// How long connecting, and each message, may take: not zero.
+    /// The timeout for connecting and for each message. Must not be zero.
     pub timeout: SimDuration,
-    /// Only this owner's records.
+    /// Restricts the pull to one owner's records. `None` pulls all owners.
     pub owner: Option<Ipv4Addr>,
-    /// Records to take at most, over all owners.
+    /// The maximum number of records across all owners.
     pub records_max: u64,
-    /// Whether the command has an option for each of these, which errors may then advise.
+    /// Whether the command has a command-line option for each of these fields, which error messages
+    /// can then suggest.
     pub has_options: bool,
 }
 
@@ -76,13 +80,13 @@ fn advice_on_connecting(kind: ErrorKind) -> &'static str {
     }
 }
 
-/// A connection that has been opened and answered.
+/// An established replication association.
 #[derive(Debug)]
 struct Puller {
     pulling: Pulling,
     socket: Socket,
     frames: FrameReader,
-    /// The peer's handle, which we send.
+    /// The peer's association handle, included in outgoing messages.
     peer_handle: u32,
     unasked: u32,
     records: u64,
@@ -120,7 +124,7 @@ impl Puller {
         }
     }
 
-    /// The owner-version map, in the order in which the server sends it.
+    /// Requests the owner-version map and returns it in the server's order.
     fn map(&mut self) -> Result<Vec<OwnerRecord>, AskError> {
         self.send(&Message::map_request(self.peer_handle))?;
         let ReplicationBody::MapResponse { owners, .. } = self.receive()? else {
@@ -133,7 +137,7 @@ impl Puller {
         Ok(owners)
     }
 
-    /// All records of one owner of the map, handed to `sink` as they arrive.
+    /// Pulls all records of one owner, passing them to `sink` as they arrive.
     fn records(
         &mut self,
         owner: &OwnerRecord,
@@ -155,7 +159,8 @@ impl Puller {
                 let what = format!("{strays} records of {owner} outside versions {from} to {upto}");
                 return Err(self.protocol(what));
             }
-            // A server may send a part (the lowest versions) of what was asked for.
+            // A server may send only part of the requested range, starting with the lowest
+            // versions.
             let Some(highest) = records.iter().map(|record| record.version).max() else {
                 return Ok(());
             };
@@ -172,7 +177,7 @@ impl Puller {
         Err(self.protocol(what))
     }
 
-    /// Ends the association in order. A peer that is gone already is no error.
+    /// Ends the association gracefully. It is not an error if the peer has already disconnected.
     fn close(mut self) {
         let _ = self.send(&Message::stop(self.peer_handle, StopReason::Normal));
     }
@@ -183,13 +188,14 @@ impl Puller {
         let timeout = Some(duration(self.pulling.timeout));
         self.socket.set_write_timeout(timeout).map_err(|error| self.broken(error))?;
         self.socket.write_all(&bytes).or_else(|error| match error.kind() {
-            // It has closed already; what it said before stands in the receive buffer.
+            // The peer has already closed the connection; its last messages are still in the
+            // receive buffer.
             ErrorKind::BrokenPipe | ErrorKind::ConnectionReset => Ok(()),
             _ => Err(self.broken(error)),
         })
     }
 
-    /// The next message that is meant for us.
+    /// Receives the next message for this association, skipping unsolicited ones.
     fn receive(&mut self) -> Result<ReplicationBody, AskError> {
         let end = Instant::now() + duration(self.pulling.timeout);
         loop {
@@ -253,7 +259,8 @@ impl Puller {
         Err(self.did(what))
     }
 
-    /// What to do when a server closes, or sends a stop, instead of answering.
+    /// Returns advice for the case that a server closes the connection or sends a stop instead of
+    /// responding.
     fn turned_away(&self) -> String {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
         let or = self.pulling.advise(", or use --from");
@@ -272,7 +279,7 @@ type: 0x2
         )
     }
 
-    /// The server did this instead of answering.
+    /// Returns an error that describes what the server did instead of responding.
     fn did(&self, what: String) -> AskError {
         AskError::Failed(format!("{} {what}", self.pulling.server))
     }
@@ -281,7 +288,8 @@ type: 0x2
         AskError::Failed(format!("the connection to {} broke: {error}", self.pulling.server))
     }
 
-    /// A well formed message at the wrong place, or with values that cannot be.
+    /// Returns the error for a well-formed message that is out of sequence or has impossible
+    /// values.
     fn protocol(&self, what: impl Display) -> AskError {
         self.did(format!("does not keep to the protocol: {what}"))
     }
@@ -291,10 +299,14 @@ type: 0x2
     }
 }
 
-/// Pulls the map and the records of every owner, or of the one wanted, and ends the association.
+/// Pulls the owner-version map and the records of every owner, or of the selected owner, then ends
+/// the association. Returns the map.
 ///
 /// # Errors
-/// See [`AskError`]. What `sink` took before an error is not taken back.
+///
+/// Returns an [`AskError`] if the connection fails, the server violates the protocol or a limit,
+/// the selected owner is not in the map, or `sink` fails. Records passed to `sink` before the error
+/// are not rolled back.
 pub fn pull(
     pulling: Pulling,
     sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,

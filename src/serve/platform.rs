@@ -1,4 +1,5 @@
-//! What Unix and Windows do differently with files and signals. The rest of the program is the same on both.
+//! File and signal operations that differ between Unix and Windows. The rest of the program is
+//! platform-independent.
 
 pub use system::file_number;
 pub(super) use system::{
@@ -20,7 +21,8 @@ mod system {
 
     pub const EMPTY_FILE: &str = "/dev/null";
 
-    /// Device and number of a file, where the system tells them: links of both kinds have the same ones.
+    /// Returns the device and inode number of a file. Hard and symbolic links to one file have the
+    /// same pair.
     pub fn file_number(file: &Metadata) -> Option<(u64, u64)> {
         Some((file.dev(), file.ino()))
     }
@@ -41,12 +43,12 @@ mod system {
         File::open(folder)?.sync_all()
     }
 
-    /// Ends the wait for sockets when a signal comes.
+    /// Interrupts polling when a signal arrives.
     #[derive(Debug)]
     pub struct SignalWaker(UnixStream);
 
     impl SignalWaker {
-        /// SIGUSR1 also sets `counters`.
+        /// Registers the waker for SIGINT, SIGTERM and SIGUSR1. SIGUSR1 also sets `counters`.
         pub fn new(
             registry: &Registry,
             token: Token,
@@ -83,7 +85,7 @@ mod system {
 
     pub const EMPTY_FILE: &str = "NUL";
 
-    /// Device and number of a file, which stable Rust does not tell on Windows.
+    /// Returns `None`, because stable Rust does not expose the device and file number on Windows.
     pub fn file_number(_: &Metadata) -> Option<(u64, u64)> {
         None
     }
@@ -111,12 +113,12 @@ mod system {
         Ok(())
     }
 
-    /// A folder cannot be opened as a file here.
+    /// Does nothing, because Windows cannot open a directory as a file.
     pub fn sync_folder(_: &Path) -> io::Result<()> {
         Ok(())
     }
 
-    /// Nothing ends the wait: the loops see Ctrl-C when they wake by themselves.
+    /// A waker that does nothing. The event loops notice Ctrl-C when they next wake up.
     #[derive(Debug)]
     pub struct NoWaker;
     pub use NoWaker as SignalWaker;

@@ -1,7 +1,8 @@
-//! Recordings: every input of a host with its time, and enough to tell whether a replay did the same.
+//! The recording format: every input of a host with its time, plus digests that show whether a
+//! replay behaved identically.
 //!
 //! ```text
-//! file     "WINSTORM-SERVE\n" format(1)  length(4) header as JSON
+//! file     "WINSTORM-SERVE" LF format(1)  length(4) header as JSON
 //!          length(8) database file at the start  length(8) journal file at the start
 //! input    kind(1) time since the last input(varint)  [change of wall - time(zigzag varint)]  payload
 //!          check(4)  digest(4)
@@ -11,10 +12,11 @@
 //!          others: none
 //! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
 //! ```
-//! Numbers are little-endian. `check` is a running digest of everything before it from the first input on,
-//! so that a changed byte is found where it stands; `digest` that of everything the host did. Bit 7 of
-//! `kind` says that the wall clock was changed. A recording that ends in the middle was cut off: what is
-//! whole counts.
+//!
+//! Numbers are little-endian. `check` is a running digest of all entries since the first input, so
+//! corruption is detected at the entry where it occurs. `digest` covers everything that the host
+//! has done. Bit 7 of `kind` indicates that the wall clock was changed. If a recording is
+//! truncated, its complete entries remain valid.
 
 mod reading;
 
@@ -33,12 +35,13 @@ use winstorm_base::{Digest, Now, SimTime};
 use winstorm_netbios::wins::{StoreError, WinsConfig};
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
-/// The format written; others are refused.
+/// The format version that is written. Other versions are rejected.
 const FORMAT: u8 = 2;
-/// Inputs gathered in memory before they are written.
+/// Number of bytes buffered in memory before they are written.
 const BUFFER_BYTES: usize = 256 << 10;
-/// The longest header and the longest input a recording may claim to have.
+/// Maximum header length, in bytes, that a recording may declare.
 const HEADER_MAX: u32 = 1 << 20;
+/// Maximum input length, in bytes, that a recording may declare.
 const INPUT_MAX: u64 = 16 << 20;
 
 const WALL_CHANGED: u8 = 0x80;
@@ -59,88 +62,89 @@ const BACKUP_FAILED: u8 = 14;
 const BOOT: u8 = 15;
 const END: u8 = 0xFF;
 
-/// What a recording begins with.
+/// The JSON header of a recording.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RecordingHeader {
-    /// The program's version.
+    /// The version of the program that made the recording.
     pub program: String,
-    /// How the machines behave.
+    /// The settings of the recorded server.
     pub settings: Settings,
-    /// A digest of the configuration that this program makes of the settings.
+    /// Digest of the configuration that the recording program derived from the settings.
     pub config: u64,
     /// Digest of the database file at the start.
     pub store: u64,
-    /// Digest of its journal.
+    /// Digest of the journal at the start.
     pub journal: u64,
 }
 
-/// How a recording ends.
+/// The last entry of a complete recording.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct End {
-    /// Inputs recorded.
+    /// The number of recorded inputs.
     pub inputs: u64,
     /// Digest of everything the host did.
     pub digest: u64,
-    /// Length of the database file.
+    /// Length of the final database file in bytes.
     pub store_len: u64,
-    /// Its digest.
+    /// Digest of the final database file.
     pub store: u64,
 }
 
-/// Why a recording cannot be read, or replayed.
+/// An error from reading or replaying a recording.
 #[derive(Debug, Error)]
 pub enum RecordingError {
-    /// Reading failed.
+    /// The file could not be read.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// Something else.
+    /// The file is not a recording.
     #[error("this is no recording of `winstorm serve`")]
     Foreign,
-    /// Another format.
+    /// The recording has an unsupported format version.
     #[error("the recording has format {0}, this program reads format {FORMAT}")]
     OtherFormat(u8),
-    /// A byte was changed.
+    /// The recording is corrupt.
     #[error("the recording is damaged at input {input} (byte {at} of the file): {why}")]
     Damaged {
-        /// Which input, counted from 1; 0 is the header.
+        /// The number of the damaged input, starting at 1; 0 denotes the header.
         input: u64,
-        /// Where in the file.
+        /// The byte offset in the file.
         at: u64,
-        /// What is wrong.
+        /// A description of the damage.
         why: &'static str,
     },
-    /// The settings in it are refused.
+    /// The recorded settings are invalid.
     #[error("the recording's settings: {0}")]
     Settings(String),
-    /// Its database cannot be opened.
+    /// The recorded database cannot be opened.
     #[error("the recording's database: {0}")]
     Store(#[from] StoreError),
 }
 
-/// A digest of a configuration: another program may make another one of the same settings.
+/// Returns a digest of `config`. Another version of the program may derive a different
+/// configuration from the same settings.
 pub fn config_digest(config: &WinsConfig) -> u64 {
     let mut digest = Digest::default();
     digest.fold_bytes(format!("{config:?}").as_bytes());
     digest.value()
 }
 
-/// Whether a file that begins so is a recording, of whatever format.
+/// Returns `true` if `start` is the beginning of a recording of any format version.
 pub fn recording_begins(start: &[u8]) -> bool {
     start.starts_with(MAGIC)
 }
 
-/// How far a recording has come, for who writes it and who reads it alike.
+/// The running state of a recording, kept by both the writer and the reader.
 #[derive(Debug, Default)]
 struct SoFar {
     check: Digest,
     inputs: u64,
     time: SimTime,
-    /// Wall time minus time.
+    /// Wall time minus monotonic time, in nanoseconds.
     offset: i64,
 }
 
 impl SoFar {
-    /// The check that stands after these further bytes.
+    /// Adds `entry` to the running checksum and returns the new value.
     fn check(&mut self, entry: &[u8]) -> u32 {
         self.check.fold_bytes(entry);
         self.check.value() as u32
@@ -154,15 +158,16 @@ pub struct Recorder {
     file: File,
     buffer: Vec<u8>,
     so_far: SoFar,
-    /// The error that ended the recording: what comes after it is not written.
+    /// The error that ended the recording. Later inputs are not written.
     pub(super) failed: Option<io::Error>,
 }
 
 impl Recorder {
-    /// Begins a recording with the database as it is now.
+    /// Starts a recording from the current contents of the database.
     ///
     /// # Errors
-    /// The file cannot be written, or the database cannot be read.
+    ///
+    /// Returns an error if the file cannot be written or the database cannot be read.
     pub fn create(
         path: &Path,
         settings: &Settings,
@@ -192,7 +197,8 @@ impl Recorder {
         Ok(Recorder { path: path.into(), file, buffer, so_far: SoFar::default(), failed: None })
     }
 
-    /// Writes down an input that the host has taken, and the digest of everything it did so far.
+    /// Records an input that the host has processed, with the digest of everything the host has
+    /// done so far.
     pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
         let Recorder { buffer, so_far, .. } = self;
         let begin = buffer.len();
@@ -220,10 +226,12 @@ impl Recorder {
         self.buffer.clear();
     }
 
-    /// Ends the recording with the database as it was left.
+    /// Ends the recording with the length and digest of the final database, and returns the number
+    /// of inputs.
     ///
     /// # Errors
-    /// The recording could not be written.
+    ///
+    /// Returns an error if any part of the recording could not be written.
     pub fn finish(mut self, digest: u64, store_len: u64, store: u64) -> io::Result<u64> {
         let begin = self.buffer.len();
         self.buffer.push(END);
@@ -239,7 +247,7 @@ impl Recorder {
     }
 }
 
-/// The kind of an input in a recording, and in a few words.
+/// Returns the `kind` byte of an input and a short description of it.
 pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
     match input {
         HostInput::Start => (START, "the start"),

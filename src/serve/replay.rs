@@ -1,8 +1,8 @@
-//! Replaying a recording: the same host takes each input at its time, and what it does is held against what
-//! it did then.
+//! Replays a recording: feeds each input to an identical host at its recorded time, and compares
+//! the host's behavior with the recording.
 //!
-//! The database is rebuilt as well, commit by commit, in memory: `redb` writes the same bytes for the same
-//! commits, so that the file at the end has to be the same file.
+//! The database is also rebuilt in memory, commit by commit. `redb` writes the same bytes for the
+//! same commits, so the final file must be identical.
 
 use super::input::{HostInput, feed, served_host};
 use super::record::{End, Recording, RecordingEntry, RecordingError, config_digest, kind};
@@ -19,12 +19,12 @@ use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
 use winstorm_wire::Captured;
 
-/// What a replay came to.
+/// The result of a replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Replayed {
-    /// Inputs replayed.
+    /// The number of inputs replayed.
     pub inputs: u64,
-    /// Datagrams answered or sent.
+    /// The number of datagrams sent, including responses.
     pub sent: u64,
     /// Time from the first input to the last.
     pub time: SimTime,
@@ -32,38 +32,39 @@ pub struct Replayed {
     pub digest: u64,
     /// The database file at the end; empty when the replay ended early.
     pub store: Vec<u8>,
-    /// How it compares with the recording.
+    /// The result of the comparison with the recording.
     pub verdict: ReplayVerdict,
-    /// Whether the program would configure the server differently today.
+    /// Whether this version of the program derives a different configuration from the recorded
+    /// settings.
     pub other_config: bool,
 }
 
-/// How a replay compares with its recording.
+/// The result of comparing a replay with its recording.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplayVerdict {
-    /// The same answers and the same database.
+    /// The responses and the database are identical.
     Same,
-    /// The same answers as far as it goes: the recording was cut off, nothing is known of the database.
+    /// The responses match as far as the truncated recording goes. The database cannot be compared.
     CutOff,
-    /// What the host did differs.
+    /// The host behaved differently.
     Differs(ReplayDifference),
-    /// Every answer is the same, the database is not.
+    /// The responses are identical, but the database differs.
     OtherStore {
-        /// Its digest when it was recorded.
+        /// The database digest in the recording.
         recorded: u64,
-        /// Its digest now.
+        /// The database digest after the replay.
         replayed: u64,
     },
 }
 
-/// The first input after which the host did something else.
+/// The first input after which the host's behavior differed from the recording.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplayDifference {
-    /// Which, counted from 1.
+    /// The number of the input, starting at 1.
     pub input: u64,
-    /// When.
+    /// The time of the input.
     pub time: SimTime,
-    /// What it was.
+    /// A description of the input.
     pub what: String,
 }
 
@@ -76,15 +77,18 @@ impl fmt::Display for ReplayDifference {
 /// Replays a recording.
 ///
 /// # Errors
-/// See [`RecordingError`]; a difference is no error.
+///
+/// Returns a [`RecordingError`] if the recording is damaged or its settings or database are
+/// invalid. A difference in behavior is reported in the verdict and is not an error.
 pub fn replay(recording: Recording) -> Result<Replayed, RecordingError> {
     replay_tapped(recording, &mut |_| {})
 }
 
-/// The same, and every packet to and from the server goes to `each`.
+/// Replays a recording, passing every packet to and from the server to `each`.
 ///
 /// # Errors
-/// As [`replay`].
+///
+/// Fails under the same conditions as [`replay`].
 pub fn replay_tapped(
     mut recording: Recording,
     each: &mut dyn FnMut(&Captured<'_>),
@@ -140,7 +144,8 @@ pub fn replay_tapped(
     Ok(Replayed { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
 }
 
-/// The world of a replayed host: answers are counted, changes gather until the recorded commit.
+/// The effects of a replayed host: responses are counted, and changes accumulate until the recorded
+/// commit.
 struct ReplayEffects<'a> {
     tap: ReplayTap<'a>,
     store: WinsStore,
@@ -149,7 +154,7 @@ struct ReplayEffects<'a> {
 }
 
 impl ReplayEffects<'_> {
-    /// What the database's thread did before the host heard of it by this input.
+    /// Repeats the work that the database thread had done before the host received `input`.
     fn disk(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
             && let Some(checkpoint) = self.store.begin_checkpoint()

@@ -1,4 +1,4 @@
-//! A backup in the place of a damaged database (Q167806).
+//! Replaces a damaged database with its backup (Q167806).
 
 use super::platform::sync_folder;
 use super::store_file::{StoreFile, beside, folder_of, journal_path};
@@ -7,15 +7,20 @@ use std::{fs, io};
 use winstorm_netbios::wins;
 use winstorm_netbios::wins::{StoreError, StoreOptions};
 
-/// Puts a database made of the backup where the damaged one is, with everything newer that is intact in the
-/// damaged one and its journal: what was answered since the backup is there. Returns how many records it
-/// has, and the name under which the damaged file is kept; its journal is kept beside it.
+/// Replaces the damaged database `store` with one built from `backup` and from all newer intact
+/// data in the damaged file and its journal, so that changes acknowledged since the backup are
+/// kept.
 ///
-/// The caller holds the lock of the damaged file. Whatever happens in between, under the database's name
-/// there is afterwards the damaged file with its journal, or the whole new one.
+/// Returns the number of records and the path at which the damaged file is kept. The damaged file's
+/// journal is kept next to it.
+///
+/// The caller must hold the lock on the damaged file. Even if the process is interrupted, `store`
+/// afterwards names either the damaged file with its journal or the complete new database.
 ///
 /// # Errors
-/// The backup cannot be used, or a file cannot be read or written. Both originals are then as they were.
+///
+/// Returns an error if the backup is unusable or a file cannot be read or written. Both originals
+/// are then unchanged.
 pub fn restore(
     store: &Path,
     backup: &Path,
@@ -34,8 +39,9 @@ pub fn restore(
     let records = records.inspect_err(|_| drop(fs::remove_file(&part)))?;
     let kept = free_name(store);
     let moved = || {
-        // The damaged file gets a second name first, so that at no moment there is none. Its journal goes
-        // last: the new database has everything in it, and the damaged one is nothing without it.
+        // Link the damaged file under a second name first, so that a database exists at every
+        // moment. Move its journal last: the new database already contains the journal's changes,
+        // and the damaged one is useless without it.
         fs::hard_link(store, &kept)?;
         fs::rename(&part, store)?;
         sync_names(store)?;
@@ -48,7 +54,8 @@ pub fn restore(
     Ok((records, kept))
 }
 
-/// A name for a damaged database that no earlier one has: somebody may still want to look into that.
+/// Returns an unused path for a damaged database, so that earlier ones remain available for
+/// inspection.
 fn free_name(store: &Path) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
         1 => beside(store, ".damaged"),
@@ -58,10 +65,11 @@ fn free_name(store: &Path) -> PathBuf {
     names.find(is_free).unwrap_or_default()
 }
 
-/// Makes the names in a file's folder durable.
+/// Makes the entries of the directory that contains `file` durable.
 ///
 /// # Errors
-/// The folder cannot be synced.
+///
+/// Returns an error if the directory cannot be synced.
 pub fn sync_names(file: &Path) -> io::Result<()> {
     sync_folder(folder_of(file))
 }

@@ -1,4 +1,5 @@
-//! As much HTTP as Prometheus needs: one `GET /metrics` a connection, and nobody is ever waited for.
+//! A minimal, non-blocking HTTP server for Prometheus that serves one `GET /metrics` per
+//! connection.
 
 use super::options::ServeError;
 use mio::net::{TcpListener, TcpStream};
@@ -8,12 +9,13 @@ use std::io;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 
-/// Open connections; a new one pushes out the oldest, so that silent ones lock nobody out.
+/// Maximum number of open connections. A new connection evicts the oldest, so idle connections
+/// cannot lock others out.
 const SCRAPES_MAX: usize = 16;
-/// Bytes of a request.
+/// Maximum length of a request in bytes.
 const REQUEST_LEN_MAX: usize = 8192;
 
-/// The port of `--metrics`, and its connections, all under one token.
+/// The `--metrics` listener and its connections, which all share one poll token.
 #[derive(Debug)]
 pub(super) struct MetricsPort {
     listener: TcpListener,
@@ -25,7 +27,7 @@ pub(super) struct MetricsPort {
 struct Scrape {
     stream: TcpStream,
     request: Vec<u8>,
-    /// What is left of the response; empty until the request is whole.
+    /// The unsent part of the response. Empty until the request is complete.
     unsent: Vec<u8>,
 }
 
@@ -42,8 +44,10 @@ impl MetricsPort {
         Ok(MetricsPort { listener, token, scrapes: VecDeque::new() })
     }
 
-    /// Does what can be done without waiting. A new connection is writable, so that another turn follows
-    /// for those that this one leaves in the backlog.
+    /// Does all work that is possible without blocking.
+    ///
+    /// A new connection is writable at once, which triggers another call for any connections that
+    /// this call leaves in the backlog.
     pub(super) fn turn(&mut self, registry: &Registry, page: impl Fn() -> String) {
         self.scrapes.retain_mut(|scrape| {
             scrape.advance(&page).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
@@ -58,7 +62,8 @@ impl MetricsPort {
     }
 }
 
-/// Tries whether the port can be had, once this machine has the address `coming`.
+/// Checks that the port can be bound. A missing address is accepted if it is `coming`, the address
+/// that this host is about to take over.
 pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
     match TcpListener::bind(at) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),
@@ -71,7 +76,7 @@ fn unusable(at: SocketAddr, error: io::Error) -> ServeError {
 }
 
 impl Scrape {
-    /// Goes on until the response is out or the socket would block.
+    /// Reads the request and writes the response, until finished or the socket would block.
     fn advance(&mut self, page: impl Fn() -> String) -> io::Result<()> {
         let mut piece = [0; REQUEST_LEN_MAX];
         while self.unsent.is_empty() {

@@ -1,4 +1,4 @@
-//! The table of streams as the sessions of port 139 see it.
+//! Adapts the stream table to NetBIOS sessions on port 139.
 
 use super::input::HostInput;
 use super::streams::StreamTable;
@@ -6,14 +6,15 @@ use mio::Token;
 use winstorm_base::SimTime;
 use winstorm_browser::fetch::SessionEvent;
 
-/// Reads of one stream at a time. A peer that has 4 MB ready without waiting for an answer is dropped.
+/// Maximum number of consecutive reads from one stream. A peer that sends 4 MB without waiting for
+/// a response is disconnected.
 const READS_MAX: usize = 64;
 
-/// Takes what has happened to a stream.
+/// A callback that receives a stream's ID and an event on that stream.
 type SessionEar<'a> = &'a mut dyn FnMut(u32, SessionEvent<'_>);
 
 impl StreamTable {
-    /// A socket is ready: sends what waits, and tells all that has come.
+    /// Handles a ready socket: sends pending bytes and reports all received data to `hear`.
     pub(super) fn attend(&mut self, token: Token, now: SimTime, hear: SessionEar<'_>) {
         let Some(slot) = self.slot_of(token) else { return };
         self.writable(slot, now);
@@ -26,7 +27,7 @@ impl StreamTable {
         self.end(slot);
     }
 
-    /// Tells which streams were connected or have ended.
+    /// Reports the streams that have connected or closed to `hear`.
     pub(super) fn tell_news(&mut self, hear: SessionEar<'_>) {
         for news in self.news.drain(..) {
             match news {

@@ -1,8 +1,9 @@
-//! What a server is started with: checked before anything is opened, kept in recordings.
+//! The settings of a server, which are validated before anything is opened and are stored in
+//! recordings.
 //!
-//! Everything that decides how the machines behave is here and nothing else; files, logs and limits of the
-//! live loop are not. A recording carries the settings as JSON, and a replay builds the same machines from
-//! them.
+//! The settings include everything that affects the state machines and nothing else; files, logging
+//! and the event loop's limits are separate. A recording stores the settings as JSON, and a replay
+//! builds identical state machines from them.
 
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{ArgAction, Args, ValueEnum};
@@ -102,15 +103,17 @@ pub struct Settings {
     pub seed: u64,
 }
 
-/// Answers that wait for a commit before later ones come early: the most that `BurstQueSize` can be set to
-/// (Q184693). A group commit empties the queue many times a second, so that only a real storm reaches it.
+/// Default number of responses waiting for a commit at which burst handling starts. This is the
+/// maximum value of `BurstQueSize` (Q184693). Group commit empties the queue many times per second,
+/// so only a real storm reaches it.
 pub const BURST_QUEUE: u32 = 5000;
 
 impl Settings {
-    /// The server's configuration, checked.
+    /// Validates the settings and returns the server's configuration.
     ///
     /// # Errors
-    /// Every mistake found, in the order of the options.
+    ///
+    /// Returns a message for every invalid setting, in the order of the options.
     pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
         let mut errors = self.mistakes();
         let Some(profile) = self.profile() else {
@@ -128,7 +131,7 @@ impl Settings {
         Ok(WinsConfig { address: self.listen, profile, partners })
     }
 
-    /// How the database is opened.
+    /// Returns the options for opening the database.
     pub fn store_options(&self) -> StoreOptions {
         StoreOptions {
             address: Some(self.listen),
@@ -138,7 +141,7 @@ impl Settings {
         }
     }
 
-    /// Mistakes that do not concern the profile.
+    /// Returns the errors in the settings that do not concern the profile.
     fn mistakes(&self) -> Vec<String> {
         let mut errors = Vec::new();
         if self.listen.is_unspecified() || !is_a_host(self.listen) {
@@ -174,7 +177,8 @@ impl Settings {
         errors
     }
 
-    /// The version's row with what was set.
+    /// Returns the selected version's profile with the settings applied, or `None` if the version
+    /// is unknown.
     fn profile(&self) -> Option<WinsProfile> {
         let (version, pack) = version_named(&self.profile)?;
         let mut profile = WinsProfile::new(version, pack);
@@ -192,14 +196,15 @@ impl Settings {
         profile.backup = self
             .backup_every_ns
             .map(|every| BackupSettings { every: SimDuration(every), at_stop: true });
-        // The fault Q155701 would only make an end of it: nobody starts the service again.
+        // Disable the defect Q155701: it would stop the server for good, because nothing restarts
+        // the service.
         profile.malformed_stops = false;
         profile.only_configured_partners = !self.any_partner;
         profile.query_ttl = self.query_ttl.unwrap_or(profile.query_ttl);
         Some(profile)
     }
 
-    /// A partner both ways, with the intervals of all.
+    /// Returns a push and pull partner with the server-wide replication settings.
     fn partner(&self, address: Ipv4Addr) -> Partner {
         let both = Partner::both_ways(address, self.pull_interval);
         let (update_count, only_dynamic) =
@@ -210,7 +215,7 @@ impl Settings {
     }
 }
 
-/// The version and service pack behind a label.
+/// Parses a profile name into a WINS version and a service pack.
 pub fn version_named(label: &str) -> Option<(WinsVersion, u8)> {
     Some(match label {
         "nt35" => (WinsVersion::Nt35, 0),
@@ -254,7 +259,7 @@ fn count_or_never(text: &str) -> Result<CountOrNever, String> {
     Ok(CountOrNever(Some(count)))
 }
 
-/// The machine's name as far as it is a NetBIOS name, as Windows makes one of a longer host name.
+/// Derives a NetBIOS name from the local host name, truncating it as Windows does.
 pub(super) fn machine_name() -> String {
     let text = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let first = text.trim().split('.').next().unwrap_or_default();
@@ -272,7 +277,7 @@ mod tests {
     use super::*;
 
     impl Settings {
-        /// A server of this address with everything as the command line has it unless told otherwise.
+        /// Returns the command line's default settings for a server with this address and name.
         pub(crate) fn new(listen: Ipv4Addr, name: &str) -> Settings {
             let command = crate::LiveOptions::augment_args(clap::Command::new("wins"));
             let given = command.get_matches_from(["wins", "--store", "db", "--name", name]);

@@ -1,9 +1,10 @@
-//! The sockets of a server: bound to one address, with room for a storm, and errors that say how to
-//! proceed.
+//! Opens the server's sockets: bound to one address, with buffers sized for a storm, and with
+//! errors that explain how to proceed.
 //!
-//! A name service that listens everywhere, as Samba's nmbd does beside its own addresses, does not keep the
-//! port from us: both allow the other (`SO_REUSEADDR`), and the system gives each datagram to the socket with
-//! the very address. Two on one address would take each other's datagrams: Linux allows that, we do not.
+//! A name service bound to the wildcard address, as Samba's nmbd is in addition to its own
+//! addresses, does not block the port. Both programs set `SO_REUSEADDR`, and the OS delivers each
+//! datagram to the socket bound to the exact address. Two sockets on the same address would steal
+//! each other's datagrams; Linux allows this, but this module refuses it.
 
 use mio::net::{TcpListener, TcpStream, UdpSocket};
 use socket2::{Domain, Protocol, SockAddr, Socket, TcpKeepalive, Type};
@@ -12,35 +13,38 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
-/// Room for datagrams that wait: a storm of 25,000 registrations (Q154410) at some 600 bytes of
-/// bookkeeping each. The kernel may grant less.
+/// Receive buffer size, enough for a storm of 25,000 registrations (Q154410) at about 600 bytes of
+/// overhead each. The kernel may grant less.
 const RECEIVE_BUFFER_BYTES: usize = 16 << 20;
-/// Answers on their way out.
+/// Send buffer size for outgoing responses.
 const SEND_BUFFER_BYTES: usize = 4 << 20;
-/// Connections that wait to be accepted.
+/// Maximum number of connections waiting to be accepted.
 const BACKLOG: i32 = 64;
-/// Silence after which a peer is probed, so that one that vanished is noticed.
+/// Idle time after which TCP keepalive probes start, to detect a vanished peer.
 const KEEPALIVE: Duration = Duration::from_secs(120);
 
-/// What `connect` says when the connection is under way; the standard library has no stable name for it.
+/// The error code with which `connect` reports a connection in progress. The standard library has
+/// no stable name for it.
 const EINPROGRESS: i32 = if cfg!(target_os = "linux") { 115 } else { 36 };
 
-/// The name service's socket.
+/// Opens the name service socket.
 ///
 /// # Errors
-/// Why it cannot be had, and how to proceed.
+///
+/// Returns a message with the cause and how to proceed if the socket cannot be opened.
 pub(super) fn name_socket(at: SocketAddrV4) -> Result<UdpSocket, String> {
     let hint = " (nmbd or samba? `interfaces` in smb.conf keeps nmbd to other addresses)";
     udp(at, true).map_err(|error| explain("UDP port", at, hint, "--name-port", error))
 }
 
-/// A UDP socket; `alone` if no other may have the very same address.
+/// Opens a non-blocking UDP socket. If `alone` is set, fails when another socket is bound to the
+/// same address and port.
 pub(super) fn udp(at: SocketAddrV4, alone: bool) -> io::Result<UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
-    // Smaller buffers only mean that more of a storm is dropped.
+    // Ignore failures: smaller buffers only mean that more of a storm is dropped.
     let _ = socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES);
     let _ = socket.set_send_buffer_size(SEND_BUFFER_BYTES);
-    // Without that list nobody can tell who else is there.
+    // Without the OS socket table, other users of the address cannot be detected.
     let shared = sockets_at(at).is_some();
     socket.set_reuse_address(shared || !alone)?;
     socket.bind(&SockAddr::from(at))?;
@@ -51,8 +55,8 @@ pub(super) fn udp(at: SocketAddrV4, alone: bool) -> io::Result<UdpSocket> {
     Ok(UdpSocket::from_std(socket.into()))
 }
 
-/// How many UDP sockets are bound to exactly this address and port, by the system's own list, in which the
-/// address stands as the machine keeps it in memory. `None` where there is no such list.
+/// Returns the number of UDP sockets bound to exactly this address and port, or `None` if the OS
+/// has no `/proc/net/udp`. That table shows addresses in native byte order.
 fn sockets_at(at: SocketAddrV4) -> Option<usize> {
     let list = std::fs::read_to_string("/proc/net/udp").ok()?;
     let address = u32::from_ne_bytes(at.ip().octets());
@@ -60,19 +64,20 @@ fn sockets_at(at: SocketAddrV4) -> Option<usize> {
     Some(list.lines().filter(|line| line.split_whitespace().nth(1) == Some(&local)).count())
 }
 
-/// The replication service's socket.
+/// Opens the replication listener.
 ///
 /// # Errors
-/// Why it cannot be had, and how to proceed.
+///
+/// Returns a message with the cause and how to proceed if the socket cannot be opened.
 pub(super) fn replication_socket(at: SocketAddrV4) -> Result<TcpListener, String> {
     let hint = " (samba?)";
     tcp(at).map_err(|error| explain("TCP port", at, hint, "--replication-port", error))
 }
 
-/// A socket that takes connections.
+/// Opens a non-blocking TCP listener.
 pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
-    // Connections of an earlier run that linger do not hold the port.
+    // Keep lingering connections of an earlier run from blocking the port.
     socket.set_reuse_address(true)?;
     socket.bind(&SockAddr::from(at))?;
     socket.listen(BACKLOG)?;
@@ -80,10 +85,11 @@ pub(super) fn tcp(at: SocketAddrV4) -> io::Result<TcpListener> {
     Ok(TcpListener::from_std(socket.into()))
 }
 
-/// Begins a connection to a partner, from the address it knows us by.
+/// Starts connecting to a partner from `from`, the address by which the partner knows this server.
 ///
 /// # Errors
-/// The system refuses at once.
+///
+/// Returns an error if the OS rejects the attempt immediately.
 pub(super) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     socket.bind(&SockAddr::from(SocketAddrV4::new(from, 0)))?;
@@ -97,20 +103,22 @@ pub(super) fn connect(from: Ipv4Addr, to: SocketAddrV4) -> io::Result<TcpStream>
     }
 }
 
-/// Options every replication stream has. A stream without them works as well.
+/// Sets the socket options of a replication stream. Failures are ignored, because the stream works
+/// without them.
 pub(super) fn prepare(socket: &Socket) {
     let _ = socket.set_tcp_nodelay(true);
     let _ = socket.set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE));
 }
 
-/// `what` is `UDP port` or `TCP port`, `hint` who may have it, `option` what moves it.
+/// Describes a failure to bind a port. `what` is `UDP port` or `TCP port`, `hint` names programs
+/// that may be using the port, and `option` is the command-line option that changes it.
 fn explain(what: &str, at: SocketAddrV4, hint: &str, option: &str, error: io::Error) -> String {
     let ip = at.ip();
     match error.kind() {
         ErrorKind::AddrInUse => format!(
             "{what} {at} is in use by another program{hint}; stop it, or give another port with {option}"
         ),
-        // Ports below 1024 are for the privileged.
+        // Ports below 1024 require privileges.
         ErrorKind::PermissionDenied => format!(
             "no privilege for {what} {at}. Three ways out:\n  \
              sudo setcap cap_net_bind_service=+ep PROGRAM   (once, for this program)\n  \
@@ -146,7 +154,7 @@ mod tests {
         let port = other.local_addr().expect("a port").port();
         let one = SocketAddrV4::new(Ipv4Addr::new(127, 9, 137, 1), port);
         let client = std::net::UdpSocket::bind("127.0.0.1:0").expect("a socket");
-        // The other program first, then again while we serve.
+        // The other program binds first, and again while the server is running.
         let ours = name_socket(one).expect("beside it");
         drop(other);
         let other = everywhere(port).expect("beside us");

@@ -1,5 +1,5 @@
-//! The database's file and its journal, locked for as long as they are open: two servers on one store would
-//! ruin it.
+//! The database file and its journal. Both stay locked while open, because two servers would
+//! corrupt a shared store.
 
 use super::platform::{EMPTY_FILE, read_exact_at, write_all_at};
 use redb::StorageBackend;
@@ -11,40 +11,42 @@ use std::sync::Arc;
 use winstorm_base::Digest;
 use winstorm_netbios::wins::StoreError;
 
-/// Read at a time when the whole file is read.
+/// Chunk size for reading a whole file.
 const CHUNK_BYTES: usize = 1 << 16;
 
-/// An open file of a database. Clones share it.
+/// An open database or journal file. Clones share the file handle.
 #[derive(Clone, Debug)]
 pub struct StoreFile {
     file: Arc<File>,
 }
 
-/// Where the journal of a database lies: beside it.
+/// Returns the path of the journal, which is next to the database `store`.
 pub fn journal_path(store: &Path) -> PathBuf {
     beside(store, ".journal")
 }
 
-/// Where a backup is written before it takes its place.
+/// Returns the temporary path to which a backup is written before it is renamed.
 pub fn backup_part(backup: &Path) -> PathBuf {
     beside(backup, ".new")
 }
 
-/// The path with a longer name.
+/// Returns `path` with `end` appended to its file name.
 pub(super) fn beside(path: &Path, end: &str) -> PathBuf {
     [path.as_os_str(), end.as_ref()].into_iter().collect::<OsString>().into()
 }
 
-/// The folder that a file is in.
+/// Returns the directory that contains `file`.
 pub fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 impl StoreFile {
-    /// Opens the file and locks it; creates it if there is none.
+    /// Opens and locks a file, creating it if it does not exist.
     ///
     /// # Errors
-    /// It cannot be opened, or another program holds its lock.
+    ///
+    /// Returns [`StoreError::InUse`] if another process holds the lock, and [`StoreError::Io`] if
+    /// the file cannot be opened.
     pub fn open(path: &Path) -> Result<StoreFile, StoreError> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false);
@@ -56,10 +58,11 @@ impl StoreFile {
         }
     }
 
-    /// Opens and locks a file that is there.
+    /// Opens and locks an existing file.
     ///
     /// # Errors
-    /// As [`StoreFile::open`], and when there is no such file.
+    ///
+    /// Fails if the file does not exist, and under the same conditions as [`StoreFile::open`].
     pub fn open_existing(path: &Path) -> Result<StoreFile, StoreError> {
         match path.is_file() {
             true => StoreFile::open(path),
@@ -67,10 +70,11 @@ impl StoreFile {
         }
     }
 
-    /// Opens a file only to read it, or an empty one if there is none.
+    /// Opens a file for reading, treating a missing file as empty.
     ///
     /// # Errors
-    /// It is there and cannot be read.
+    ///
+    /// Returns an error if the file exists but cannot be read.
     pub fn read_or_empty(path: &Path) -> io::Result<StoreFile> {
         match StoreFile::read_only(path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -80,36 +84,40 @@ impl StoreFile {
         }
     }
 
-    /// Opens a file only to read it; nothing is locked.
+    /// Opens a file for reading without locking it.
     ///
     /// # Errors
-    /// It is not there, or cannot be read.
+    ///
+    /// Returns an error if the file does not exist or cannot be read.
     pub fn read_only(path: &Path) -> io::Result<StoreFile> {
         Ok(StoreFile { file: Arc::new(File::open(path)?) })
     }
 
-    /// Makes an empty file, also in the place of one that is there.
+    /// Creates an empty file, truncating any existing one.
     ///
     /// # Errors
-    /// It cannot be made.
+    ///
+    /// Returns an error if the file cannot be created.
     pub fn replace(path: &Path) -> io::Result<StoreFile> {
         let mut options = OpenOptions::new();
         let file = options.read(true).write(true).create(true).truncate(true).open(path)?;
         Ok(StoreFile { file: Arc::new(file) })
     }
 
-    /// Makes a new file; one that is there already is an error.
+    /// Creates a file that must not exist yet.
     ///
     /// # Errors
-    /// It exists, or cannot be made.
+    ///
+    /// Returns an error if the file exists or cannot be created.
     pub fn create_new(path: &Path) -> io::Result<StoreFile> {
         Ok(StoreFile { file: Arc::new(File::create_new(path)?) })
     }
 
-    /// Length and digest of its content.
+    /// Returns the length and the digest of the file's contents.
     ///
     /// # Errors
-    /// It cannot be read.
+    ///
+    /// Returns an error if the file cannot be read.
     pub fn digest(&self) -> io::Result<(u64, u64)> {
         let (mut digest, mut length) = (Digest::default(), 0);
         self.read_all(|bytes| {
@@ -120,15 +128,16 @@ impl StoreFile {
         Ok((length, digest.value()))
     }
 
-    /// Shows the whole file to `take`, piece by piece.
+    /// Passes the whole file to `take` in chunks.
     ///
     /// # Errors
-    /// The file cannot be read, or `take` fails.
+    ///
+    /// Returns an error if the file cannot be read or `take` fails.
     pub fn read_all(&self, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
         let mut chunk = vec![0; CHUNK_BYTES];
         let length = self.len()?;
         for at in (0..length).step_by(CHUNK_BYTES) {
-            // Whole pieces, whatever the system gives at a time: digests are reckoned by piece.
+            // Always read full chunks, because the digest depends on the chunk boundaries.
             let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
             self.read(at, piece)?;
             take(piece)?;
@@ -137,7 +146,7 @@ impl StoreFile {
     }
 }
 
-/// The digest of a file with these bytes.
+/// Returns the digest that a file containing `bytes` would have.
 pub(super) fn digest_of(bytes: &[u8]) -> u64 {
     let mut digest = Digest::default();
     bytes.chunks(CHUNK_BYTES).for_each(|chunk| digest.fold_bytes(chunk));

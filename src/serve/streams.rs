@@ -1,9 +1,10 @@
-//! Streams on TCP: accepting, reading, writing, and giving up on peers that stall.
+//! TCP streams: accepting, reading, writing, and disconnecting peers that stall.
 //!
-//! A stream has one buffer of bytes that its socket has not taken yet. It is closed when that grows beyond
-//! [`OUT_BYTES_MAX`], when nothing of it moves for [`STALL_MAX`], when a message stays half for as
-//! long, and when a message takes longer than [`MESSAGE_MAX`] in all. Streams of strangers also end when
-//! idle. What was refused or ended is reported to the host like any other end of a stream.
+//! Each stream has one buffer of unsent bytes. A stream is closed if the buffer exceeds
+//! [`OUT_BYTES_MAX`], if sending makes no progress for [`STALL_MAX`], if a partly received message
+//! makes no progress for as long, or if a message takes longer than [`MESSAGE_MAX`] in total.
+//! Streams of non-partners are also closed when idle. The host sees a refused or aborted stream
+//! like any other closed stream.
 
 use super::input::HostInput;
 use super::sockets;
@@ -16,29 +17,32 @@ use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::wins::StreamId;
 
-/// Streams at a time; the server itself keeps fewer associations.
+/// Maximum number of open streams. The WINS server itself keeps fewer associations.
 pub(super) const STREAMS_MAX: usize = 320;
-/// Accepted streams of one peer. Partners use a handful.
+/// Maximum number of accepted streams per peer. Partners use only a few.
 const STREAMS_PER_PEER_MAX: usize = 32;
-/// Bytes that wait for one peer. The answer to a pull of a million records is some 60 MB.
+/// Maximum number of unsent bytes per stream. The response to a pull of a million records is about
+/// 60 MB.
 const OUT_BYTES_MAX: usize = 256 << 20;
-/// How long a peer may take none of what waits for it, or leave a message half.
+/// Maximum time for which a peer may accept no pending bytes, or leave a message incomplete without
+/// progress.
 const STALL_MAX: SimDuration = SimDuration::from_secs(60);
-/// How long one message may take to arrive.
+/// Maximum time for one message to arrive.
 const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
-/// How long a stranger's stream may be silent. Partners keep associations open (MS-WINSRA 3.1.5.1).
+/// Maximum idle time of a non-partner's stream. Partners keep their associations open (MS-WINSRA
+/// 3.1.5.1).
 const STRANGER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
-/// Messages are preceded by their length.
+/// Size of the length prefix of a message, in bytes.
 const LENGTH_LEN: usize = 4;
 
-/// Why a peer's connection was not taken.
+/// The reason why an incoming connection was rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum TurnedAway {
     TooManyOfPeer,
     TooMany,
 }
 
-/// A stream that was accepted, or the reason why it was not.
+/// The address of a connecting peer, with the new stream or the reason for rejecting it.
 pub(super) type Accepted = (Ipv4Addr, Result<StreamId, TurnedAway>);
 
 #[derive(Debug)]
@@ -48,29 +52,29 @@ struct PeerStream {
     peer: Ipv4Addr,
     partner: bool,
     connected: bool,
-    /// Closed by the host; what waits still goes out.
+    /// Whether the host has closed the stream. Pending bytes are still sent.
     closing: bool,
     out: Vec<u8>,
-    /// Where in `out` the rest begins.
+    /// Offset of the first unsent byte in `out`.
     out_at: usize,
     inbound: Inbound,
-    /// When the socket last took something, or had nothing to take.
+    /// The last time that the socket accepted bytes or had none pending.
     wrote: SimTime,
-    /// When bytes last came.
+    /// The last time that bytes arrived.
     read: SimTime,
 }
 
-/// How much of the current message is still to come.
+/// Tracks how much of the current incoming message is outstanding.
 #[derive(Debug, Default)]
 struct Inbound {
     length: [u8; LENGTH_LEN],
     got: usize,
     left: u64,
-    /// When the message began.
+    /// The arrival time of the message's first byte.
     began: SimTime,
 }
 
-/// Every stream of the server.
+/// The table of all open streams.
 #[derive(Debug)]
 pub(super) struct StreamTable {
     registry: Registry,
@@ -78,7 +82,7 @@ pub(super) struct StreamTable {
     slots: Vec<Option<PeerStream>>,
     by_id: BTreeMap<StreamId, usize>,
     accepted: u32,
-    /// What became of streams without the host's doing, since the loop last looked.
+    /// Stream events that the host did not cause and that the event loop has not yet delivered.
     pub(super) news: Vec<HostInput<'static>>,
 }
 
@@ -98,17 +102,17 @@ impl StreamTable {
         self.by_id.len()
     }
 
-    /// Whether no stream is open, not even one that is only being closed.
+    /// Returns `true` if there are no streams, not even ones that are closing.
     pub(super) fn is_empty(&self) -> bool {
         self.slots.iter().all(Option::is_none)
     }
 
-    /// The slot of a token, if it is one of a stream.
+    /// Returns the slot for `token`, or `None` if the token does not belong to a stream.
     pub(super) fn slot_of(&self, token: Token) -> Option<usize> {
         token.0.checked_sub(self.first_token).filter(|&slot| slot < self.slots.len())
     }
 
-    /// Accepts one connection; `None` when there is none, or the system cannot give it now.
+    /// Accepts one connection. Returns `None` if none is pending or the OS cannot accept it now.
     pub(super) fn accept(
         &mut self,
         listener: &TcpListener,
@@ -139,7 +143,7 @@ impl StreamTable {
         Some((peer, added.map(|()| id).map_err(|_| TurnedAway::TooMany)))
     }
 
-    /// Begins a connection. A refusal is news.
+    /// Starts an outgoing connection. A failure is queued in `news`.
     pub(super) fn connect(&mut self, id: StreamId, own: Ipv4Addr, to: SocketAddrV4, now: SimTime) {
         let begun = sockets::connect(own, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));
@@ -181,7 +185,7 @@ impl StreamTable {
         Ok(())
     }
 
-    /// The socket may take bytes: finishes a connection, sends what waits.
+    /// Handles a writable socket: completes a pending connection and sends buffered bytes.
     pub(super) fn writable(&mut self, slot: usize, now: SimTime) {
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if !stream.connected {
@@ -199,7 +203,8 @@ impl StreamTable {
         self.flush(slot, now);
     }
 
-    /// Reads once: for which stream how many bytes came, `None` if nothing more does for now.
+    /// Reads once from a stream. Returns the stream's ID and the number of bytes read, or `None` if
+    /// no data is available.
     pub(super) fn read(
         &mut self,
         slot: usize,
@@ -224,7 +229,7 @@ impl StreamTable {
         }
     }
 
-    /// Sends bytes, or keeps them until the socket takes them.
+    /// Sends `bytes`, buffering whatever the socket does not accept yet.
     pub(super) fn send(&mut self, id: StreamId, bytes: &[u8], now: SimTime) {
         let Some(&slot) = self.by_id.get(&id) else { return };
         let Some(stream) = self.slots[slot].as_mut() else { return };
@@ -258,20 +263,21 @@ impl StreamTable {
         }
     }
 
-    /// The host closes a stream: what waits for the peer still goes out.
+    /// Closes a stream on behalf of the host. Pending bytes are still sent.
     pub(super) fn close(&mut self, id: StreamId, now: SimTime) {
         let Some(slot) = self.by_id.remove(&id) else { return };
         if let Some(stream) = self.slots[slot].as_mut() {
             stream.closing = true;
         }
         self.flush(slot, now);
-        // Without a connection there is nobody to send to.
+        // A stream that never connected cannot send its pending bytes.
         if self.slots[slot].as_ref().is_some_and(|stream| !stream.connected) {
             self.remove(slot);
         }
     }
 
-    /// A stream ended by itself or was given up.
+    /// Removes a stream that has ended or is being aborted, and queues an event unless the host
+    /// closed it.
     pub(super) fn end(&mut self, slot: usize) {
         if let Some(stream) = self.remove(slot)
             && !stream.closing
@@ -293,7 +299,7 @@ impl StreamTable {
         Some(stream)
     }
 
-    /// Ends the streams of peers that stall. Returns who they were and what they left undone.
+    /// Closes stalled streams. Returns the peer address and the reason for each.
     pub(super) fn give_up_on_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
         let mut given_up = Vec::new();
         for slot in 0..self.slots.len() {
@@ -328,7 +334,7 @@ impl PeerStream {
 }
 
 impl Inbound {
-    /// Follows the borders of messages in what came.
+    /// Advances through `bytes`, tracking the message boundaries.
     fn take(&mut self, mut bytes: &[u8], now: SimTime) {
         while !bytes.is_empty() {
             if self.left > 0 {
@@ -364,7 +370,7 @@ mod tests {
 
     const PEER: Ipv4Addr = Ipv4Addr::LOCALHOST;
 
-    /// A table with one accepted stream, and its other end.
+    /// Returns a table with one accepted stream, and the peer's end of that stream.
     fn accepted(partner: bool) -> (Poll, StreamTable, Peer) {
         let poll = Poll::new().expect("a queue");
         let listener = sockets::replication_socket(SocketAddrV4::new(PEER, 0)).expect("a port");
@@ -379,7 +385,7 @@ mod tests {
         (poll, table, peer)
     }
 
-    /// Reads until bytes have come.
+    /// Reads until data arrives or the stream ends.
     fn read(table: &mut StreamTable, now: SimTime) {
         while table.read(0, &mut [0; 64], now).is_none() && table.news.is_empty() {}
     }

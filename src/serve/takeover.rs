@@ -1,8 +1,8 @@
-//! `--take-over`: what happens before a server starts from another one's database.
+//! Implements `--take-over`, which prepares a server to start from another server's database.
 //!
-//! The file says how far things have come, so the command may be cut off and repeated at any time: there is
-//! none; or a whole copy, which a newer one may replace; or a database that a server has claimed, and which
-//! is not touched here.
+//! The database file itself records the progress, so the command can be interrupted and repeated at
+//! any time. The file is either absent; or a complete copy, which a newer copy may replace; or a
+//! database that a server has claimed, which this module leaves untouched.
 
 use super::ask::{AskError, duration};
 use super::clock::time_of_day;
@@ -24,16 +24,18 @@ use winstorm_netbios::wins::{
     NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
 };
 
-/// Between two looks whether the address has come.
+/// Interval between checks of whether the address has become available.
 const LOOK_INTERVAL: SimDuration = SimDuration::from_secs(1);
-/// The copy is made anew at least this often while the old server lives.
+/// Maximum interval between fresh copies while the old server is still running.
 const COPY_INTERVAL_MAX: SimDuration = SimDuration::from_secs(60);
-/// For each message of the old server.
+/// Timeout for each message from the old server.
 const COPY_TIMEOUT: SimDuration = SimDuration::from_secs(30);
-/// For each message of a partner: clients wait meanwhile.
+/// Timeout for each message from a partner. It is short because clients are waiting in the
+/// meantime.
 const PARTNER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 
-/// Returns when the database and the address are ready to be served.
+/// Copies the database of the server at `old`, and blocks until the database and the address are
+/// ready to be served.
 pub(super) fn prepare(
     old: Ipv4Addr,
     options: &LiveOptions,
@@ -41,7 +43,7 @@ pub(super) fn prepare(
 ) -> Result<(), ServeError> {
     let LiveOptions { settings, store, .. } = options;
     let store_error = |error| ServeError::Store(store.clone(), error);
-    // Every server locks the journal, which stays while the database is replaced.
+    // Lock the journal, as every server does; it stays in place while the database is replaced.
     let _locked = StoreFile::open(&journal_path(store)).map_err(store_error)?;
     if !is_unclaimed(store) {
         let store = store.display();
@@ -79,7 +81,7 @@ pub(super) fn prepare(
     Ok(())
 }
 
-/// What the start will need, tried while the old server still serves.
+/// Checks the metrics port and the recording path while the old server is still serving.
 fn try_options(options: &LiveOptions) -> Result<(), ServeError> {
     if let Some(at) = options.metrics {
         scrape::try_port(at, options.settings.listen)?;
@@ -94,7 +96,8 @@ fn try_options(options: &LiveOptions) -> Result<(), ServeError> {
     Ok(())
 }
 
-/// Static records in the copy that is there, if one is. One that knows nothing of `old` is refused.
+/// Returns the number of static records in the existing copy, or 0 if there is none. Rejects a copy
+/// that does not list `old` as an owner.
 fn statics_in_copy(store: &Path, old: Ipv4Addr) -> Result<u64, ServeError> {
     if !has_content(store) {
         return Ok(0);
@@ -113,7 +116,7 @@ fn has_content(path: &Path) -> bool {
     path.metadata().is_ok_and(|it| it.len() > 0)
 }
 
-/// Whether there is nothing yet, or only a copy.
+/// Returns `true` if `store` is absent, empty, or a copy that no server has claimed.
 fn is_unclaimed(store: &Path) -> bool {
     let identity = || identify(&StoreFile::read_only(store).ok()?).ok()?;
     !has_content(&journal_path(store))
@@ -152,7 +155,8 @@ fn wait_for_address(
     Ok(())
 }
 
-/// Whether another machine has the address, or another program the ports. The start explains other errors.
+/// Returns `true` if another host has the address or another program has the ports. Other errors
+/// are reported at startup.
 fn is_held_elsewhere(settings: &Settings) -> bool {
     let at = |port| SocketAddrV4::new(settings.listen, port);
     sockets::tcp(at(settings.replication_port))
@@ -160,8 +164,8 @@ fn is_held_elsewhere(settings: &Settings) -> bool {
         .is_err_and(|it| matches!(it.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse))
 }
 
-/// Makes the old server's records ours, in one commit. They keep their versions and age from now on, since
-/// replication carries no time stamps.
+/// Takes ownership of the old server's records in one commit. The records keep their versions, but
+/// their timers restart, because replication carries no time stamps.
 fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreError> {
     let (own, wall) = (Owner(options.settings.listen), time_of_day());
     let mut store = WinsStore::open(StoreFile::open(&options.store)?)?;
@@ -172,7 +176,8 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     let mut highest = copied;
     for late in known_to_partners(&options.settings, copied, profile) {
         highest = highest.max(late.version);
-        // Another owner's record has lost against this one, at the old server and at the partner.
+        // Another owner's record already lost to this one, both at the old server and at the
+        // partner.
         if records.get(&key(&late)).is_none_or(|it| it.owner != own || it.version < late.version) {
             records.insert(key(&late), late);
         }
@@ -184,7 +189,8 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
     store.close()
 }
 
-/// What the old server entered after the version `copied`, as far as its partners have learnt it.
+/// Returns the old server's records with versions above `copied`, as far as its partners have
+/// replicated them.
 fn known_to_partners(
     settings: &Settings,
     copied: VersionId,

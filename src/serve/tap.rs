@@ -1,4 +1,5 @@
-//! A replayed server's traffic as a capture at its network card would have it, on the standard ports.
+//! Presents a replayed server's traffic as a capture at its network adapter would show it, on the
+//! standard ports.
 
 use super::input::HostInput;
 use std::collections::BTreeMap;
@@ -8,7 +9,7 @@ use winstorm_netbios::wins::StreamId;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{Captured, name_service};
 
-/// Recordings do not keep the ports of partners: each stream gets one from here on.
+/// First of the port numbers assigned to peers. Recordings do not store the peers' real ports.
 const PEER_PORTS: u16 = 0x8000;
 
 pub(super) struct ReplayTap<'a> {
@@ -16,7 +17,7 @@ pub(super) struct ReplayTap<'a> {
     server: Ipv4Addr,
     time: WallTime,
     packets: u64,
-    /// The peer, and the next sequence numbers to the server and from it.
+    /// For each stream, the peer's address and the next sequence numbers, inbound and outbound.
     streams: BTreeMap<StreamId, (SocketAddrV4, [u32; 2])>,
 }
 

@@ -1,49 +1,50 @@
-//! A host's own clock: simulated time, with an offset that jumps and a rate that drifts.
+//! A host's wall clock: simulated time plus an offset that can jump and a rate that can drift.
 //!
-//! Skew reaches only what reads the clock ([`WallTime`] stamps); intervals between retries are counted
-//! in monotonic ticks, as NetBT and WINS do.
+//! Skew affects only code that reads the clock ([`WallTime`] timestamps). Retry intervals use
+//! monotonic time, as in NetBT and WINS.
 
 use winstorm_base::{SimTime, WallTime};
 
-/// One billion: drift is given in nanoseconds gained per second.
+/// The divisor for drift, which is given in nanoseconds gained per second.
 const NANOS_PER_SEC: i128 = 1_000_000_000;
 
-/// A skewable clock.
+/// A host's wall clock, with an adjustable offset and drift.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Clock {
     /// Wall time minus simulated time at `since`, in nanoseconds.
     offset_ns: i64,
     /// Nanoseconds gained (negative: lost) per second of simulated time.
     drift_ns_per_s: i32,
-    /// When offset and drift were last set.
+    /// The time at which the offset or drift was last changed.
     since: SimTime,
 }
 
 impl Clock {
-    /// A clock that is off by `offset_ns` at the start and gains `drift_ns_per_s`.
+    /// Creates a clock that is initially off by `offset_ns` nanoseconds and gains `drift_ns_per_s`
+    /// nanoseconds per second.
     pub fn new(offset_ns: i64, drift_ns_per_s: i32) -> Clock {
         Clock { offset_ns, drift_ns_per_s, since: SimTime::ZERO }
     }
 
-    /// What the clock shows at `now`; it never shows a time before 1970.
+    /// Returns the clock's reading at `now`, which is never earlier than 1970.
     #[inline]
     pub fn wall(&self, now: SimTime) -> WallTime {
         WallTime((i128::from(now.0) + self.offset_at(now)).clamp(0, i128::from(u64::MAX)) as u64)
     }
 
-    /// Moves the hands by `nanos`.
+    /// Steps the clock by `nanos` nanoseconds, backwards if negative.
     pub fn jump(&mut self, now: SimTime, nanos: i64) {
         self.rebase(now);
         self.offset_ns = self.offset_ns.saturating_add(nanos);
     }
 
-    /// Changes the rate from now on.
+    /// Sets the drift, in nanoseconds gained per second, from `now` on.
     pub fn set_drift(&mut self, now: SimTime, drift_ns_per_s: i32) {
         self.rebase(now);
         self.drift_ns_per_s = drift_ns_per_s;
     }
 
-    /// The rate now, in nanoseconds gained per second.
+    /// Returns the current drift in nanoseconds gained per second.
     pub fn drift(&self) -> i32 {
         self.drift_ns_per_s
     }
@@ -56,7 +57,7 @@ impl Clock {
 
     fn offset_at(&self, now: SimTime) -> i128 {
         if self.drift_ns_per_s == 0 {
-            // Most clocks keep time, and the division is slow.
+            // Most clocks do not drift, so skip the slow division.
             return self.offset_ns.into();
         }
         let elapsed = i128::from(now.since(self.since).0);

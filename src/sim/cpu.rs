@@ -1,16 +1,16 @@
-//! A host's processor: service times per kind of work, and bounded queues.
+//! A host's processor: service times for each kind of work, and bounded queues.
 //!
-//! This is what makes a registration storm hurt. Name changes (registrations, refreshes, releases) and
-//! queries wait in queues of their own and are served in turn, because WINS has query threads beside its
-//! one name-change thread (Q135922 NoOfWrkThds); replication shares the processor with both. What finds
-//! its queue full is dropped silently, as WINS does above 25,000 waiting registrations (Q154410), and the
-//! client's retry comes 1.5 s later.
+//! This model is the bottleneck in a registration storm. Name changes (registrations, refreshes,
+//! releases) and queries wait in separate queues that are served round-robin, because WINS has
+//! query threads in addition to its single name-change thread (Q135922 NoOfWrkThds). Replication
+//! shares the processor with both. A request that finds its queue full is dropped silently, as WINS
+//! does above 25,000 waiting registrations (Q154410), and the client retries 1.5 s later.
 
 use std::collections::VecDeque;
 pub use winstorm_base::CpuWork;
 use winstorm_base::SimDuration;
 
-/// Service times and limits.
+/// Service times and queue limits of a processor.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct CpuConfig {
     /// Processor time of a registration or refresh.
@@ -21,21 +21,21 @@ pub struct CpuConfig {
     pub query: SimDuration,
     /// Processor time of one replicated record.
     pub replication: SimDuration,
-    /// Most name changes waiting; the next is dropped.
+    /// Maximum number of queued name changes; further ones are dropped.
     pub name_changes_max: usize,
-    /// Most queries waiting; the next is dropped.
+    /// Maximum number of queued queries; further ones are dropped.
     pub queries_max: usize,
 }
 
-/// The processor and its queues. `T` is whatever waits.
+/// A processor that works on one item of type `T` at a time, fed by three bounded queues.
 #[derive(Clone, Debug)]
 pub struct Cpu<T> {
     config: CpuConfig,
-    /// With what each will cost.
+    /// Waiting items, each with its service time.
     queues: [VecDeque<(SimDuration, T)>; 3],
     next_queue: usize,
     busy: Option<T>,
-    /// The longest each queue has been.
+    /// The peak length of each queue, indexed by [`NAME_CHANGES`], [`QUERIES`] and [`REPLICATION`].
     pub longest: [usize; 3],
 }
 
@@ -46,14 +46,16 @@ pub const QUERIES: usize = 1;
 /// Queue of replication segments in [`Cpu::longest`].
 pub const REPLICATION: usize = 2;
 
-/// Replication segments are limited by TCP's window, so this bound is never met by a sane peer.
+/// Maximum number of queued replication segments. TCP's window keeps a well-behaved peer below this
+/// limit.
 const REPLICATION_MAX: usize = 65_536;
 
 /// Bytes of a unique record in a replication message (MS-WINSRA 2.2.10).
 const RECORD_BYTES: u64 = 48;
 
 impl CpuConfig {
-    /// The cost of one piece of work; `bytes` matters for replication, record by record.
+    /// Returns the service time of one work item. `bytes` is used only for replication, which is
+    /// charged per record.
     pub fn cost(&self, work: CpuWork, bytes: usize) -> SimDuration {
         match work {
             CpuWork::Registration => self.registration,
@@ -65,12 +67,16 @@ impl CpuConfig {
 }
 
 impl<T> Cpu<T> {
-    /// An idle processor.
+    /// Creates an idle processor with empty queues.
     pub fn new(config: CpuConfig) -> Cpu<T> {
         Cpu { config, queues: Default::default(), next_queue: 0, busy: None, longest: [0; 3] }
     }
 
-    /// Hands work on `bytes` bytes in. Gives it back if its queue is full.
+    /// Queues `item`, whose message is `bytes` long.
+    ///
+    /// # Errors
+    ///
+    /// Returns `item` if its queue is full.
     #[inline]
     pub fn submit(&mut self, work: CpuWork, bytes: usize, item: T) -> Result<(), T> {
         let (queue, limit) = match work {
@@ -88,7 +94,8 @@ impl<T> Cpu<T> {
         Ok(())
     }
 
-    /// If idle and something waits: starts it and tells how long it will take.
+    /// Starts the next queued item and returns its service time, or `None` if the processor is busy
+    /// or all queues are empty.
     #[inline]
     pub fn start(&mut self) -> Option<SimDuration> {
         if self.busy.is_some() {
@@ -105,23 +112,28 @@ impl<T> Cpu<T> {
         None
     }
 
-    /// The work begun by `start` is done: here it is.
+    /// Completes and returns the item begun by [`Cpu::start`], or `None` if the processor is idle.
     #[inline]
     pub fn finish(&mut self) -> Option<T> {
         self.busy.take()
     }
 
-    /// Whether work is in hand.
+    /// Returns `true` if an item has been started but not finished.
     pub fn is_busy(&self) -> bool {
         self.busy.is_some()
     }
 
-    /// How many items wait in a queue.
+    /// Returns the number of items waiting in `queue`.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless `queue` is [`NAME_CHANGES`], [`QUERIES`] or [`REPLICATION`].
     pub fn waiting(&self, queue: usize) -> usize {
         self.queues[queue].len()
     }
 
-    /// Takes out what runs or waits and `falls`, as the end of a process does.
+    /// Removes and returns every running or queued item that matches the predicate, for example
+    /// when a process exits.
     pub fn take_out(&mut self, falls: impl Fn(&T) -> bool) -> Vec<T> {
         let mut fallen = Vec::from_iter(self.busy.take_if(|item| falls(item)));
         for queue in &mut self.queues {

@@ -1,24 +1,25 @@
-//! The simulated disk of a host: what programs wrote, what the platter holds, and how long it takes.
+//! A host's simulated disk: cached contents, durable contents and timing.
 //!
-//! Programs read back what they wrote at once (the operating system's cache); a write is *durable* only when
-//! a sync of its file, issued after it, has been completed. Until then it stands in the journal with what
-//! it overwrote, so that a fault can take it back. Only a few dozen operations are ever in the journal, and
-//! a file costs memory only where it holds bytes.
+//! Programs can read their writes back immediately, as from the operating system's cache. A write
+//! is *durable* only once a later sync of its file has completed. Until then the journal holds the
+//! write together with the bytes it overwrote, so that a fault can undo it. The journal only ever
+//! holds a few dozen operations, and files are sparse in memory.
 //!
-//! Calls are synchronous, simulated time is not: operations gather until [`Disk::submit`] puts them in the
-//! device's queue, which answers when the last of them will be done. The caller that asked for the commit is
-//! blocked until then, so what it issued after a sync does not exist while that sync is still open.
+//! Calls are synchronous but take simulated time. Operations accumulate until [`Disk::submit`] puts
+//! them in the device queue and returns when the last one will complete. The caller that requested
+//! the commit is blocked until then, so operations issued after a sync do not exist while that sync
+//! is incomplete.
 //!
-//! | fault | what becomes of operations not yet durable |
+//! | fault | effect on operations that are not yet durable |
 //! | --- | --- |
-//! | [`DiskLoss::Crash`] (the operating system stops) | each write kept or dropped, whole |
-//! | [`DiskLoss::PowerCut`] | each write kept, dropped, or torn at a sector boundary, in any order |
-//! | [`DiskLoss::Wipe`] | every file is gone, durable or not |
+//! | [`DiskLoss::Crash`] (the operating system stops) | each write is kept or dropped as a whole |
+//! | [`DiskLoss::PowerCut`] | each write is kept, dropped, or torn at a sector boundary, in any order |
+//! | [`DiskLoss::Wipe`] | every file is lost, durable or not |
 //!
-//! An open sync is a barrier: nothing issued after it is kept unless everything before it is. After a fault
-//! every handle opened before is dead: its calls fail.
+//! An incomplete sync is a barrier: nothing issued after it is kept unless everything before it is.
+//! A fault invalidates all open handles, so that calls on them fail.
 //!
-//! Not modelled: seeks, head scheduling, bad sectors, and damage to what was durable.
+//! Not modelled: seeks, head scheduling, bad sectors, and corruption of durable data.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -34,25 +35,25 @@ pub use lease::{DiskLease, Drive};
 
 /// The smallest unit a disk writes as a whole; a power cut tears writes at its multiples.
 pub const SECTOR_BYTES: usize = 512;
-/// Files are held in pages of this size, and a page nobody wrote takes no memory.
+/// The size of the pages in which files are stored. A page that was never written takes no memory.
 pub const PAGE_BYTES: usize = 4096;
 
-/// What a disk costs and holds.
+/// Latencies and capacity of a disk.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DiskParams {
-    /// Time of one write, whatever its size (half a turn and a short seek).
+    /// Fixed time per write, regardless of size (half a rotation and a short seek).
     pub write: SimDuration,
-    /// Time of one read, whatever its size.
+    /// Fixed time per read, regardless of size.
     pub read: SimDuration,
-    /// Time per 4096 bytes moved.
+    /// Transfer time per 4096 bytes.
     pub per_page: SimDuration,
     /// Time of one sync on top of the writes it waits for.
     pub sync: SimDuration,
-    /// Bytes all files together may reach; more is "disk full".
+    /// Maximum total size of all files, in bytes. Growing beyond it fails with "disk full".
     pub capacity: u64,
 }
 
-/// How a disk loses its pending part.
+/// A fault that makes a disk lose data.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DiskLoss {
     /// The operating system stops; the disk finishes the sectors it has begun.
@@ -63,7 +64,7 @@ pub enum DiskLoss {
     Wipe,
 }
 
-/// What one fault did to the pending operations, for the trace.
+/// The outcome of a fault for the pending writes, reported in the trace.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskLossReport {
     /// Writes that survived whole.
@@ -74,33 +75,36 @@ pub struct DiskLossReport {
     pub torn: u32,
 }
 
-/// What a disk has done since it was made.
+/// Operation counts of a disk since its creation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DiskCounters {
     /// Writes and changes of length.
     pub writes: u64,
     /// Bytes written.
     pub bytes_written: u64,
-    /// Syncs.
+    /// Number of syncs issued.
     pub syncs: u64,
     /// Reads that reached the disk.
     pub reads: u64,
-    /// Calls refused: full, failed, stopped or dead handle.
+    /// Calls that failed because the disk was full, failed or stopped, or because the handle was
+    /// invalid.
     pub refused: u64,
 }
 
-/// A disk. Clones share it.
+/// A handle to a simulated disk. Clones refer to the same disk.
 #[derive(Clone)]
 pub struct Disk(Arc<Mutex<DiskState>>);
 
-/// An open file of a [`Disk`]; what the WINS database writes through. Clones share it.
+/// An open file on a [`Disk`], used as the storage backend of the WINS database. Clones refer to
+/// the same file.
 #[derive(Clone, Debug)]
 pub struct DiskFile {
     disk: Disk,
     file: usize,
-    /// Faults the disk had seen when the file was opened; another fault kills the handle.
+    /// The disk's generation when the file was opened. The handle is invalid once the generation
+    /// changes.
     generation: u32,
-    /// The lease it was opened under, of a disk on a shared bus; none on a host's own disk.
+    /// The lease under which a file on a shared disk was opened; `None` on a local disk.
     lease: Option<u32>,
 }
 
@@ -111,16 +115,16 @@ struct DiskState {
     full: bool,
     failed: bool,
     generation: u32,
-    /// Leases that are valid, and how many there have been.
+    /// The IDs of the valid leases, and the number of leases granted so far.
     leases: (Vec<u32>, u32),
-    /// Whether the bus between the holder of the leases and the disk works.
+    /// Whether the bus between the lease holder and the disk is broken.
     unreachable: bool,
-    /// Writes and syncs that may still happen; a hook of tests.
+    /// Test hook: the number of writes and syncs still allowed, or `None` for no limit.
     operations_left: Option<u64>,
     files: Vec<FileImage>,
     names: BTreeMap<String, usize>,
     journal: VecDeque<DiskOperation>,
-    /// When the device's queue is empty.
+    /// The time at which the device queue becomes empty.
     busy_until: SimTime,
     /// Cost of reads since the last `submit`.
     read_cost: SimDuration,
@@ -131,7 +135,8 @@ struct DiskOperation {
     file: usize,
     change: DiskChange,
     cost: SimDuration,
-    /// When the device began and finished it; none until submitted.
+    /// The times at which the device starts and finishes the operation; `None` until it is
+    /// submitted.
     times: Option<(SimTime, SimTime)>,
 }
 
@@ -150,18 +155,19 @@ enum DiskChange {
         old: FileImage,
         new: FileImage,
     },
-    /// Takes the place of a file, whose old content is kept here.
+    /// Renames the file `from` over another file, whose previous content is `old`.
     Rename {
         from: usize,
         old: FileImage,
     },
-    /// Pages whose bytes nobody keeps.
+    /// Page writes that take time but whose contents are not stored.
     Pages,
     Sync,
 }
 
 impl Default for DiskParams {
-    /// A disk of the middle nineties: 1 ms a write, 10 ms a sync, about 4 MB a second, 2 GB.
+    /// Returns the parameters of a mid-1990s disk: 1 ms per write, 10 ms per sync, about 4 MB/s, 2
+    /// GB.
     fn default() -> Self {
         DiskParams {
             write: SimDuration::from_millis(1),
@@ -174,7 +180,7 @@ impl Default for DiskParams {
 }
 
 impl Disk {
-    /// An empty disk.
+    /// Creates an empty disk.
     pub fn new(params: DiskParams) -> Disk {
         Disk(Arc::new(Mutex::new(DiskState { params, slow_factor: 1, ..DiskState::default() })))
     }
@@ -186,15 +192,16 @@ impl Disk {
         DiskFile { disk: self.clone(), file, generation: state.generation, lease: None }
     }
 
-    /// Whether a file of that name exists and is not empty.
+    /// Returns `true` if the file `name` exists and is not empty.
     pub fn exists(&self, name: &str) -> bool {
         self.len_of(name) > 0
     }
 
-    /// The content of a small file, if it exists and is not empty.
+    /// Reads a small file whole. Returns `None` if the file is missing or empty.
     ///
     /// # Errors
-    /// The disk has failed.
+    ///
+    /// Fails if the disk has failed or stopped.
     pub fn read_file(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
         let mut state = self.state();
         state.alive()?;
@@ -206,19 +213,21 @@ impl Disk {
         Ok((len > 0).then_some(bytes))
     }
 
-    /// Replaces a small file as a whole: written under another name, synced, renamed, synced. Whatever
-    /// happens, the file is afterwards the old one or the new one.
+    /// Atomically replaces a small file, at the cost of a write to a temporary file, a sync, a
+    /// rename and another sync. After any fault, the file has either the old or the new content.
     ///
     /// # Errors
-    /// The disk is full, has failed or has stopped; the file is then the old one.
+    ///
+    /// Fails if the disk is full, has failed or has stopped. The file then keeps its old content.
     pub fn replace_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.replace(name, FileImage::of(bytes))
     }
 
-    /// The same with bytes that are made only when somebody reads them.
+    /// Atomically replaces a file with content whose bytes are generated only when they are read.
     ///
     /// # Errors
-    /// As for [`Disk::replace_file`].
+    ///
+    /// Fails in the same cases as [`Disk::replace_file`].
     pub fn replace_content(&self, name: &str, content: Arc<dyn LazyContent>) -> io::Result<()> {
         self.replace(name, FileImage::later(content))
     }
@@ -236,11 +245,13 @@ impl Disk {
         state.sync(file)
     }
 
-    /// Reads a file that is still as [`Disk::replace_content`] had it, at the cost of its bytes but without
-    /// making them. `None` for any other.
+    /// Returns the content stored by [`Disk::replace_content`], charging the read time without
+    /// generating the bytes. Returns `None` if the file is missing, was written another way or has
+    /// been modified since.
     ///
     /// # Errors
-    /// The disk has failed.
+    ///
+    /// Fails if the disk has failed or stopped.
     pub fn read_content(&self, name: &str) -> io::Result<Option<Arc<dyn LazyContent>>> {
         let mut state = self.state();
         let file = state.names.get(name).copied();
@@ -252,11 +263,13 @@ impl Disk {
         Ok(content)
     }
 
-    /// Gives a synced file another name, in place of the file that had it before. Whatever happens, that is
-    /// afterwards the old one or the new one, and which of them is durable when this has been submitted.
+    /// Atomically renames the synced file `from` to `to`, replacing any file of that name. After
+    /// any fault, `to` is either the old or the new file. The rename is durable once it has been
+    /// submitted and completed.
     ///
     /// # Errors
-    /// The disk has failed or has stopped; nothing is renamed.
+    ///
+    /// Fails if the disk has failed or stopped. Nothing is renamed in that case.
     pub fn rename_file(&self, from: &str, to: &str) -> io::Result<()> {
         let mut state = self.state();
         let (from, to) = (state.file(from), state.file(to));
@@ -268,7 +281,7 @@ impl Disk {
         state.sync(to)
     }
 
-    /// Removes a file at once and for good.
+    /// Removes a file immediately and durably.
     pub fn remove_file(&self, name: &str) {
         let mut state = self.state();
         if let Some(file) = state.names.remove(name) {
@@ -277,8 +290,8 @@ impl Disk {
         }
     }
 
-    /// Puts what was done since the last call into the device's queue. Returns when the device will be done
-    /// with it, or `None` if nothing was done.
+    /// Puts the operations issued since the last call into the device queue. Returns their
+    /// completion time, or `None` if there were none.
     pub fn submit(&self, now: SimTime) -> Option<SimTime> {
         let mut state = self.state();
         state.settle(now);
@@ -296,8 +309,9 @@ impl Disk {
         Some(at)
     }
 
-    /// Ends everything open on this disk: pending operations are lost as `how` says, handles die, the
-    /// queue is empty. What was durable at `now` stays (except for a wipe).
+    /// Applies a fault: pending operations are lost according to `how`, open handles become invalid
+    /// and the device queue is emptied. Data that was durable at `now` survives unless the fault is
+    /// a wipe.
     pub fn lose(&self, how: DiskLoss, now: SimTime, chance: &mut Stream) -> DiskLossReport {
         let mut state = self.state();
         state.settle(now);
@@ -312,52 +326,52 @@ impl Disk {
         report
     }
 
-    /// Ends the handles of a program that stopped by itself: what it wrote stays in the cache and reaches
-    /// the disk.
+    /// Invalidates all open handles after a program has exited. The program's cached writes still
+    /// reach the disk.
     pub fn program_stopped(&self) {
         let mut state = self.state();
         state.generation += 1;
     }
 
-    /// From now on writes that need more room fail with "disk full" (or no longer).
+    /// Sets whether writes that need more space fail with "disk full".
     pub fn set_full(&self, full: bool) {
         self.state().full = full;
     }
 
-    /// From now on every call fails (or no longer).
+    /// Sets whether the disk has failed, which makes every read and write return an error.
     pub fn set_failed(&self, failed: bool) {
         self.state().failed = failed;
     }
 
-    /// From now on operations take `factor` times as long; 1 is normal.
+    /// Makes later operations take `factor` times as long; 1 is normal speed.
     pub fn set_slow(&self, factor: u32) {
         self.state().slow_factor = u64::from(factor.max(1));
     }
 
-    /// Lets exactly `operations` more writes and syncs happen; all later calls fail, as if the machine had
-    /// stopped there. Ended by [`Disk::lose`].
+    /// Allows exactly `operations` more writes and syncs. All later calls fail, as if the host had
+    /// stopped at that point, until [`Disk::lose`] is called.
     pub fn stop_after(&self, operations: u64) {
         self.state().operations_left = Some(operations);
     }
 
-    /// Forgets what a fault at `now` could no longer touch. Changes nothing but the memory the disk takes.
+    /// Discards the journal entries that are durable at `now`. This affects only memory use.
     pub fn settle(&self, now: SimTime) {
         self.state().settle(now);
     }
 
-    /// What it has done so far.
+    /// Returns the operation counts since the disk was created.
     pub fn counters(&self) -> DiskCounters {
         self.state().counters
     }
 
-    /// Operations that a fault at `now` could still touch.
+    /// Returns the number of operations that are not yet durable at `now`.
     pub fn pending(&self, now: SimTime) -> usize {
         let mut state = self.state();
         state.settle(now);
         state.journal.len()
     }
 
-    /// Memory held by files and journal, in bytes.
+    /// Returns the memory held by the files and the journal, in bytes.
     pub fn memory(&self) -> usize {
         let state = self.state();
         let pages =
@@ -367,7 +381,8 @@ impl Disk {
     }
 
     fn state(&self) -> MutexGuard<'_, DiskState> {
-        // A panic elsewhere leaves no half-made state here: every change is a few assignments.
+        // Poisoning can be ignored: every update is a few assignments, so a panic elsewhere leaves
+        // the state consistent.
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 }
@@ -387,7 +402,7 @@ impl DiskState {
         Err(io::Error::new(kind, text))
     }
 
-    /// Whether a call may go on.
+    /// Fails if the disk has failed or has reached its operation limit.
     fn alive(&mut self) -> io::Result<()> {
         if self.failed {
             return self.refuse(io::ErrorKind::Other, "the disk has failed");
@@ -409,7 +424,7 @@ impl DiskState {
         more == 0 || (!self.full && used() + more <= self.params.capacity)
     }
 
-    /// Whether the file may reach this length.
+    /// Fails if there is no space for `file` to grow to `len` bytes.
     fn grow(&mut self, file: usize, len: u64) -> io::Result<()> {
         if !self.has_room(len.saturating_sub(self.files[file].len)) {
             return self.refuse(io::ErrorKind::StorageFull, "the disk is full");
@@ -482,9 +497,11 @@ impl DiskState {
         Ok(())
     }
 
-    /// Forgets what has become durable by `now`: everything that a completed sync of its file follows.
+    /// Discards the journal entries that are durable at `now`: those followed by a completed sync
+    /// of the same file.
     fn settle(&mut self, now: SimTime) {
-        // The device works in order, so what is done stands first: behind a long commit thousands may wait.
+        // The device works sequentially, so completed operations form a prefix. Use a binary
+        // search, because thousands may be waiting after a long commit.
         let is_done = |op: &DiskOperation| op.times.is_some_and(|(_, end)| end <= now);
         while let Some(sync) = self
             .journal
@@ -497,7 +514,7 @@ impl DiskState {
         }
     }
 
-    /// Takes every pending operation back, then repeats those that survive.
+    /// Undoes every pending operation, then redoes those that survive the fault.
     fn take_back(&mut self, how: DiskLoss, now: SimTime, chance: &mut Stream) -> DiskLossReport {
         for op in self.journal.iter_mut().rev() {
             op.undo(&mut self.files);
@@ -507,7 +524,7 @@ impl DiskState {
         let mut segments = journal.split(|op| matches!(op.change, DiskChange::Sync)).peekable();
         let mut reached = how != DiskLoss::Wipe;
         while let Some(segment) = segments.next() {
-            // Whether the sync behind this segment had been done, though nobody was told.
+            // The sync that ends this segment may have completed without being acknowledged.
             let synced = reached && segments.peek().is_some() && chance.below(2) == 0;
             for op in segment {
                 let issued = op.times.is_none_or(|(begin, _)| begin <= now);
@@ -521,7 +538,7 @@ impl DiskState {
                         [chance.below(3) as usize],
                 };
                 if let DiskChange::Rename { from, .. } = op.change {
-                    // A rename is one entry of a directory: done or not.
+                    // A rename changes a single directory entry, so it cannot be torn.
                     if fate == WriteFate::Kept {
                         self.files[op.file] = std::mem::take(&mut self.files[from]);
                     }
@@ -594,10 +611,12 @@ impl DiskOperation {
 }
 
 impl DiskFile {
-    /// Reads and writes so many pages, one at a time, of which only the cost counts.
+    /// Charges the time of reading `read` and writing `written` single pages, without transferring
+    /// any data.
     ///
     /// # Errors
-    /// As for any other call.
+    ///
+    /// Fails if the handle or its lease is invalid, or if the disk has failed or stopped.
     pub fn move_pages(&self, read: u64, written: u64) -> io::Result<()> {
         let mut state = self.reach()?;
         state.count_reads(read, PAGE_BYTES);
@@ -611,7 +630,7 @@ impl DiskFile {
         Ok(())
     }
 
-    /// The disk, if a call through this handle may go on.
+    /// Locks the disk after checking that the handle, its lease and the disk are usable.
     fn reach(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let mut state = self.disk.state();
         if self.generation != state.generation {

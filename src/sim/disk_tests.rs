@@ -38,7 +38,7 @@ fn a_write_is_durable_when_its_sync_is_done() {
     assert_eq!(seen.into_iter().collect::<Vec<_>>(), [b"new".to_vec(), b"old".to_vec()]);
 }
 
-/// Writes of whole pages of one letter: a then sync, b, c, sync, d.
+/// Issues whole-page writes, each filled with one letter: a, sync, b, c, sync, d.
 fn abcd(disk: &Disk) {
     let file = disk.open("f");
     let page = |letter: u8| vec![letter; PAGE_BYTES];
@@ -131,7 +131,8 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
     let mut restored = 0;
     for seed in 0..400 {
         let mut chance = Streams::new(seed).stream("disk");
-        // Every fate of four operations occurs; among them: all dropped.
+        // Every combination of outcomes for the four operations occurs, including all being
+        // dropped.
         let report = disk.state().take_back_copy(done, &mut chance);
         restored += u32::from(report.0.dropped == 4 && report.1 == before);
         assert!(report.0.dropped != 4 || report.1 == before);
@@ -140,7 +141,8 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
 }
 
 impl DiskState {
-    /// What a power cut would leave of file 0, on a copy.
+    /// Simulates a power cut on a copy of the disk, and returns the report and the remaining bytes
+    /// of file 0.
     fn take_back_copy(&mut self, now: SimTime, chance: &mut Stream) -> (DiskLossReport, Vec<u8>) {
         let journal = self
             .journal
@@ -237,7 +239,7 @@ fn the_machine_stops_after_exactly_n_operations_and_a_wipe_leaves_nothing() {
     assert_eq!(content(&disk, "a"), b"again");
 }
 
-/// A file's bytes that are counted when they are made.
+/// Lazy file content that counts how often its bytes are generated.
 struct Counted(std::sync::atomic::AtomicUsize);
 
 impl LazyContent for Counted {
@@ -265,7 +267,7 @@ fn a_file_that_nobody_reads_is_never_made() {
     assert_eq!((made(), late.counters().bytes_written), (0, early.counters().bytes_written));
     assert_eq!(content(&late, "a"), content(&early, "a"));
     assert_eq!(made(), 1);
-    // Whoever writes into it has the bytes from then on.
+    // Writing to the file generates its bytes.
     let file = late.open("a");
     file.write(1, &[8]).expect("written");
     assert!(late.read_content("a").expect("disk works").is_none());

@@ -1,5 +1,5 @@
-//! What a world tells those who watch: plain data, in the order in which it happened. Telling changes
-//! nothing. What only one protocol knows of is its [`News`].
+//! The events that a world emits to its observers, as plain data in chronological order. Emitting
+//! an event does not affect the simulation. Protocol-specific events implement [`News`].
 
 use super::host::{Death, HostId};
 use super::shared::Violation;
@@ -9,72 +9,74 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 
-/// Something that happened to a host.
+/// An observable event on a host.
 #[derive(Copy, Clone, Debug)]
 pub struct Happening<'a> {
-    /// When.
+    /// The simulation time of the event.
     pub at: SimTime,
-    /// To whom.
+    /// The host on which the event occurred.
     pub host: HostId,
-    /// What.
+    /// The kind of event, with its details.
     pub what: What<'a>,
 }
 
-/// What happened.
+/// The kind of a [`Happening`].
 #[derive(Copy, Clone, Debug)]
 pub enum What<'a> {
-    /// The host's services run.
+    /// The host has booted and is starting its services.
     Up,
-    /// The host is gone.
+    /// The host has stopped in the given way.
     Down(Death),
-    /// The host stands still (true), or goes on.
+    /// The host was paused (`true`) or resumed (`false`).
     Paused(bool),
-    /// The host has another address.
+    /// The host's address or subnet changed.
     Moved,
-    /// The host's event log got an entry.
+    /// An entry was added to the host's event log.
     Logged(LogEntry),
     /// A request found the server's queue full and was dropped.
     QueueFull,
-    /// A service or program of the host runs, or does not any more.
+    /// A service or program on the host started or stopped.
     Program {
-        /// Its place in the host's list.
+        /// The program's index in the host's list.
         program: u16,
-        /// Whether it runs.
+        /// Whether the program is now running.
         runs: bool,
     },
     /// The host's registry was changed.
     Registry,
     /// The host has reset a shared bus.
     BusReset {
-        /// Reservations it dropped.
+        /// The number of reservations that the reset cleared.
         dropped: u32,
-        /// Whether that was a fault, and no command of a node.
+        /// Whether the reset was an injected fault rather than a node's command.
         is_fault: bool,
     },
     /// The host could not renew a reservation.
     ReservationLost,
     /// The host has checked a shared volume.
     VolumeChecked {
-        /// The check's exit number (Q265533).
+        /// The exit status of the check (Q265533).
         status: u32,
     },
-    /// The host wrote where it must not.
+    /// The host made a write that it was not allowed to make.
     Violated(Violation),
-    /// Something that its own protocol knows, and its type, which everybody asks for: see [`What::news`].
+    /// A protocol-specific event, with its type ID cached because every observer tests it. See
+    /// [`What::news`].
     Told(TypeId, &'a dyn News),
 }
 
-/// What a protocol tells those who watch for it.
+/// A protocol-specific event, emitted to the observers of that protocol.
 pub trait News: Any + Debug + Send + Sync + Retell {
-    /// Whether a role that scenarios name hosts by, such as the owner of a group, may be another host's now.
+    /// Returns `true` if the event may have moved a role by which scenarios select hosts, such as
+    /// the owner of a group, to another host.
     fn moves_roles(&self) -> bool {
         false
     }
 }
 
-/// News can be copied into another list, whatever its type.
+/// Copies a type-erased protocol event into another buffer.
 pub trait Retell {
-    /// As [`Happenings::tell`].
+    /// Appends a clone of this event to `list` with [`Happenings::tell`].
     fn retell(&self, at: SimTime, host: HostId, list: &mut Happenings);
 }
 
@@ -84,19 +86,19 @@ impl<T: News + Clone> Retell for T {
     }
 }
 
-/// A host has lost all that was on its disk, whether it was up or not.
+/// The event emitted when a host's disk is wiped, whether or not the host was up.
 #[derive(Clone, Debug)]
 pub struct DiskWiped;
 
 impl News for DiskWiped {}
 
 impl<'a> What<'a> {
-    /// This is told.
+    /// Wraps a protocol-specific event.
     pub fn told<T: News>(news: &'a T) -> What<'a> {
         What::Told(TypeId::of::<T>(), news)
     }
 
-    /// What is told, if it is of this type.
+    /// Returns the protocol-specific event if it has type `T`.
     #[inline]
     pub fn news<T: News>(&self) -> Option<&'a T> {
         match *self {
@@ -105,7 +107,7 @@ impl<'a> What<'a> {
         }
     }
 
-    /// See [`News::moves_roles`].
+    /// Returns `true` for a protocol-specific event whose [`News::moves_roles`] is `true`.
     pub fn moves_roles(&self) -> bool {
         matches!(self, What::Told(_, news) if news.moves_roles())
     }
@@ -114,34 +116,37 @@ impl<'a> What<'a> {
 /// An entry of an event log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LogEntry {
-    /// The event's number.
+    /// The Windows event ID.
     pub id: u16,
-    /// What it says.
+    /// The message text.
     pub words: &'static str,
-    /// The name it is about.
+    /// The NetBIOS name that the entry concerns, if any.
     pub name: Option<NetbiosName>,
-    /// The machine it is about.
+    /// The address of the remote host that the entry concerns, if any.
     pub peer: Option<Ipv4Addr>,
-    /// Whether each one is news. A busy server logs the same thousands of times: once a partner is enough.
+    /// Whether every occurrence is worth reporting. Other entries are reported once per partner,
+    /// because a busy server logs them thousands of times.
     pub is_rare: bool,
-    /// Whether its protocol tells the timeline of the same in words of its own.
+    /// Whether the protocol already reports the same occurrence to the timeline with its own event.
     pub is_told: bool,
 }
 
 impl LogEntry {
-    /// One about the host as a whole.
+    /// Creates an entry that concerns the host as a whole, with no name or peer.
     pub const fn new(id: u16, words: &'static str) -> LogEntry {
         LogEntry { id, words, name: None, peer: None, is_rare: false, is_told: false }
     }
 }
 
-/// What happened since the list was last cleared. News lies on a shelf for each type, so that telling
-/// allocates nothing once the shelves have grown.
+/// A buffer of the events emitted since it was last cleared.
+///
+/// Protocol-specific events are stored in one vector per type, so emitting does not allocate once
+/// the vectors have grown.
 #[derive(Default, Debug)]
 pub struct Happenings {
     list: Vec<(SimTime, HostId, Entered)>,
     shelves: Vec<(TypeId, Box<dyn Shelf>)>,
-    /// Addresses that news points at.
+    /// Address lists that protocol-specific events refer to by index.
     pub addresses: Vec<Ipv4Addr>,
 }
 
@@ -171,7 +176,7 @@ impl Happenings {
         self.list.push((at, host, Entered::Plain(what)));
     }
 
-    /// Adds what a protocol tells of a host.
+    /// Appends a protocol-specific event.
     #[inline]
     pub fn tell<T: News>(&mut self, at: SimTime, host: HostId, news: T) {
         let shelf = self.shelves.iter().position(|(of, _)| *of == TypeId::of::<T>());
@@ -185,7 +190,7 @@ impl Happenings {
         all.push(news);
     }
 
-    /// Adds a copy of what happened.
+    /// Appends a copy of an event.
     #[inline]
     pub fn keep(&mut self, &Happening { at, host, what }: &Happening<'_>) {
         let plain = match what {
@@ -206,7 +211,7 @@ impl Happenings {
         self.push(at, host, plain);
     }
 
-    /// All of them, in order.
+    /// Returns the events in the order in which they were emitted.
     #[inline]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = Happening<'_>> {
         self.list.iter().map(|&(at, host, ref entered)| match *entered {
@@ -218,12 +223,12 @@ impl Happenings {
         })
     }
 
-    /// Whether nothing has happened.
+    /// Returns `true` if the buffer holds no events.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }
 
-    /// Forgets them.
+    /// Removes all events and addresses, keeping the allocated capacity.
     #[inline]
     pub fn clear(&mut self) {
         self.list.clear();

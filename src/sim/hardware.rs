@@ -1,18 +1,18 @@
-//! What only hosts have that others work for them on: a processor with queues, and a disk.
+//! Server hardware: a processor with queues, and a disk. Client hosts have neither.
 
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
 use crate::net::{PacketHandle, TcpConfig};
 use winstorm_base::{RestingStream, TimerId};
 
-/// The parts of a server.
+/// The configuration of a server's processor, disk and TCP stack.
 #[derive(Copy, Clone, Debug)]
 pub struct HardwareSpec {
-    /// Service times and queues.
+    /// The processor's service times and queue limits.
     pub cpu: CpuConfig,
     /// The disk that services keep their databases on.
     pub disk: DiskParams,
-    /// Timers of its streams.
+    /// The timer settings for the server's TCP connections.
     pub tcp: TcpConfig,
 }
 
@@ -20,11 +20,11 @@ pub struct HardwareSpec {
 #[derive(Copy, Clone, Debug)]
 pub struct Queued {
     pub(super) packet: PacketHandle,
-    /// The service that asked for it; none for a segment of a stream.
+    /// The index of the service that will handle the packet; `None` for a TCP segment.
     pub(super) slot: Option<usize>,
 }
 
-/// The parts of a server, at work.
+/// The run-time state of a server's processor and disk.
 #[derive(Debug)]
 pub struct Hardware {
     pub(super) cpu: Cpu<Queued>,
@@ -34,7 +34,7 @@ pub struct Hardware {
 }
 
 impl Hardware {
-    /// Its chance begins with `path`.
+    /// Creates idle hardware. `path` is the prefix of the name of the disk's random number stream.
     pub(super) fn new(spec: HardwareSpec, cpu_timer: TimerId, path: &str) -> Hardware {
         Hardware {
             cpu: Cpu::new(spec.cpu),
@@ -44,12 +44,12 @@ impl Hardware {
         }
     }
 
-    /// The processor and its queues.
+    /// Returns the processor and its queues.
     pub fn cpu(&self) -> &Cpu<Queued> {
         &self.cpu
     }
 
-    /// The disk.
+    /// Returns the server's local disk.
     pub fn disk(&self) -> &Disk {
         &self.disk
     }

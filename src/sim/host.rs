@@ -1,7 +1,7 @@
-//! A host: what it is made of, and whether it is alive.
+//! A host's components and power state.
 //!
-//! A client is its services and little else. What only servers have (processor queues, disk) hangs
-//! on one pointer that is empty elsewhere, and so does the TCP of those who have streams.
+//! A client consists of little more than its services. The server-only parts (processor queues and
+//! disk) are behind one optional pointer, and the TCP stack is behind another.
 
 use super::clock::Clock;
 use super::disk::DiskLoss;
@@ -14,43 +14,44 @@ use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, SimTime, TimerId, WallTime};
 
-/// Datagrams a paused host's sockets hold; more are dropped, as a full socket buffer does.
+/// Maximum number of datagrams buffered for a paused host. Further ones are dropped, as by a full
+/// socket buffer.
 pub const PARKED_MAX: usize = 512;
 
-/// A host, by its place in the world's list; also its actor's number.
+/// A host's index in the world's list, which is also its actor number.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct HostId(pub u32);
 
-/// Whether a host is alive.
+/// The power state of a host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Life {
     /// No power, or the system has stopped.
     Off,
-    /// Starting: silent until its services run.
+    /// Powered on, but silent until its services start.
     Booting,
-    /// Running.
+    /// Running normally.
     On,
-    /// Standing still: hears nothing, says nothing, forgets nothing.
+    /// Frozen: the host keeps its state, but neither processes nor sends packets.
     Paused,
-    /// Shutting down in order: its services stop one after the other.
+    /// Shutting down gracefully; the services stop one after another.
     ShuttingDown,
 }
 
-/// How a host's life ends.
+/// The way in which a host stops.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Death {
-    /// In order: names released, files closed.
+    /// A graceful shutdown: names are released and files are closed.
     ShutDown,
     /// The system stops; the disk finishes what it was writing.
     Crash,
-    /// The power goes; what was being written may be torn.
+    /// Power is lost; writes in progress may be torn.
     PowerCut,
-    /// As a power cut, and the disk is replaced by an empty one.
+    /// A power cut after which the disk is replaced by an empty one.
     Wipe,
 }
 
 impl Death {
-    /// What is said of the host.
+    /// Returns a verb phrase to follow the host's name, such as "crashes".
     pub const fn words(self) -> &'static str {
         match self {
             Death::PowerCut => "loses power",
@@ -60,7 +61,7 @@ impl Death {
         }
     }
 
-    /// What it does to a disk.
+    /// Returns the effect on the host's disk, or `None` for a graceful shutdown.
     pub(super) fn loss(self) -> Option<DiskLoss> {
         match self {
             Death::ShutDown => None,
@@ -71,17 +72,17 @@ impl Death {
     }
 }
 
-/// The place of a service on its host.
+/// A service installed on a host, with its cached deadline.
 #[derive(Debug)]
 pub(super) struct Seat {
-    /// One that is at work is not in its place.
+    /// The service, or `None` while one of its callbacks is running.
     pub(super) service: Option<Box<dyn Service>>,
-    /// When it next wants to act, as it said when it last did: asking all of them for each packet costs more
-    /// than the packet.
+    /// The deadline that the service reported after its last callback. Cached because polling every
+    /// service for each packet would cost more than handling the packet.
     pub(super) next: SimTime,
 }
 
-/// A host.
+/// A simulated computer with its services, clock and network attachment.
 #[derive(Debug)]
 pub struct Host {
     pub(super) life: Life,
@@ -90,19 +91,19 @@ pub struct Host {
     pub(super) address: Ipv4Addr,
     pub(super) clock: Clock,
     pub(super) timer: TimerId,
-    /// What the timer is set to; `SimTime::MAX` when it is not.
+    /// The timer's deadline, or `SimTime::MAX` if it is not armed.
     pub(super) armed: SimTime,
     pub(super) boots: u32,
-    /// In the order in which they start.
+    /// The installed services, in start order.
     pub(super) services: Vec<Seat>,
-    /// How many of them have started since the boot.
+    /// The number of services started since the last boot.
     pub(super) started: usize,
-    /// While it shuts down: how many of them still have to stop.
+    /// During a shutdown, the number of services still to be stopped.
     pub(super) to_stop: usize,
     pub(super) hardware: Option<Box<Hardware>>,
     pub(super) sockets: Option<Box<StreamSockets>>,
     pub(super) system: Option<Box<SystemPart>>,
-    /// What waits in the sockets of a paused host; empty, and without memory, otherwise.
+    /// The packets buffered while the host is paused. Empty and unallocated otherwise.
     pub(super) parked: Vec<PacketHandle>,
 }
 
@@ -127,37 +128,38 @@ impl Host {
         }
     }
 
-    /// Whether it runs.
+    /// Returns `true` if the host has booted and not yet stopped, even if it is paused or shutting
+    /// down.
     pub fn is_up(&self) -> bool {
         matches!(self.life, Life::On | Life::Paused | Life::ShuttingDown)
     }
 
-    /// Whether it is alive, and how.
+    /// Returns the host's power state.
     pub fn life(&self) -> Life {
         self.life
     }
 
-    /// What its clock says at a moment.
+    /// Returns the reading of the host's clock at simulation time `at`.
     pub fn wall(&self, at: SimTime) -> WallTime {
         self.clock.wall(at)
     }
 
-    /// Its address now.
+    /// Returns the current address of the host's primary adapter.
     pub fn address(&self) -> Ipv4Addr {
         self.address
     }
 
-    /// The subnet it stands on now.
+    /// Returns the subnet that the host's primary adapter is currently attached to.
     pub fn subnet(&self) -> SubnetId {
         self.subnet
     }
 
-    /// Its services, but for one that is at work.
+    /// Returns the installed services, except one whose callback is running.
     pub(super) fn services(&self) -> impl Iterator<Item = &dyn Service> {
         self.services.iter().filter_map(|seat| seat.service.as_deref())
     }
 
-    /// Its service of this kind, if one is installed.
+    /// Returns the service of type `T`, if one is installed.
     pub fn service<T: Service>(&self) -> Option<&T> {
         self.services().find_map(|service| (service as &dyn Any).downcast_ref())
     }
@@ -177,17 +179,18 @@ impl Host {
         self.services.iter().position(|seat| seat.service.as_deref().is_some_and(&is_it))
     }
 
-    /// What only servers have.
+    /// Returns the processor and disk, or `None` if the host is not a server.
     pub fn hardware(&self) -> Option<&Hardware> {
         self.hardware.as_deref()
     }
 
-    /// What only hosts have on which something is installed: a registry, programs.
+    /// Returns the registry and programs, or `None` if nothing is installed on the host.
     pub fn system(&self) -> Option<&SystemPart> {
         self.system.as_deref()
     }
 
-    /// When one of its machines next wants to act.
+    /// Returns the earliest deadline of the host's services, registry flush and TCP stack, or
+    /// `SimTime::MAX` if there is none.
     #[inline]
     pub(super) fn next_deadline(&self) -> SimTime {
         let mut next = self.system.as_ref().map_or(SimTime::MAX, |system| system.hives.flush_at);

@@ -1,14 +1,15 @@
-//! The event loop: actors by index, a total order, a running digest, and nothing else.
+//! The event loop: indexed actors, a total order of events and a running digest.
 //!
-//! Events are dispatched by `(time, lane, sequence)`. The lane is the actor that caused the event, the
-//! sequence that lane's own count, and both sit in the [`EventId`], so the order depends on no global
-//! counter. Every dispatched event is folded into the run's digest and into its target's; what a world adds
-//! with [`Scheduler::fold`] is folded into both as well.
+//! Events are dispatched in order of `(time, lane, sequence)`. The lane is the actor that caused
+//! the event, and the sequence is that lane's own counter. Both are part of the [`EventId`], so the
+//! order depends on no global counter. Every dispatched event is folded into the digests of the run
+//! and of the target actor, as is any value passed to [`Scheduler::fold`].
 //!
-//! Rules. A time that has passed is taken as now. An actor is an index: its state lives in the world. A
-//! lane hands out 2^40 sequences (35 years of a thousand events a second from one actor); asking for one
-//! more stops the program, because a wrapped sequence would silently reorder a run. Idle simulated time
-//! costs nothing. Observing a run ([`Engine::run_observed`]) changes nothing in it.
+//! An event scheduled in the past is dispatched at the current time. An actor is only an index; its
+//! state is stored in the world. A lane has 2^40 sequence numbers (35 years at a thousand events
+//! per second from one actor). Exhausting them panics, because a wrapped sequence would silently
+//! reorder a run. Idle simulated time costs nothing. Observing a run with [`Engine::run_observed`]
+//! does not affect it.
 
 use super::queue::{Merged, Queue, QueueMemory};
 use super::trace::{Dispatched, Observer};
@@ -20,14 +21,16 @@ use winstorm_base::{
 /// The event loop of a run.
 pub type Kernel = Engine<Merged>;
 
-/// What the loop runs: all actors and whatever they share.
+/// The state that the event loop drives: all actors and anything they share.
 pub trait Actors<K = Kernel> {
-    /// Acts on an event. `kernel.now()` is the event's time.
+    /// Handles an event. `kernel.now()` is the event's time.
     fn dispatch(&mut self, event: Event, kernel: &mut K);
 
-    /// A hint that this event will be dispatched soon, unless something comes in between: ask for its
-    /// target's state ([`winstorm_base::prefetch`]), so that several misses of the cache overlap. Must have
-    /// no effect; not called for every event.
+    /// Hints that `upcoming` will probably be dispatched soon.
+    ///
+    /// Implementations can prefetch the target's state with [`winstorm_base::prefetch`] so that
+    /// cache misses overlap. This method must have no observable effect, and is not called for
+    /// every event.
     fn prefetch(&self, upcoming: &Event) {
         let _ = upcoming;
     }
@@ -46,18 +49,18 @@ pub struct Engine<Q, const DIGEST: bool = true> {
     lanes: Vec<Lane>,
 }
 
-/// Counts and bytes of an engine.
+/// The memory usage of an [`Engine`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Memory {
-    /// Actors.
+    /// The number of actors.
     pub actors: usize,
-    /// Bytes held for actors, free room included.
+    /// Bytes allocated for actors, including spare capacity.
     pub actor_bytes: usize,
-    /// The store of pending events.
+    /// The memory usage of the event queue.
     pub queue: QueueMemory,
 }
 
-/// What the loop keeps of an actor.
+/// Per-actor state: the next event ID and the actor's digest.
 #[derive(Copy, Clone, Debug)]
 struct Lane {
     next: EventId,
@@ -79,15 +82,17 @@ impl<Q: Queue, const DIGEST: bool> Default for Engine<Q, DIGEST> {
 }
 
 impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
-    /// An event loop at time zero, without actors.
+    /// Creates an event loop at time zero with no actors.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds an actor; they are numbered from zero.
+    /// Adds an actor and returns its ID. Actors are numbered from zero.
     ///
     /// # Panics
-    /// Beyond [`EventId::LANE_MAX`] actors, which no id could name.
+    ///
+    /// Panics if there are already [`EventId::LANE_MAX`] actors, the most that an event ID can
+    /// represent.
     pub fn add_actor(&mut self) -> ActorId {
         let index = self.lanes.len() as u32;
         assert!(index < EventId::LANE_MAX, "at most {} actors", EventId::LANE_MAX);
@@ -98,26 +103,30 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         ActorId(index)
     }
 
-    /// How many actors there are.
+    /// Returns the number of actors.
     pub fn actors(&self) -> usize {
         self.lanes.len()
     }
 
-    /// From now on, what is scheduled from outside a dispatch counts as caused by this actor. Until the
-    /// first call that is actor 0.
+    /// Attributes events scheduled outside a dispatch to `actor` from now on. The default is actor
+    /// 0.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `actor` does not exist.
     pub fn set_lane(&mut self, actor: ActorId) {
         assert!((actor.0 as usize) < self.lanes.len(), "no such actor: {}", actor.0);
         self.outside = actor.0;
         self.lane = actor.0;
     }
 
-    /// Dispatches every event up to and including `end`; time then stands at `end`, unless that is
-    /// [`SimTime::MAX`]. Returns how many were dispatched.
+    /// Dispatches every event up to and including `end`, and returns their number. The clock then
+    /// advances to `end`, unless `end` is [`SimTime::MAX`].
     pub fn run_until<W: Actors<Self>>(&mut self, end: SimTime, world: &mut W) -> u64 {
         self.run(end, u64::MAX, world, &mut ())
     }
 
-    /// As [`Engine::run_until`], showing every dispatched event to `observer`.
+    /// Runs like [`Engine::run_until`], and passes every dispatched event to `observer`.
     pub fn run_observed<W: Actors<Self>>(
         &mut self,
         end: SimTime,
@@ -127,8 +136,8 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         self.run(end, u64::MAX, world, observer)
     }
 
-    /// Dispatches at most `count` events up to and including `end`. Returns how many; time stands at the
-    /// last of them if `count` ended the run.
+    /// Dispatches at most `count` events up to and including `end`, and returns their number. If
+    /// `count` is reached, the clock stays at the time of the last event.
     pub fn run_some<W: Actors<Self>>(&mut self, end: SimTime, count: u64, world: &mut W) -> u64 {
         self.run(end, count, world, &mut ())
     }
@@ -203,7 +212,7 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         }
     }
 
-    /// The store, for tests of its inner life.
+    /// Returns the event queue, for tests of its internals.
     #[cfg(test)]
     pub fn queue(&self) -> &Q {
         &self.queue
@@ -226,43 +235,51 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
         id
     }
 
-    /// The sequence of the next event that this actor causes.
+    /// Returns the sequence number of the next event that `actor` causes.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `actor` does not exist.
     pub fn next_sequence(&self, actor: ActorId) -> u64 {
         self.lanes[actor.0 as usize].next.sequence()
     }
 
-    /// How many events were dispatched.
+    /// Returns the number of events dispatched so far.
     pub fn events_dispatched(&self) -> u64 {
         self.events
     }
 
-    /// The digest of everything dispatched and folded so far.
+    /// Returns the digest of everything dispatched and folded so far.
     pub fn digest(&self) -> u64 {
         self.digest.value()
     }
 
-    /// The digest of what was dispatched to this actor and folded while it ran.
+    /// Returns the digest of the events dispatched to `actor` and the values folded while it ran.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `actor` does not exist.
     pub fn actor_digest(&self, actor: ActorId) -> u64 {
         self.lanes[actor.0 as usize].digest.value()
     }
 
-    /// The time of the next event, if any is pending.
+    /// Returns the time of the next event, if any is pending.
     pub fn next_time(&mut self) -> Option<SimTime> {
         self.queue.next_time()
     }
 
-    /// The timer's deadline, if it has one.
+    /// Returns the deadline of `timer`, or `None` if it is not armed.
     pub fn deadline(&self, timer: TimerId) -> Option<SimTime> {
         self.queue.deadline(timer)
     }
 
-    /// How many events and armed timers are pending.
+    /// Returns the number of pending events and armed timers.
     pub fn pending(&self) -> usize {
         let memory = self.queue.memory();
         memory.events + memory.timers_armed
     }
 
-    /// Counts and bytes held.
+    /// Returns the current memory usage of the actors and the event queue.
     pub fn memory(&self) -> Memory {
         Memory {
             actors: self.lanes.len(),
@@ -324,8 +341,8 @@ impl<Q: Queue, const DIGEST: bool> Scheduler for Engine<Q, DIGEST> {
     }
 }
 
-/// One word for the whole event, so that a digest folds once an event and not three times: the multiply
-/// here is off the chain from digest to digest.
+/// Hashes an event into one word, so that a digest needs one fold per event instead of three. The
+/// multiplication here is outside the dependency chain between successive digest values.
 #[inline(always)]
 fn event_word(event: &Event) -> u64 {
     let product = u128::from(event.time.0 ^ 0xA076_1D64_78BD_642F)

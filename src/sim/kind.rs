@@ -1,15 +1,16 @@
-//! Kinds of events, in the bits 24 to 30 of a payload. The low bits are an index; bit 31 is the network's.
+//! Event kinds, stored in bits 24 to 30 of an event's payload. The low 24 bits hold an index, and
+//! bit 31 marks network events.
 
 use crate::net::NETWORK_EVENT;
 
-/// The low bits.
+/// The mask of the index in a payload.
 pub const INDEX: u32 = 0x00FF_FFFF;
 
 macro_rules! kinds {
     ($($(#[$what:meta])* $kind:ident = $number:literal, $word:literal;)*) => {
         $($(#[$what])* pub const $kind: u32 = $number << 24;)*
 
-        /// What a payload means: its kind as a trace calls it, and the index in it.
+        /// Splits a payload into the name of its kind, as shown in traces, and its index.
         pub fn kind_of(payload: u32) -> (&'static str, u32) {
             match payload & !INDEX {
                 $($kind => ($word, payload & INDEX),)*
@@ -20,30 +21,31 @@ macro_rules! kinds {
     };
 }
 
-// Digests are made of these numbers. Those from 64 on the world leaves to whoever directs the run.
+// Digests depend on the numeric values. Values from 64 upward are reserved for the driver of the
+// run.
 kinds! {
     /// A deadline of a service, or the end of a boot.
     TIMER = 1, "timer";
     /// The processor has finished a piece of work.
     CPU = 2, "processor";
-    /// Something a host waited for has come.
+    /// Something that a host's program was waiting for has completed.
     WAITING = 6, "step of a program";
-    /// A shared bus does something by itself.
+    /// A deadline of a shared bus.
     BUS = 7, "shared bus";
     /// A host is switched on.
     BOOT = 64, "boot";
     /// An occurrence of a fault begins.
     BEGIN = 65, "fault begins";
-    /// It ends.
+    /// An occurrence of a fault ends.
     END = 66, "fault ends";
     /// A step is carried out.
     STEP = 67, "step";
-    /// A host does what a workload says next.
+    /// A host performs the next action of a workload.
     WORK = 68, "workload";
-    /// It comes back from an outage of the workload.
+    /// A host returns from an outage caused by a workload.
     BACK = 69, "back from outage";
-    /// A probe's look-up.
+    /// A probe performs a lookup.
     PROBE = 70, "probe";
-    /// A host goes on with what a step left for later.
+    /// A host performs the deferred part of a step.
     LATER = 71, "rest of a step";
 }

@@ -1,4 +1,4 @@
-//! The event loop, and the hosts it runs: clock, processor, disk, life and death.
+//! The event loop and the hosts that it runs: their clocks, CPUs, disks and lifecycle.
 
 pub mod clock;
 pub mod cpu;

@@ -1,10 +1,10 @@
-//! Life and death of hosts: boots, shutdowns, crashes, pauses, moves.
+//! The host lifecycle: boots, shutdowns, crashes, pauses and moves.
 //!
-//! | what | order |
+//! | transition | order |
 //! | --- | --- |
-//! | boot | registry read, shared bus, services in the order of their installation, programs |
-//! | shutdown | services in the reverse order, each when the one before has stopped, programs |
-//! | death | disk, services, shared bus and programs at once |
+//! | boot | registry load, shared bus, services in installation order, programs |
+//! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
+//! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
 
 use super::happening::{DiskWiped, What};
 use super::host::{Death, HostId, Life};
@@ -15,10 +15,10 @@ use crate::net::{PacketHeader, SubnetId, TopologyError};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime};
 
-/// Life and death.
+/// Host lifecycle.
 impl World {
-    /// Switches a host on; its services run after the boot time, drawn from the host's own stream. Nothing
-    /// if it is on already.
+    /// Powers a host on; its services start after the boot time `takes`. Does nothing unless the
+    /// host is off.
     pub fn boot(&mut self, id: HostId, takes: SimDuration, sched: &mut Kernel) {
         let host = &mut self.hosts[id.0 as usize];
         if host.life != Life::Off {
@@ -30,7 +30,8 @@ impl World {
         sched.arm(host.timer, host.armed);
     }
 
-    /// A boot time between the two ends, the same for the same boot of the same host in every run.
+    /// Draws a boot time from `range`. For a given seed, the result depends only on the host's name
+    /// and boot count.
     pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
         let path = format!("host/{name}/boot/{}", self.hosts[id.0 as usize].boots);
         self.streams.stream(&path).duration(range.low, range.high)
@@ -44,7 +45,7 @@ impl World {
             for &interface in &system.interfaces {
                 self.net.set_interface_up(interface, true);
             }
-            // Before any service reads it.
+            // Load the registry before any service reads it.
             system.hives.load();
         }
         self.tell(h, What::Up, sched);
@@ -55,7 +56,8 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// Starts the services that have not started yet, as far as the host has the address they need.
+    /// Starts the remaining services, stopping early if the host does not yet have the address they
+    /// need.
     fn start_next(&mut self, h: usize, sched: &mut Kernel) {
         while self.hosts[h].started < self.hosts[h].services.len() {
             let slot = self.hosts[h].started;
@@ -70,8 +72,8 @@ impl World {
         }
     }
 
-    /// A service has given its host another address, or taken it away. Without one those behind it have no
-    /// adapter to speak through: they end, and start when there is one again.
+    /// Handles an address change made by the service at index `by`. If the address was removed, the
+    /// services after that index stop, and they restart when the host has an address again.
     pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
         if !matches!(host.life, Life::On | Life::ShuttingDown) {
@@ -93,7 +95,7 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// Shuts a host down in order: its services stop one after the other.
+    /// Shuts a host down gracefully, stopping its services one after another.
     pub fn shut_down(&mut self, id: HostId, sched: &mut Kernel) {
         let h = id.0 as usize;
         match self.hosts[h].life {
@@ -109,7 +111,7 @@ impl World {
         }
     }
 
-    /// The shutdown goes on with the next service, and ends when there is none left.
+    /// Continues a shutdown with the next service, and powers the host off when none is left.
     pub(super) fn stop_next(&mut self, h: usize, sched: &mut Kernel) {
         while self.hosts[h].life == Life::ShuttingDown {
             let Some(slot) = self.hosts[h].to_stop.checked_sub(1) else {
@@ -123,7 +125,7 @@ impl World {
         }
     }
 
-    /// Ends a host without a word: crash, power cut or wipe.
+    /// Stops a host abruptly by a crash, power cut or wipe.
     pub fn kill(&mut self, id: HostId, how: Death, sched: &mut Kernel) {
         if self.hosts[id.0 as usize].life != Life::Off || how == Death::Wipe {
             self.gone(id.0 as usize, how, sched);
@@ -142,7 +144,8 @@ impl World {
         self.net.set_interface_up(host.interface, false);
         let parked = std::mem::take(&mut host.parked);
         parked.into_iter().for_each(|packet| self.net.release(packet));
-        // The disk first: closing a database would write to it, which a dead machine does not.
+        // Apply the disk fault first: closing a database would write to the disk, which a crashed
+        // host cannot do.
         if let (Some(loss), Some(hardware)) = (how.loss(), &mut host.hardware) {
             self.streams.draw(&mut hardware.disk_chance, |chance| {
                 hardware.disk.lose(loss, sched.now(), chance)
@@ -157,7 +160,7 @@ impl World {
         }
     }
 
-    /// A host stands still: what arrives waits in its sockets, as far as they hold it.
+    /// Pauses a running host. Incoming packets are buffered up to the capacity of its sockets.
     pub fn pause(&mut self, id: HostId, sched: &mut Kernel) {
         let host = &mut self.hosts[id.0 as usize];
         if host.life == Life::On {
@@ -172,7 +175,8 @@ impl World {
         }
     }
 
-    /// A paused host goes on: first what was in hand, then what waited, then what is overdue.
+    /// Resumes a paused host: first the interrupted work, then the buffered packets, then the
+    /// overdue deadlines.
     pub fn resume(&mut self, id: HostId, sched: &mut Kernel) {
         let h = id.0 as usize;
         if self.hosts[h].life != Life::Paused {
@@ -194,11 +198,13 @@ impl World {
         self.on_timer(h, sched);
     }
 
-    /// Moves a host to another subnet, where it has this address, and knows it at once. One whose address a
-    /// service brings has none until that has found another.
+    /// Moves a host to `address` on another subnet and notifies its services immediately. If a
+    /// service supplies the host's address, `address` is ignored and the host has none until that
+    /// service obtains one.
     ///
     /// # Errors
-    /// The address is taken or does not belong to the subnet.
+    ///
+    /// Fails if the address is taken or does not belong to the subnet.
     pub fn roam(
         &mut self,
         id: HostId,
@@ -222,7 +228,8 @@ impl World {
         Ok(())
     }
 
-    /// The disk of a server is full, or has room again: services that stopped over it may start then.
+    /// Sets whether a server's disk is full. When space becomes available, services that stopped
+    /// because of a full disk may restart.
     pub fn set_disk_full(&mut self, id: HostId, full: bool, sched: &mut Kernel) {
         let h = id.0 as usize;
         if let Some(hardware) = &self.hosts[h].hardware {
@@ -234,21 +241,21 @@ impl World {
         }
     }
 
-    /// Turns the hands of a host's clock.
+    /// Moves a host's clock by `nanos` nanoseconds, backward if negative.
     pub fn clock_jump(&mut self, id: HostId, nanos: i64, sched: &mut Kernel) {
         self.hosts[id.0 as usize].clock.jump(sched.now(), nanos);
         self.rearm(id.0 as usize, sched);
     }
 
-    /// Makes a host's clock gain so many nanoseconds a second more than now.
+    /// Increases the drift of a host's clock by `more` nanoseconds per second.
     pub fn clock_drift(&mut self, id: HostId, more: i64, sched: &mut Kernel) {
         let clock = &mut self.hosts[id.0 as usize].clock;
         let drift = i64::from(clock.drift()).saturating_add(more);
         clock.set_drift(sched.now(), drift.clamp(i64::from(i32::MIN), i64::from(i32::MAX)) as i32);
     }
 
-    /// A program on a host sends a datagram of its own, from this port to the same. Nothing if the host is
-    /// not on.
+    /// Sends a raw UDP datagram from a host, using `port` as both source and destination port. Does
+    /// nothing unless the host is running normally.
     pub fn send_datagram(
         &mut self,
         id: HostId,

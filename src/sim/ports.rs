@@ -1,62 +1,63 @@
-//! Who hears a broadcast.
+//! Selects the hosts that receive a broadcast.
 //!
-//! A broadcast reaches a whole subnet and concerns few: what it is about is a *topic*, read from its bytes by
-//! the protocol that owns the port, and a service says which topics it listens for. To everybody else it is a
-//! packet that they drop, and nobody is woken to drop it.
+//! A broadcast reaches a whole subnet but is relevant to few hosts. The protocol that owns the port
+//! extracts a *topic* from the payload, and services subscribe to topics. Other hosts would only
+//! drop the packet, so they are not woken.
 
 use crate::net::SubnetId;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::NameNumbers;
 
-/// What a broadcast is about: a NetBIOS name, the address of an adapter; the same for all where a protocol
-/// makes no difference.
+/// The subject of a broadcast, such as a NetBIOS name or an adapter address. A protocol that does
+/// not distinguish subjects uses a constant.
 pub type Topic = [u8; 16];
 
-/// Whom a broadcast concerns.
+/// The subscribers to which a broadcast is delivered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Addressees {
-    /// Everybody who listens for its topic.
+    /// Every subscriber to the topic.
     All(Topic),
-    /// Only those who are alone with it: members of a group let others come and go.
+    /// Only exclusive subscribers to the topic. Group members ignore other members joining and
+    /// leaving.
     Alone(Topic),
-    /// Nobody.
+    /// No host; the broadcast is ignored.
     Nobody,
 }
 
-/// Reads from a payload whom it concerns.
+/// A function that determines the addressees of a broadcast from its payload.
 pub type ReadTopic = fn(&[u8]) -> Addressees;
 
-/// Who listens on one port of one subnet.
+/// The subscriptions on one port of one subnet.
 #[derive(Debug, Default)]
 struct Listeners {
     topics: NameNumbers,
-    /// By topic: one listener. Most have no other, and a set of their own would cost more than the host that
-    /// bears the name.
+    /// The first subscriber to each topic. Most topics have only one, and a set per topic would use
+    /// more memory than the host that owns the name.
     first: Vec<(u32, Ear)>,
-    /// The others, by topic and whether as members of many: a bit for each host, 64 in a row.
+    /// Further subscribers, as bitmaps of 64 hosts keyed by `(topic, is group member, host / 64)`.
     others: BTreeMap<(u32, bool, u32), u64>,
-    /// By topic: whether there ever were others.
+    /// Whether each topic has ever had a second subscriber.
     has_others: Vec<bool>,
 }
 
-/// Every port with a protocol, and who listens where.
+/// The topic readers and broadcast subscriptions of all ports.
 #[derive(Debug, Default)]
 pub(super) struct Ports {
     readers: Vec<(u16, ReadTopic)>,
     listeners: BTreeMap<(SubnetId, u16), Listeners>,
-    /// Subnet and port, and host and service that want every broadcast there.
+    /// The services that sniff all broadcasts, as `((subnet, port), (host, service index))`.
     overhearing: BTreeSet<((SubnetId, u16), (usize, usize))>,
 }
 
 impl Ports {
-    /// Broadcasts to this port are read so.
+    /// Registers the topic reader for `port`, unless the port already has one.
     pub(super) fn open(&mut self, port: u16, reader: ReadTopic) {
         if self.readers.iter().all(|(known, _)| *known != port) {
             self.readers.push((port, reader));
         }
     }
 
-    /// A host listens for a topic on a subnet, or does not any more.
+    /// Sets a host's subscription to a topic on a subnet.
     pub(super) fn listen(
         &mut self,
         on: SubnetId,
@@ -85,7 +86,7 @@ impl Ports {
         }
     }
 
-    /// A service of a host wants every broadcast to a port of a subnet, or does not any more.
+    /// Turns sniffing of a `(subnet, port)` on or off for a `(host, service index)`.
     pub(super) fn overhear(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
         match wants {
             true => self.overhearing.insert((at, who)),
@@ -93,13 +94,13 @@ impl Ports {
         };
     }
 
-    /// Those who do, in order.
+    /// Returns the sorted `(host, service index)` pairs that sniff a `(subnet, port)`.
     pub(super) fn overhearing(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
         let there = self.overhearing.range((at, (0, 0))..(at, (usize::MAX, 0)));
         there.map(|(_, who)| *who).collect()
     }
 
-    /// Adds the hosts that a broadcast concerns, in order.
+    /// Appends the hosts that should receive a broadcast to `hosts`, in ascending order.
     pub(super) fn concerned(&self, on: SubnetId, port: u16, payload: &[u8], hosts: &mut Vec<u32>) {
         let Some((_, read)) = self.readers.iter().find(|(known, _)| *known == port) else { return };
         let (topic, alone) = match read(payload) {
@@ -125,14 +126,14 @@ impl Ports {
     }
 }
 
-/// How a host listens for a topic.
+/// The kind of a host's subscription to a topic.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Ear {
-    /// Not at all.
+    /// Not subscribed.
     Deaf,
-    /// As one of many.
+    /// Subscribed as one member of a group.
     Member,
-    /// As the only one, who minds others.
+    /// Subscribed as the sole owner, which also needs to see other hosts' claims.
     Alone,
 }
 

@@ -1,4 +1,5 @@
-//! Programs at work: they start, write, stop and crash, each step an event of their host.
+//! Runs a host's programs: starting, writing, stopping and crashing. Each step is an event of the
+//! host.
 
 use super::happening::What;
 use super::host::{Death, HostId, Life};
@@ -11,7 +12,7 @@ use super::world::World;
 use winstorm_base::{ActorId, Scheduler, SimDuration, Stream};
 use winstorm_registry::{KeyPath, Value};
 
-/// Program `p` of host `h`, with the world that it acts in.
+/// A context for acting on program `p` of host `h`.
 pub(super) struct ProgramAtWork<'a> {
     world: &'a mut World,
     sched: &'a mut Kernel,
@@ -20,7 +21,7 @@ pub(super) struct ProgramAtWork<'a> {
 }
 
 impl World {
-    /// A program of a host ends without a word. Nothing if it does not run.
+    /// Crashes the program `name` on a host. Does nothing if the program is not running.
     pub fn crash_program(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
         let h = id.0 as usize;
         let Some(p) = self.hosts[h].system().and_then(|own| own.program(name)) else { return };
@@ -34,7 +35,7 @@ impl World {
         }
     }
 
-    /// What a notice has to do with programs and addresses, after all services have heard it.
+    /// Applies a notice to the host's programs and addresses, after all services have received it.
     pub(super) fn system_hears(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
         let (name, act): (_, fn(&mut ProgramAtWork)) = match notice {
             HostNotice::Run(name, _) => (name, |program| program.start()),
@@ -63,14 +64,14 @@ impl World {
 }
 
 impl ProgramAtWork<'_> {
-    /// Its host has booted.
+    /// Starts the program after its host has booted, if it is configured to start automatically.
     pub(super) fn boot(&mut self) {
         if self.program().spec.automatic {
             self.start();
         }
     }
 
-    /// Starts it. One that somebody has started already just goes on.
+    /// Starts the program. If it is already running, only notifies the services of that.
     fn start(&mut self) {
         match self.program().state {
             ProgramState::Stopped => {
@@ -84,7 +85,7 @@ impl ProgramAtWork<'_> {
         }
     }
 
-    /// Tells it to stop.
+    /// Asks the program to stop gracefully.
     fn stop(&mut self) {
         match self.program().state {
             ProgramState::Stopped => self.notify(HostNotice::Fell),
@@ -95,13 +96,14 @@ impl ProgramAtWork<'_> {
                 let (values, files) = (spec.writes.len(), spec.files.len());
                 let takes = self.draw(|s| s.duration(low, high));
                 self.plan(takes, ProgramStep::Stopped);
-                // One that is slow to stop has work to bring to its end: it goes on with its files.
+                // A program that is slow to stop is finishing its work, so it keeps writing its
+                // files.
                 (values..values + files).for_each(|write| self.plan_write(write));
             }
         }
     }
 
-    /// Ends it at once; no service is told.
+    /// Terminates the program immediately, without notifying the services.
     pub(super) fn end(&mut self, closes_keys: bool) {
         if self.program().state == ProgramState::Stopped {
             return;
@@ -136,7 +138,8 @@ impl ProgramAtWork<'_> {
         }
     }
 
-    /// It has come so far as to look at its parameters.
+    /// Completes the start. The program runs if `well` is true and its required registry values are
+    /// present.
     fn started(&mut self, well: bool) {
         let spec = self.program().spec.clone();
         let registry = &mut self.system().hives.registry;
@@ -149,7 +152,7 @@ impl ProgramAtWork<'_> {
             return self.notify(HostNotice::Fell);
         }
         for key in &spec.keeps_open {
-            // A key that is not there cannot be kept open: the program does without.
+            // A missing key cannot be kept open; the program runs without it.
             let _ = registry.open(key, &spec.name);
         }
         self.becomes(ProgramState::Running);
@@ -168,7 +171,7 @@ impl ProgramAtWork<'_> {
             Some(file) => spec.files[file].every,
             None => spec.writes[write].every,
         };
-        // A gap of zero would never get anywhere.
+        // An interval of zero would keep simulated time from advancing.
         let after = self.draw(|s| s.duration(low, high)).max(SimDuration(1));
         self.plan(after, ProgramStep::Write(write));
     }
@@ -191,7 +194,7 @@ impl ProgramAtWork<'_> {
         if hive.is_some() {
             return self.world.notify(h, HostNotice::Write { key, name, data }, self.sched);
         }
-        // A full or corrupt hive refuses: the program goes on without.
+        // A full or corrupt hive rejects the write; the program ignores the failure.
         let _ = registry.set(&key, &name, data);
         self.world.registry_changed(h, Some(&key), self.sched);
     }
@@ -202,7 +205,7 @@ impl ProgramAtWork<'_> {
         self.sched.schedule(self.sched.now() + after, ActorId(self.h as u32), payload);
     }
 
-    /// Tells services that it runs, or does not any more.
+    /// Sends the host's services a notice that carries the program's name.
     fn notify(&mut self, notice: fn(std::sync::Arc<str>) -> HostNotice) {
         let notice = notice(self.program().spec.name.as_str().into());
         self.world.notify(self.h, notice, self.sched);
@@ -212,7 +215,7 @@ impl ProgramAtWork<'_> {
         self.world.streams().draw(&mut self.program().chance, draw)
     }
 
-    /// What was planned until now is void.
+    /// Sets the program's state and invalidates all steps scheduled so far.
     fn becomes(&mut self, state: ProgramState) -> &Program {
         let program = self.program();
         (program.state, program.life) = (state, program.life + 1);

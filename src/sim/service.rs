@@ -1,8 +1,8 @@
-//! Services: programs of a host that hear the network, whatever they speak.
+//! The interface of network services, independent of their protocol.
 //!
-//! A host runs its services in the order in which they were installed and stops them in the reverse one. A
-//! service acts through a [`Desk`](super::Desk) and never sees the world. What one has to tell another of the
-//! same host is a [`HostNotice`]: it arrives as soon as the teller is done.
+//! A host starts its services in installation order and stops them in reverse order. A service acts
+//! through a [`Desk`](super::Desk) and has no direct access to the world. Services on one host
+//! communicate by [`HostNotice`]s, which are delivered when the sender's callback returns.
 
 use super::Desk;
 use super::cpu::CpuWork;
@@ -19,195 +19,213 @@ use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// A program of a host that hears the network.
+/// A program on a host that receives packets from the network.
 pub trait Service: Any + Debug {
-    /// Whether it hears datagrams to this port.
+    /// Returns `true` if the service receives datagrams sent to `port`.
     fn hears(&self, port: u16) -> bool;
 
-    /// Whether this datagram is for it. Of services that share a port the first that takes one gets it.
+    /// Returns `true` if the service wants this datagram. When services share a port, the first one
+    /// that accepts a datagram receives it.
     fn takes(&self, port: u16, _payload: &[u8]) -> bool {
         self.hears(port)
     }
 
-    /// Whether a cluster starts and stops it by this name, which the service control manager knows it by: see
-    /// [`HostNotice::Run`].
+    /// Returns `true` if this is the service's name in the service control manager, by which a
+    /// cluster starts and stops it. See [`HostNotice::Run`].
     fn is_called(&self, _name: &str) -> bool {
         false
     }
 
-    /// A datagram has come. `Some` asks for the processor: [`Service::served`] follows when it has done that
-    /// much work, or never, if its queue is full.
+    /// Handles an incoming datagram.
+    ///
+    /// Returning `Some` queues that work on the processor. [`Service::served`] is called when the
+    /// work is done, or never if the queue is full.
     fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork>;
 
-    /// The processor has time for a datagram.
+    /// Handles a datagram after the processor has done the work requested by [`Service::datagram`].
     fn served(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
 
-    /// A broadcast is on a subnet where it [overhears](Desk::overhear) the port; those whom it concerns have
-    /// had it. [`Desk::reaches`] says whether it comes as far as this host.
+    /// Handles a broadcast on a subnet and port that the service [sniffs](Desk::overhear), after
+    /// the subscribers have received it. Use [`Desk::reaches`] to check whether the broadcast
+    /// reaches this host.
     fn overheard(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
 
-    /// Whether it turns away streams to this port because they come to this address of its host.
+    /// Returns `true` if TCP connections to the given port must be refused at the given address of
+    /// the host.
     fn refuses(&self, _port: u16, _at: Ipv4Addr, _host: &Host) -> bool {
         false
     }
 
-    /// Something happened to one of its streams.
+    /// Handles an event on one of the service's TCP streams.
     fn stream(&mut self, _stream: TcpStreamId, _event: &StreamEvent, _desk: &mut Desk<'_>) {}
 
-    /// When it next wants to act by itself.
+    /// Returns the time at which [`Service::on_deadline`] should next be called, if any.
     fn next_deadline(&self) -> Option<SimTime>;
 
-    /// That time has come, for one service of the host at least.
+    /// Called when the time returned by [`Service::next_deadline`] has been reached.
     fn on_deadline(&mut self, desk: &mut Desk<'_>);
 
-    /// Its host's registry was set up, before the first boot.
+    /// Called after the host's registry has been set up, before the first boot.
     fn set_up(&mut self, _desk: &mut Desk<'_>) {}
 
-    /// Whether it gives its host an address: then those behind it start when the host has one.
+    /// Returns `true` if the service supplies the host's address. Services installed after it start
+    /// only once the host has an address.
     fn brings_address(&self) -> bool {
         false
     }
 
-    /// Its host runs, and has an address if no service brings it.
+    /// Starts the service after the host has booted. The host has an address, unless a service has
+    /// yet to supply it.
     fn boot(&mut self, desk: &mut Desk<'_>);
 
-    /// Its host shuts down. Whether it has stopped; if not, [`Desk::stopped`](super::Desk::stopped) follows.
+    /// Begins a graceful stop during the host's shutdown.
+    ///
+    /// Returns `true` if the service has already stopped. Otherwise the service must call
+    /// [`Desk::stopped`](super::Desk::stopped) later.
     fn stop(&mut self, _desk: &mut Desk<'_>) -> bool {
         true
     }
 
-    /// Its host is gone, and everything the service had in memory.
+    /// Called when the host has stopped or has lost the address that the service depends on. The
+    /// service must discard its in-memory state.
     fn gone(&mut self, how: Death, desk: &mut Desk<'_>);
 
-    /// Its host goes on after it stood still.
+    /// Called when the host resumes after a pause.
     fn resumed(&mut self, _desk: &mut Desk<'_>) {}
 
-    /// The host's disk, which was full, takes writes again.
+    /// Called when the host's disk is no longer full.
     fn disk_has_room(&mut self, _desk: &mut Desk<'_>) {}
 
-    /// Its host has another address, on another subnet than `from` maybe.
+    /// Called when the host's address has changed. The previous subnet is passed in, and may be the
+    /// same as the current one.
     fn moved(&mut self, _from: SubnetId, _desk: &mut Desk<'_>) {}
 
-    /// Somebody has changed the registry: this key, if it is known.
+    /// Called after the registry has been modified, with the modified key if it is known.
     fn registry_changed(&mut self, _key: Option<&KeyPath>, _desk: &mut Desk<'_>) {}
 
-    /// Another service of the host has something to say.
+    /// Handles a notice from another service or a program on the same host.
     fn notice(&mut self, _notice: &HostNotice, _desk: &mut Desk<'_>) {}
 }
 
-/// A datagram as a service hears it.
+/// A datagram delivered to a service.
 #[derive(Copy, Clone, Debug)]
 pub struct Heard<'a> {
-    /// Who sent it.
+    /// The source address and port.
     pub from: SocketAddrV4,
-    /// Where to.
+    /// The destination address and port.
     pub to: SocketAddrV4,
-    /// Whether it went to everybody on the subnet.
+    /// Whether the datagram was a broadcast.
     pub broadcast: bool,
-    /// Its payload.
+    /// The UDP payload.
     pub bytes: &'a [u8],
     pub(super) packet: PacketHandle,
 }
 
-/// Where a service runs that is a cluster's: what it has instead of its host's address and disk.
+/// The address and shared disk that a clustered service uses instead of its host's own.
 #[derive(Clone, Debug)]
 pub struct ServicePlace {
-    /// Its address, which [`HostNotice::AddressUp`] told.
+    /// The interface of the service's virtual address, as announced by [`HostNotice::AddressUp`].
     pub interface: InterfaceId,
-    /// The disk, for as long as the host owns it.
+    /// The lease on the shared disk, valid while the host owns the disk.
     pub lease: DiskLease,
-    /// The path of its file there.
+    /// The path of the service's file on the shared disk.
     pub file: String,
 }
 
-/// What services of one host tell each other.
+/// A message between services on the same host.
 #[derive(Clone, Debug)]
 pub enum HostNotice {
-    /// The host has a further address, which moves from host to host.
+    /// The host has acquired a virtual address, which can move between hosts.
     AddressUp {
-        /// Its number among those of the host.
+        /// The number that identifies the virtual address on this host.
         number: u16,
-        /// Where it is.
+        /// The interface that has the address.
         interface: InterfaceId,
-        /// Whether it can have names of its own.
+        /// Whether the address can hold its own NetBIOS names.
         has_names: bool,
     },
-    /// It has it no more; off the network it is when all have heard this.
+    /// The host is giving up a virtual address. The interface is detached after all services have
+    /// received this notice.
     AddressDown {
-        /// Its number.
+        /// The number that identifies the virtual address on this host.
         number: u16,
-        /// Where it was.
+        /// The interface that had the address.
         interface: InterfaceId,
     },
-    /// A further address shall hold this name, or give it up.
+    /// A request to register or release a NetBIOS name at a virtual address.
     Name {
-        /// Which address.
+        /// The number of the virtual address.
         number: u16,
-        /// The name.
+        /// The name to register or release.
         name: NetbiosName,
-        /// Whether it is wanted.
+        /// `true` to register the name, `false` to release it.
         wanted: bool,
     },
-    /// A name of a further address has another state.
+    /// The state of a name at a virtual address has changed.
     NameIs {
-        /// Which address.
+        /// The number of the virtual address.
         number: u16,
-        /// The name.
+        /// The name whose state changed.
         name: NetbiosName,
-        /// Its state.
+        /// The new state.
         state: NameIs,
     },
-    /// A service asks something of the names at the host's own addresses.
+    /// A request concerning the NetBIOS names at the host's own addresses.
     NameCall(NameCall),
-    /// What came of it.
+    /// The response to a [`HostNotice::NameCall`].
     NameReply(NameReply),
-    /// Whether the host is the primary controller of its domain from now on, also after its next start.
+    /// Sets whether the host is the primary domain controller. The setting persists across
+    /// restarts.
     PrimaryController(bool),
-    /// What the network says of itself: its name servers, and how names are resolved there (RFC 2132 8.7).
+    /// The network's name resolution settings: name servers and node type (RFC 2132 8.7).
     Network {
-        /// The primary first.
+        /// The NetBIOS name servers, primary first.
         name_servers: Arc<[Ipv4Addr]>,
-        /// The node type.
+        /// The NetBIOS node type, if the network specifies one.
         node_type: Option<NodeType>,
         /// The NetBIOS scope.
         scope: ScopeId,
         /// Whether NetBIOS is to be switched off.
         netbios_off: bool,
-        /// The servers of domain names.
+        /// The DNS servers.
         domain_servers: Arc<[Ipv4Addr]>,
-        /// Its domain; empty for none.
+        /// The DNS domain name; empty if there is none.
         domain: Arc<[u8]>,
     },
-    /// NetBIOS was switched on or off: what lives on it starts or ends.
+    /// NetBIOS was switched on (`true`) or off (`false`). Services that depend on it start or stop
+    /// accordingly.
     Netbios(bool),
-    /// The service or program of this name shall run: one with a database has it here.
+    /// A request to start the named service or program. A service with a database keeps it at the
+    /// given placement.
     Run(Arc<str>, Option<ServicePlace>),
-    /// It shall stop: in order, until [`HostNotice::Fell`], or at once and without an answer.
+    /// A request to stop the named service or program. A graceful stop is acknowledged by
+    /// [`HostNotice::Fell`]; any other kind is immediate and unacknowledged.
     Halt(Arc<str>, Death),
-    /// It runs.
+    /// The named service or program is running.
     Runs(Arc<str>),
-    /// It does not: it could not be started, has stopped as it was told, or has ended by itself.
+    /// The named service or program is not running: it failed to start, stopped on request or
+    /// exited by itself.
     Fell(Arc<str>),
-    /// A program wants a value in a hive that a service keeps.
+    /// A program's request to write a value to a hive that a service manages.
     Write {
-        /// The key.
+        /// The key that holds the value.
         key: KeyPath,
         /// The value's name.
         name: String,
-        /// Its data.
+        /// The data to write.
         data: Value,
     },
 }
 
-/// What became of a name.
+/// The registration state of a NetBIOS name at a virtual address.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameIs {
-    /// On its way.
+    /// Registration is in progress.
     Asked,
-    /// The address has it.
+    /// The address holds the name.
     Held,
-    /// Somebody else has it.
+    /// Registration was refused because another host holds the name.
     Refused,
-    /// It is given up.
+    /// The name has been released.
     Gone,
 }

@@ -1,6 +1,8 @@
-//! What hosts share, whatever runs on them: addresses that pass from one to another, folders, disks on a bus.
+//! Resources that hosts share independently of their services: virtual addresses, shared folders
+//! and disks on a shared bus.
 //!
-//! A shared bus is hardware. It follows the lives of its hosts by itself, before their services hear of it.
+//! A shared bus is hardware, so the world updates it directly when a host's power state changes,
+//! without involving the host's services.
 
 use super::desk::Desk;
 use super::disk::{Disk, DiskLease};
@@ -17,26 +19,26 @@ use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
 
-/// What a program writes into a file at once: a sector.
+/// The number of bytes in one write by a program: one sector.
 const RECORD: usize = 512;
 /// Event 26: a delayed write was lost.
 pub const LOST_DELAYED_WRITE: LogEntry =
     LogEntry::new(26, "a delayed write to a shared disk was lost");
 
-/// A bus between hosts.
+/// The configuration of a bus shared by several hosts.
 #[derive(Clone, Debug)]
 pub struct BusSpec {
-    /// Its times and faults.
+    /// The timing and fault parameters of the bus.
     pub params: BusParams,
-    /// Its disks, by place, each with the letter that its volume has on every host.
+    /// The disks in index order, each with the drive letter that its volume has on every host.
     pub disks: Vec<(char, SharedDiskSpec)>,
     /// The hosts, in the order of their [`Initiator`]s. Each has a [`super::SystemSpec`].
     pub hosts: Vec<HostId>,
-    /// Its chance begins so.
+    /// The name of the bus's random number stream.
     pub path: String,
 }
 
-/// A bus with the hosts on it.
+/// A shared bus together with the hosts attached to it.
 #[derive(Debug)]
 pub(super) struct JoinedBus {
     bus: SharedBus,
@@ -47,7 +49,7 @@ pub(super) struct JoinedBus {
 }
 
 impl JoinedBus {
-    /// The disk that a path such as `F:\data\x` is on, and the file there.
+    /// Splits a path such as `F:\data\x` into the disk's signature and the path on that disk.
     fn file_of<'a>(&self, path: &'a str) -> Option<(Signature, &'a str)> {
         let (letter, file) = path.split_once(':')?;
         let is_it = |own: &char| letter.eq_ignore_ascii_case(own.encode_utf8(&mut [0; 4]));
@@ -58,7 +60,8 @@ impl JoinedBus {
 
 /// Shared buses.
 impl World {
-    /// Joins hosts that are off by a bus. `actor` receives what the bus does by itself.
+    /// Connects powered-off hosts by a shared bus and returns the bus's number. `actor` receives
+    /// the bus's timer events.
     pub fn add_bus(&mut self, spec: BusSpec, actor: ActorId, sched: &mut Kernel) -> usize {
         let number = self.buses.len();
         let timer = sched.new_timer(actor, kind::BUS | number as u32);
@@ -82,23 +85,28 @@ impl World {
         number
     }
 
-    /// A bus as it is now.
+    /// Returns the bus with the given number.
+    ///
+    /// # Panics
+    ///
+    /// Panics if there is no such bus.
     pub fn bus(&self, number: usize) -> &SharedBus {
         &self.buses[number].bus
     }
 
-    /// Something breaks on a bus, or is mended. Whether there is what was to break.
+    /// Injects or repairs a fault on a bus. Returns `false` if the affected component does not
+    /// exist.
     pub fn bus_fault(&mut self, number: usize, fault: &BusFault, sched: &mut Kernel) -> bool {
         self.with_bus(number, |bus, now| bus.fault(fault, now).is_ok(), sched)
     }
 
-    /// A fault resets a bus: so it looks as if this host had done it.
+    /// Injects a bus reset that appears to come from the node `by`.
     pub fn reset_bus_by_fault(&mut self, number: usize, by: Initiator, sched: &mut Kernel) {
         let _ = self.buses[number].bus.reset(by, ResetScope::Bus, sched.now());
         self.bus_told(number, true, sched);
     }
 
-    /// Somebody does something else with a bus.
+    /// Runs `act` on a bus, then emits the resulting events and updates the bus's timer.
     pub fn with_bus<T>(
         &mut self,
         number: usize,
@@ -114,7 +122,7 @@ impl World {
         self.hosts[h].system.as_ref()?.bus
     }
 
-    /// A host does something on the bus that it is on, if it is on one.
+    /// Runs `act` on the bus that host `h` is attached to. Returns `None` if there is none.
     pub(super) fn at_bus<T>(
         &mut self,
         h: usize,
@@ -125,7 +133,7 @@ impl World {
         Some(self.with_bus(number, |bus, now| act(bus, me, now), sched))
     }
 
-    /// A host has ended.
+    /// Notifies the bus of host `h`, if any, that the host has stopped.
     pub(super) fn bus_loses(&mut self, h: usize, how: Death, sched: &mut Kernel) {
         let Some((number, me)) = self.bus_of(h) else { return };
         let joined = &mut self.buses[number];
@@ -134,14 +142,14 @@ impl World {
         self.bus_told(number, false, sched);
     }
 
-    /// A bus does something by itself.
+    /// Handles the expiry of a bus's timer.
     pub(super) fn on_bus(&mut self, number: usize, sched: &mut Kernel) {
         if number < self.buses.len() {
             self.with_bus(number, SharedBus::on_deadline, sched);
         }
     }
 
-    /// Passes on what happened on a bus, and sets its timer.
+    /// Emits a bus's pending events as host events, and updates its timer.
     fn bus_told(&mut self, number: usize, is_fault: bool, sched: &mut Kernel) {
         let joined = &mut self.buses[number];
         match joined.bus.next_deadline() {
@@ -170,8 +178,8 @@ impl World {
         }
     }
 
-    /// A program writes a record, through its host's cache, at the beginning of a file on a shared disk. It
-    /// goes on without if it cannot: nothing happens on a host that has not the disk.
+    /// Writes one record at the start of a file on a shared disk, through the host's cache.
+    /// Failures are ignored, so nothing happens if the host does not own the disk.
     pub(super) fn write_shared_file(
         &mut self,
         h: usize,
@@ -190,7 +198,7 @@ impl World {
 
 /// Addresses.
 impl World {
-    /// Whether an interface answers an ARP request that an adapter sends.
+    /// Returns `true` if the interface `holder` answers an ARP request sent from `adapter`.
     pub(super) fn hears_arp(
         &mut self,
         holder: InterfaceId,
@@ -205,9 +213,9 @@ impl World {
     }
 }
 
-/// What the host shares with others.
+/// Resources shared with other hosts.
 impl Desk<'_> {
-    /// Does something on the shared bus that the host is on, if it is on one.
+    /// Runs `act` on the host's shared bus. Returns `None` if the host is not attached to one.
     pub fn on_bus<T>(
         &mut self,
         act: impl FnOnce(&mut SharedBus, Initiator, SimTime) -> T,
@@ -215,8 +223,10 @@ impl Desk<'_> {
         self.world.at_bus(self.h, act, self.sched)
     }
 
-    /// What a path on a shared disk names: the disk, while this host has it mounted, and the file there.
-    /// `None` for a path that is on no shared disk.
+    /// Resolves a path on a shared disk to a lease and the path on that disk.
+    ///
+    /// The lease is `None` unless this host has the disk mounted. Returns `None` if the path is not
+    /// on a shared disk.
     pub fn shared_file<'p>(&mut self, path: &'p str) -> Option<(Option<DiskLease>, &'p str)> {
         let (number, _) = self.world.bus_of(self.h)?;
         let (disk, file) = self.world.buses[number].file_of(path)?;
@@ -224,8 +234,10 @@ impl Desk<'_> {
         Some((lease, file))
     }
 
-    /// The disk with the folders that a host shares: its own, or that of another that runs and is reached
-    /// both ways between one of these pairs of adapters, the own one first.
+    /// Returns the disk that holds the shared folders of the host `there`.
+    ///
+    /// Returns `None` for a remote host unless it is running and one of the `(local, remote)`
+    /// adapter pairs in `ways` has connectivity in both directions.
     pub fn folders_of(
         &mut self,
         there: HostId,
@@ -247,20 +259,24 @@ impl Desk<'_> {
         Some(self.world.hosts[place].system.as_ref()?.disk())
     }
 
-    /// Whether an adapter works.
+    /// Returns `true` if `adapter` is up.
     pub fn is_up(&self, adapter: InterfaceId) -> bool {
         self.world.net.is_interface_up(adapter)
     }
 
-    /// An adapter of the host fails, or works again.
+    /// Brings one of the host's adapters up or down.
     pub fn set_up(&mut self, adapter: InterfaceId, works: bool) {
         self.world.net.set_interface_up(adapter, works);
     }
 
-    /// Takes an address beside that of an adapter, after an ARP request for it. Who has it and answers keeps
-    /// it: then this is `None`. Who has it and cannot answer (it stands still, or is cut off) loses it: the
-    /// cables believe the last who spoke. `before` is the place on the network that the address had here
-    /// last. [`HostNotice::AddressDown`](super::HostNotice::AddressDown) gives it up.
+    /// Adds a virtual address on the subnet of `adapter` after an ARP probe, and returns its
+    /// interface.
+    ///
+    /// Returns `None` if the current holder answers the probe or the address cannot be attached. A
+    /// holder that cannot answer, because it is paused or cut off, loses the address: the network
+    /// follows the most recent claim. `before` is the interface that the address last had on this
+    /// host, which is reused. Release the address with
+    /// [`HostNotice::AddressDown`](super::HostNotice::AddressDown).
     pub fn take_address(
         &mut self,
         adapter: InterfaceId,

@@ -1,15 +1,16 @@
-//! The TCP of a host, and which of its services has which port and stream.
+//! A host's TCP stack, and the mapping of its ports and streams to services.
 
 use crate::net::{StreamEvent, TcpConfig, TcpStack, TcpStreamId};
 use std::collections::BTreeMap;
 
-/// Services are known by their places on the host.
+/// A TCP stack with the owners of its ports and streams. Services are identified by their index on
+/// the host.
 #[derive(Debug)]
 pub(super) struct StreamSockets {
     pub(super) tcp: TcpStack,
-    /// Who accepts streams to which port.
+    /// The listening ports, each with the index of its service.
     listeners: Vec<(u16, usize)>,
-    /// Who has which stream.
+    /// The index of the service that owns each stream.
     pub(super) users: BTreeMap<TcpStreamId, usize>,
 }
 
@@ -24,7 +25,8 @@ impl StreamSockets {
         self.listeners.push((port, slot));
     }
 
-    /// The service that is to learn what happened to a stream.
+    /// Returns the index of the service that should receive `event`, recording new streams and
+    /// forgetting closed ones.
     pub(super) fn user_of(&mut self, id: TcpStreamId, event: &StreamEvent) -> Option<usize> {
         if let StreamEvent::Opened(_, port) = *event {
             let &(_, slot) = self.listeners.iter().find(|(own, _)| *own == port)?;
@@ -33,8 +35,10 @@ impl StreamSockets {
         if event.is_last() { self.users.remove(&id) } else { self.users.get(&id).copied() }
     }
 
-    /// The ports and streams of one service, or of all, are lost without a word. Returns whether nobody has
-    /// any left: the stack is a new one then.
+    /// Drops the ports and streams of service `of`, or of all services if `None`, without notifying
+    /// peers.
+    ///
+    /// Returns `true` if no ports or streams remain, in which case the stack has been reset.
     pub(super) fn lose(&mut self, of: Option<usize>) -> bool {
         let is_lost = |slot: usize| of.is_none_or(|of| of == slot);
         for (port, _) in self.listeners.extract_if(.., |(_, slot)| is_lost(*slot)) {

@@ -1,4 +1,4 @@
-//! Streams of a host: between its services, its TCP and the network.
+//! Connects a host's services, its TCP stack and the network.
 
 use super::desk::Desk;
 use super::host::HostId;
@@ -10,12 +10,13 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, Scheduler, SimTime};
 
 impl Desk<'_> {
-    /// Takes streams to this port from now on.
+    /// Starts accepting TCP connections on `port`.
     pub fn accept_streams(&mut self, port: u16) {
         self.world.at_streams(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
     }
 
-    /// Opens a stream; `None` if there are too many.
+    /// Opens a TCP connection from `local` to `to`. Returns `None` if too many are open or the host
+    /// has no TCP stack.
     pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
         self.world.at_streams(self.h, self.sched, |sockets, now, out| {
             let opened = sockets.tcp.connect(local, to, now, out).ok()?;
@@ -24,12 +25,12 @@ impl Desk<'_> {
         })
     }
 
-    /// Which of the host's addresses a stream has.
+    /// Returns the local address of `stream`, or `None` if the stream is unknown.
     pub fn stream_address(&self, stream: TcpStreamId) -> Option<Ipv4Addr> {
         Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())
     }
 
-    /// Sends bytes on a stream. One that takes them no more is given up, and this is false.
+    /// Sends bytes on a stream. If the stream cannot accept them, aborts it and returns `false`.
     pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
         self.world.at_streams(self.h, self.sched, |sockets, now, out| {
             let sent = sockets.tcp.send(stream, bytes, now, out).is_ok();
@@ -41,7 +42,7 @@ impl Desk<'_> {
         })
     }
 
-    /// Closes a stream after what is still to be sent.
+    /// Closes a stream once its queued data has been sent.
     pub fn stream_close(&mut self, stream: TcpStreamId) {
         self.world.at_streams(self.h, self.sched, |sockets, now, out| {
             sockets.users.remove(&stream);
@@ -51,14 +52,16 @@ impl Desk<'_> {
 }
 
 impl World {
-    /// Gives a host a TCP, unless it has one. Without a processor of its own it takes segments at once.
+    /// Gives a host a TCP stack unless it already has one. A host without a modelled processor
+    /// handles segments immediately.
     pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
         let sockets = &mut self.hosts[id.0 as usize].sockets;
         sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));
     }
 
-    /// Lets the TCP of a host act, if it has one. Segments leave at once; what services have to know they
-    /// learn when the one at work is done.
+    /// Runs `act` on the host's TCP stack, or returns the default value if there is none. Segments
+    /// are sent immediately; stream events are delivered after the current service callback
+    /// returns.
     pub(super) fn at_streams<R: Default>(
         &mut self,
         h: usize,
@@ -72,7 +75,7 @@ impl World {
         done
     }
 
-    /// Carries out what the TCP of a host has put into the spare outbox, and keeps that with its memory.
+    /// Sends the segments and queues the stream events in `out`, then keeps the outbox for reuse.
     pub(super) fn after_streams(
         &mut self,
         h: usize,

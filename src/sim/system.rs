@@ -1,9 +1,9 @@
-//! What hosts have on which something is installed: a registry on a disk of their own, further adapters,
-//! services and programs.
+//! The installed system of a host: a registry on a local disk, additional adapters, and programs.
 //!
-//! The registry's hives live on the host's disk. A change makes its hive dirty, and the hive is written as a
-//! whole some time later; what was not written is lost in a crash. Programs are what a scenario invents:
-//! they take time to start and stop, need and write values, may crash.
+//! The registry's hives are stored on the host's disk. A change marks its hive dirty, and the whole
+//! hive is written some time later; unwritten changes are lost in a crash. Programs are defined by
+//! the scenario. They take time to start and stop, require and write registry values, and may
+//! crash.
 
 use super::disk::{Disk, DiskParams, LazyContent};
 use super::shared::{Flush, Initiator};
@@ -15,138 +15,142 @@ use std::sync::Arc;
 use winstorm_base::{Odds, RestingStream, SimDuration, SimTime};
 use winstorm_registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, is_name};
 
-/// The folder of the hives' files.
+/// The folder that holds the hive files.
 const HIVE_FOLDER: &str = "config/";
 
-/// An adapter of a host beside its first.
+/// The configuration of an additional adapter of a host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct AdapterSpec {
-    /// Where it is connected.
+    /// The subnet that the adapter is connected to.
     pub subnet: SubnetId,
-    /// Its address there.
+    /// The adapter's address on that subnet.
     pub address: Ipv4Addr,
-    /// Whether the host's services are bound to it: NetBT then registers its address, and hears and asks its
-    /// subnet.
+    /// Whether the host's services are bound to the adapter. If so, NetBT registers its address,
+    /// and receives and sends queries on its subnet.
     pub bound: bool,
 }
 
-/// What is installed on a host beside services that hear the network.
+/// The configuration of a host's installed system, apart from its network services.
 #[derive(Clone, Debug, Default)]
 pub struct SystemSpec {
-    /// Its adapters beside the first.
+    /// The adapters other than the primary one.
     pub interfaces: Vec<AdapterSpec>,
-    /// What its registry holds before the first boot.
+    /// The registry contents before the first boot.
     pub registry: Registry,
-    /// Its services and programs.
+    /// The scenario-defined services and programs.
     pub programs: Vec<ProgramSpec>,
-    /// Its own disk.
+    /// The parameters of the system disk.
     pub disk: DiskParams,
 }
 
-/// A service or program.
+/// The behavior of a scenario-defined Windows service or program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProgramSpec {
-    /// Its name at the service control manager; of a program, its file's name.
+    /// The name in the service control manager, or the file name of an ordinary program.
     pub name: String,
-    /// Whether it starts when its host boots.
+    /// Whether the program starts when its host boots.
     pub automatic: bool,
-    /// From its start to being ready: the shortest and the longest.
+    /// The minimum and maximum time from starting to being ready.
     pub starts_in: (SimDuration, SimDuration),
-    /// From the order to stop to its end.
+    /// The minimum and maximum time from a stop request to exiting.
     pub stops_in: (SimDuration, SimDuration),
-    /// How often a start fails.
+    /// The probability that a start fails.
     pub start_fails: Odds,
-    /// Mean time it runs until it crashes; `None` for never.
+    /// The mean running time until a crash; `None` if the program never crashes.
     pub crashes_every: Option<SimDuration>,
-    /// Values that must be in the registry for it to start: key, name, data if it matters.
+    /// The registry values required for a start, as `(key, name, data)`. `None` accepts any data.
     pub needs: Vec<(KeyPath, String, Option<Value>)>,
-    /// What it writes while it runs.
+    /// The registry values that the program writes while running.
     pub writes: Vec<ProgramWrite>,
-    /// Files of shared disks it writes while it runs.
+    /// The files on shared disks that the program writes while running.
     pub files: Vec<ProgramFile>,
-    /// Keys it keeps open while it runs.
+    /// The registry keys that the program keeps open while running.
     pub keeps_open: Vec<KeyPath>,
-    /// Whether it leaves them open when it stops (Q316772).
+    /// Whether the program leaves its keys open when it stops (Q316772).
     pub leaks_handles: bool,
-    /// The hive it writes to, if that is one which a service of the host keeps: the keys are below it.
+    /// The service-managed hive that the program writes to, if any. The keys in `writes` are then
+    /// relative to that hive.
     pub hive: Option<&'static str>,
 }
 
-/// A file a program writes again and again.
+/// A file that a program writes repeatedly.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProgramFile {
-    /// Its whole path, with the letter of a shared disk.
+    /// The full path, including the drive letter of a shared disk.
     pub path: String,
-    /// From one write to the next.
+    /// The minimum and maximum interval between writes.
     pub every: (SimDuration, SimDuration),
-    /// Whether it is written through, or behind: then it waits in the node's cache for a while.
+    /// Whether writes are write-through, or write-behind and therefore held in the node's cache for
+    /// a while.
     pub flush: Flush,
 }
 
-/// A value a program writes again and again.
+/// A registry value that a program writes repeatedly.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProgramWrite {
-    /// The key, made if it is not there.
+    /// The key, which is created if it does not exist.
     pub key: KeyPath,
     /// The value's name.
     pub value: String,
-    /// Its data; `None` for a number that is one more than what the program found there.
+    /// The data to write; `None` increments the number currently stored.
     pub data: Option<Value>,
-    /// From one write to the next.
+    /// The minimum and maximum interval between writes.
     pub every: (SimDuration, SimDuration),
 }
 
-/// What a program is doing.
+/// The run state of a program.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum ProgramState {
-    /// Nothing.
+    /// Not running.
     #[default]
     Stopped,
-    /// It starts.
+    /// Started, but not yet ready.
     Starting,
-    /// It runs.
+    /// Ready and performing its writes.
     Running,
-    /// It stops.
+    /// Asked to stop, but not yet exited.
     Stopping,
 }
 
-/// A program as installed.
+/// An installed program and its run-time state.
 #[derive(Debug)]
 pub(super) struct Program {
     pub(super) spec: ProgramSpec,
     pub(super) state: ProgramState,
-    /// Counts starts and ends: what was planned for an earlier life is void.
+    /// A counter of state changes. Steps scheduled in an earlier generation are ignored.
     pub(super) life: u32,
     pub(super) chance: RestingStream,
 }
 
-/// What a host has on which something is installed.
+/// The run-time state of a host's installed system: registry, disk, programs and additional
+/// adapters.
 #[derive(Debug)]
 pub struct SystemPart {
     pub(super) interfaces: Vec<InterfaceId>,
-    /// Those of them to which services are bound.
+    /// The subset of `interfaces` to which services are bound.
     pub(super) bound: Vec<InterfaceId>,
     pub(super) hives: StoredRegistry,
     pub(super) programs: Vec<Program>,
-    /// What the host waits for beyond its machines' deadlines.
+    /// The scheduled steps of the programs.
     pub(super) waiting: WaitingList,
     pub(super) disk_chance: RestingStream,
-    /// The shared bus that it is on, and as which.
+    /// The number of the shared bus that the host is attached to, and the host's initiator ID on
+    /// it.
     pub(super) bus: Option<(usize, Initiator)>,
 }
 
-/// A registry, and its files on a disk.
+/// A registry together with its hive files on disk.
 #[derive(Debug)]
 pub struct StoredRegistry {
     pub(super) registry: Registry,
     pub(super) disk: Disk,
     /// Names of the hives that have files.
     names: Vec<String>,
-    /// Names of those that somebody else keeps, elsewhere.
+    /// Names of the hives that a service persists elsewhere.
     kept_elsewhere: Vec<String>,
-    /// The files as they were when the host was set up, for who sets it up again.
+    /// The hive files as they were after setup, used to reinstall the system.
     installed: Vec<(String, Arc<HiveFile>)>,
-    /// When dirty hives are written.
+    /// The time of the next flush of dirty hives, or `SimTime::MAX` if none is scheduled.
     pub(super) flush_at: SimTime,
 }
 
@@ -170,27 +174,28 @@ impl SystemPart {
         }
     }
 
-    /// The registry: what programs of the host read now.
+    /// Returns the in-memory registry, as the host's programs currently see it.
     pub fn registry(&self) -> &Registry {
         &self.hives.registry
     }
 
-    /// The registry as the disk has it: what the next boot will find.
+    /// Returns the registry as stored on disk, which is what the next boot will load.
     pub fn lasting_registry(&self) -> Registry {
         self.hives.stored()
     }
 
-    /// The disk with the hives, and the folders that the host shares.
+    /// Returns the disk that holds the hives and the host's shared folders.
     pub fn disk(&self) -> &Disk {
         &self.hives.disk
     }
 
-    /// Its services and programs with their states, in order.
+    /// Returns the name and state of each program, in installation order.
     pub fn programs(&self) -> impl Iterator<Item = (&str, ProgramState)> {
         self.programs.iter().map(|program| (program.spec.name.as_str(), program.state))
     }
 
-    /// Somebody sets the host up: what is written is on the disk at the first boot.
+    /// Applies `write` to the registry during setup, and flushes it so that the first boot finds it
+    /// on disk.
     pub(super) fn set_up(&mut self, write: impl FnOnce(&mut Registry)) {
         write(&mut self.hives.registry);
         self.hives.flush(SimTime::ZERO);
@@ -202,7 +207,7 @@ impl SystemPart {
     }
 }
 
-/// Whether two names are those of one program: `Notes` and `notes.exe` are.
+/// Returns `true` if two names refer to the same program, ignoring case and an `.exe` suffix.
 pub fn same_program(a: &str, b: &str) -> bool {
     fn bare(name: &str) -> &str {
         let end = name.len().saturating_sub(".exe".len());
@@ -234,7 +239,8 @@ impl StoredRegistry {
             StoredRegistry { registry, disk, names, kept_elsewhere, installed, flush_at };
         hives.take_in_new_roots();
         for id in hives.registry.mounted().collect::<Vec<_>>() {
-            // A disk that cannot hold the registry of an installed system holds no system.
+            // Errors are ignored: a disk too small for the registry is treated as having no system
+            // installed.
             let _ = hives.write(id);
         }
         hives.disk.submit(SimTime::ZERO);
@@ -243,7 +249,7 @@ impl StoredRegistry {
         hives
     }
 
-    /// What the disk holds now is what the host gets whenever it is set up.
+    /// Records the hive files now on disk as the state that a reinstallation restores.
     fn remember_installed(&mut self) {
         let file = |name: &String| {
             let file: Arc<dyn Any + Send + Sync> =
@@ -253,21 +259,21 @@ impl StoredRegistry {
         self.installed = self.names.iter().filter_map(file).collect();
     }
 
-    /// The disk was replaced, and the system is set up again as it first was.
+    /// Restores the original hive files after the disk has been replaced.
     pub(super) fn install_again(&mut self, now: SimTime) {
         self.names.clear();
         for (name, file) in &self.installed {
             if !self.kept_elsewhere.iter().any(|own| is_name(own, name)) {
                 self.names.push(name.clone());
-                // As with the first installation.
+                // Errors are ignored, as in the first installation.
                 let _ = self.disk.replace_content(&format!("{HIVE_FOLDER}{name}"), file.clone());
             }
         }
         self.disk.submit(now);
     }
 
-    /// Every key right below HKEY_LOCAL_MACHINE is the root of a hive, also one that is made while the host
-    /// runs; only so does it outlast a boot.
+    /// Mounts a hive for each new key directly below `HKEY_LOCAL_MACHINE`, so that keys created at
+    /// run time also survive a reboot.
     fn take_in_new_roots(&mut self) {
         let is_new = |name: &str| {
             let elsewhere = self.kept_elsewhere.iter().any(|own| is_name(own, name));
@@ -277,18 +283,18 @@ impl StoredRegistry {
         let new: Vec<String> =
             keys.filter(|(name, _)| is_new(name)).map(|(name, _)| name.to_string()).collect();
         for name in new {
-            // The loader of scenarios lets no more keys through than there can be hives.
+            // The scenario loader rejects more root keys than there can be hives.
             if self.registry.mount(&name).is_ok() {
                 self.names.push(name);
             }
         }
     }
 
-    /// From now on this hive is somebody else's: it has no file among those of the system.
+    /// Hands the hive `name` over to a service; the system no longer keeps a file for it.
     pub(super) fn forget(&mut self, name: &str) {
         self.kept_elsewhere.push(name.to_string());
         if let Some(id) = self.registry.hive(name) {
-            // Nobody has opened a key before the first boot.
+            // This cannot fail, because no key is open before the first boot.
             let _ = self.registry.unload(id);
             self.names.retain(|known| !is_name(known, name));
         }
@@ -319,7 +325,7 @@ impl StoredRegistry {
         self.disk.submit(now);
     }
 
-    /// Something was changed: plans a write of what became dirty.
+    /// Schedules a lazy flush if any hive has become dirty.
     pub(super) fn changed(&mut self, now: SimTime) {
         self.take_in_new_roots();
         if self.registry.has_dirtied() {
@@ -328,7 +334,7 @@ impl StoredRegistry {
         }
     }
 
-    /// The system starts: the registry is what the disk holds.
+    /// Replaces the in-memory registry with the contents of the disk, as at boot.
     pub(super) fn load(&mut self) {
         self.registry = self.stored();
         self.flush_at = SimTime::MAX;
@@ -344,7 +350,7 @@ impl StoredRegistry {
             {
                 let _ = registry.load_file(id, file);
             } else if let Ok(Some(bytes)) = self.disk.read_file(&path) {
-                // A damaged hive leaves the key empty: what stands in it is then missing.
+                // A damaged hive leaves its root key empty, so all its contents are missing.
                 let _ = registry.load(id, &bytes, Checks::All);
             }
         }

@@ -1,4 +1,4 @@
-//! The world's half of what is installed on hosts.
+//! The `World` methods that manage a host's installed system.
 
 use super::happening::What;
 use super::host::{Death, HostId, Life};
@@ -9,12 +9,14 @@ use crate::net::TopologyError;
 use winstorm_base::{ActorId, Scheduler, SimTime};
 use winstorm_registry::{KeyPath, Registry};
 
-/// Building and looking.
+/// Installation and registry access.
 impl World {
-    /// Gives a host adapters, a registry, a disk of its own, and programs. Once, before its first boot.
+    /// Gives a host additional adapters, a registry, a system disk and programs. Call this once,
+    /// before the first boot.
     ///
     /// # Errors
-    /// An adapter's address is taken or does not belong to its subnet.
+    ///
+    /// Fails if an adapter's address is taken or does not belong to its subnet.
     pub fn install(
         &mut self,
         id: HostId,
@@ -34,7 +36,8 @@ impl World {
         Ok(())
     }
 
-    /// Somebody edits the registry of a host that is on. Nothing if it is not, or has none.
+    /// Applies `edit` to a host's registry and notifies its services. Does nothing if the host is
+    /// not running or has no registry.
     pub fn edit_registry(
         &mut self,
         id: HostId,
@@ -51,13 +54,14 @@ impl World {
         }
     }
 
-    /// Plans the write of dirty hives, and tells services. `key` is what was changed, if it is known.
+    /// Schedules a flush of dirty hives and notifies the services. `key` is the modified key, if
+    /// known.
     pub(super) fn registry_changed(&mut self, h: usize, key: Option<&KeyPath>, sched: &mut Kernel) {
         self.note_registry(h, sched);
         self.call_all(h, sched, |service, desk| service.registry_changed(key, desk));
     }
 
-    /// Plans the write of dirty hives.
+    /// Schedules a flush of dirty hives and emits a registry event.
     pub(super) fn note_registry(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(system) = &mut self.hosts[h].system {
             system.hives.changed(sched.now());
@@ -66,9 +70,9 @@ impl World {
     }
 }
 
-/// Life and death.
+/// Host lifecycle.
 impl World {
-    /// Shut down in order: programs end, hives are written.
+    /// Terminates the programs and flushes the hives during a graceful shutdown.
     pub(super) fn system_stops(&mut self, h: usize, sched: &mut Kernel) {
         self.each_program(h, sched, |program| program.end(true));
         if let Some(system) = &mut self.hosts[h].system {
@@ -95,7 +99,7 @@ impl World {
         self.each_program(h, sched, |program| program.end(false));
     }
 
-    /// What came due while the host stood still is done now.
+    /// Runs the program steps that became due while the host was paused.
     pub(super) fn system_resumed(&mut self, h: usize, sched: &mut Kernel) {
         let Some(system) = &mut self.hosts[h].system else { return };
         for number in std::mem::take(&mut system.waiting.overdue) {

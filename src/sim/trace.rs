@@ -1,54 +1,54 @@
-//! Watching a run: what the loop shows of each dispatched event, and how two runs are compared.
+//! Observing a run: the record of each dispatched event, and the comparison of two runs.
 //!
-//! An event's cause needs no bookkeeping while a run goes: the id of an event is `(lane, sequence)`, and
-//! every dispatch on an actor hands out a contiguous range of that actor's sequences, so the cause is the
-//! dispatch on the lane's actor whose range holds the sequence. Ids outside every range were scheduled
-//! from outside the loop.
+//! Causes need no bookkeeping during a run. An event's ID is `(lane, sequence)`, and each dispatch
+//! on an actor allocates a contiguous range of that actor's sequence numbers. The cause of an event
+//! is therefore the dispatch on the lane's actor whose range contains the sequence number. IDs
+//! outside every range were scheduled from outside the loop.
 
 use winstorm_base::{Event, EventId};
 
-/// One dispatched event, as an observer sees it after the fact.
+/// The record of a dispatched event, passed to an observer after the dispatch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Dispatched {
-    /// How many events were dispatched before it.
+    /// The number of events dispatched before this one.
     pub ordinal: u64,
-    /// The event.
+    /// The event that was dispatched.
     pub event: Event,
-    /// The target's next sequence when the event came.
+    /// The target's next sequence number before the dispatch.
     pub first_sequence: u64,
-    /// The target's next sequence when it had been dealt with: what it caused are the sequences from
-    /// `first_sequence` up to this one, not included.
+    /// The target's next sequence number after the dispatch. The events caused have the sequence
+    /// numbers `first_sequence..next_sequence`.
     pub next_sequence: u64,
-    /// The run's digest afterwards, content included.
+    /// The run's digest after the dispatch, including any values folded in by the handler.
     pub digest: u64,
 }
 
-/// Something that watches a run without changing it.
+/// A read-only observer of dispatched events.
 pub trait Observer {
-    /// Whether it looks at all; the loop is compiled without the call if not.
+    /// Whether the observer is called. If `false`, the call is compiled out of the loop.
     const ACTIVE: bool = true;
     /// Called after each dispatch.
     fn dispatched(&mut self, dispatched: &Dispatched);
 }
 
-/// Nobody watches.
+/// The no-op observer.
 impl Observer for () {
     const ACTIVE: bool = false;
     fn dispatched(&mut self, _dispatched: &Dispatched) {}
 }
 
 impl Dispatched {
-    /// Whether this dispatch caused the event with this id.
+    /// Returns `true` if this dispatch caused the event `id`.
     pub fn caused(&self, id: EventId) -> bool {
         id.lane() == self.event.target
             && (self.first_sequence..self.next_sequence).contains(&id.sequence())
     }
 }
 
-/// What a run did, event by event, to be compared with another run of the same scenario.
+/// A recording of a run's events, for comparison with another run of the same scenario.
 ///
-/// Keeps 48 bytes an event up to a limit, and beyond it only counts: the first difference is then still
-/// noticed by the digests, but not named.
+/// Stores 48 bytes per event up to a limit, after which events are only counted. A difference
+/// beyond the limit is still detected by the digests, but cannot be located.
 #[derive(Clone, Debug)]
 pub struct RunTrace {
     dispatched: Vec<Dispatched>,
@@ -57,27 +57,27 @@ pub struct RunTrace {
     digest: u64,
 }
 
-/// The first place where two runs part.
+/// The first point at which two runs diverge.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Difference {
-    /// How many events both runs have in common.
+    /// The number of leading events that the runs have in common.
     pub ordinal: u64,
-    /// What the first run did there, and what caused it.
+    /// The first run's event at that point, or `None` if its recording ends there.
     pub first: Option<TracedEvent>,
-    /// What the second run did there, and what caused it.
+    /// The second run's event at that point, or `None` if its recording ends there.
     pub second: Option<TracedEvent>,
 }
 
 /// An event with its cause.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TracedEvent {
-    /// The dispatch.
+    /// The record of the event itself.
     pub dispatched: Dispatched,
-    /// The dispatch that caused it; `None` if it was scheduled from outside the loop.
+    /// The dispatch that caused the event; `None` if it was scheduled from outside the loop.
     pub cause: Option<Dispatched>,
 }
 
-/// Events a [`RunTrace`] keeps by default: 8 million of them take under 500 MB.
+/// The default number of events that a [`RunTrace`] stores. 8 million events take less than 500 MB.
 pub const RECORDING_EVENTS_MAX: usize = 8_000_000;
 
 impl Default for RunTrace {
@@ -97,23 +97,24 @@ impl Observer for RunTrace {
 }
 
 impl RunTrace {
-    /// A recording that names differences among the first `events_max` events.
+    /// Creates a recording that can locate differences within the first `events_max` events.
     pub fn new(events_max: usize) -> RunTrace {
         RunTrace { dispatched: Vec::new(), events_max, seen: 0, digest: 0 }
     }
 
-    /// The events kept, in order.
+    /// Returns the stored events in dispatch order.
     pub fn events(&self) -> &[Dispatched] {
         &self.dispatched
     }
 
-    /// The dispatch that caused the event at this place in the recording.
+    /// Returns the dispatch that caused the event at index `ordinal`, or `None` if that event is
+    /// not stored or was scheduled from outside the loop.
     pub fn cause(&self, ordinal: usize) -> Option<Dispatched> {
         let id = self.dispatched.get(ordinal)?.event.id;
         self.dispatched[..ordinal].iter().rev().find(|earlier| earlier.caused(id)).copied()
     }
 
-    /// The first difference between two runs, `None` if they were the same.
+    /// Returns the first difference between two runs, or `None` if they are identical.
     pub fn difference(&self, other: &RunTrace) -> Option<Difference> {
         let pairs = self.dispatched.iter().zip(&other.dispatched);
         let common = pairs.take_while(|(a, b)| a == b).count();

@@ -1,5 +1,5 @@
-//! What a host waits for beyond the deadlines of its services: steps of programs. Each is an event of its
-//! own; what a crash takes away is found missing when its event comes.
+//! The scheduled steps of a host's programs. Each step has its own event. A crash removes the steps
+//! but not their events, which are then ignored.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -7,44 +7,45 @@ use std::collections::btree_map::Entry;
 /// A program's next step.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Waiting {
-    /// Which.
+    /// The program's index on its host.
     pub(super) program: usize,
-    /// Of which of its lives.
+    /// The program's generation when the step was scheduled.
     pub(super) life: u32,
-    /// What.
     pub(super) step: ProgramStep,
 }
 
-/// What a program does next.
+/// An action scheduled for a program.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum ProgramStep {
-    /// It is ready, or its start has failed.
+    /// The program finishes starting.
     Started {
-        /// Whether it is ready.
+        /// Whether the start succeeded.
         well: bool,
     },
-    /// It has ended, as it was told to.
+    /// The program exits after a stop request.
     Stopped,
-    /// It ends without having been told to.
+    /// The program exits unexpectedly.
     Crash,
-    /// It writes one of its values.
+    /// The program performs the write with this index, counting registry values first and then
+    /// files.
     Write(usize),
 }
 
-/// What a host waits for. Bounded by what its programs do.
+/// The scheduled steps of a host's programs, keyed by step number. The programs' configuration
+/// bounds their count.
 #[derive(Debug, Default)]
 pub(super) struct WaitingList {
     next: u32,
     pub(super) list: BTreeMap<u32, Waiting>,
-    /// Came due while the host stood still.
+    /// The numbers of the steps that became due while the host was paused.
     pub(super) overdue: Vec<u32>,
 }
 
 impl WaitingList {
-    /// Numbers are handed out in the low 24 bits of an event.
+    /// The count of distinct step numbers, which must fit in the low 24 bits of an event payload.
     const NUMBERS: u32 = 1 << 24;
 
-    /// Adds something; its number goes into its event.
+    /// Adds a step and returns the number to put in its event payload.
     pub(super) fn add(&mut self, what: Waiting) -> u32 {
         loop {
             let number = self.next;

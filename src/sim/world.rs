@@ -1,8 +1,8 @@
-//! A world: hosts on a network, and what can be done to them.
+//! The simulated world: hosts on a network, and the operations on them.
 //!
-//! The world takes the event loop's events ([`World::on_event`]) and the wishes of whoever directs the run
-//! (boot, power cut, look-up). What happens is left in [`World::happenings`] for those who measure; nothing
-//! in the world reads it back. What hosts say to each other is their services' business.
+//! The world handles events from the event loop ([`World::on_event`]) and commands from the driver
+//! of the run (boot, power cut, lookup). It records observable events in [`World::happenings`] for
+//! the metric collectors, and never reads them back. Protocols are left to the hosts' services.
 
 use super::cpu::CpuWork;
 use super::desk::{Adapter, Desk};
@@ -26,40 +26,40 @@ use winstorm_base::{
     reserve_in_large_pages,
 };
 
-/// Who tells a notice that is no service in a slot.
+/// The sender index of a notice that does not come from a service.
 const OUTSIDE: usize = usize::MAX;
 
-/// What a host is made of, before services are installed on it.
+/// The configuration of a host, before any services are installed.
 #[derive(Clone, Debug)]
 pub struct HostSpec {
-    /// Its subnet.
+    /// The subnet of the primary adapter.
     pub subnet: SubnetId,
-    /// Its address there.
+    /// The address of the primary adapter.
     pub address: Ipv4Addr,
-    /// Its clock at the start: offset in nanoseconds, gain in nanoseconds a second.
+    /// The initial clock error, as `(offset in nanoseconds, drift in nanoseconds per second)`.
     pub clock: (i64, i32),
 }
 
-/// What services of a host have to learn once the one at work is done.
+/// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
 pub(super) enum PendingNews {
-    /// A service, by its place, tells the others something.
+    /// The service at this index has sent a notice to the others.
     Notice(usize, HostNotice),
-    /// The service at this place has given its host another address, or taken it away.
+    /// The service at this index has changed or removed the host's address.
     Address(usize),
     /// The service in this slot has changed the registry.
     Registry(usize),
-    /// A service that was told to stop has stopped.
+    /// A service has completed a graceful stop.
     Stopped,
-    /// Something happened to a stream.
+    /// An event occurred on a TCP stream.
     Stream(TcpStreamId, StreamEvent),
 }
 
-/// Hosts on a network.
+/// The state of a simulation: the network, the hosts and their shared buses.
 pub struct World {
-    /// The network.
+    /// The network that connects the hosts.
     pub net: Network,
-    /// What happened since the list was last cleared, in order.
+    /// The events emitted since the buffer was last cleared, in order.
     pub happenings: Happenings,
     pub(super) hosts: Vec<Host>,
     pub(super) buses: Vec<JoinedBus>,
@@ -67,18 +67,18 @@ pub struct World {
     pub(super) ports: Ports,
     pub(super) pending: VecDeque<(usize, PendingNews)>,
     settling: bool,
-    /// What services of a kind share.
+    /// State shared between services, with one value per type.
     shared: Vec<(TypeId, Box<dyn Any>)>,
     pub(super) tcp_out: SpareOutbox<StreamOutput>,
     woken: Vec<u32>,
     wake_ups: u64,
-    /// The payload at hand.
+    /// A reusable buffer for the payload being delivered.
     payload: Vec<u8>,
 }
 
-/// Building and looking.
+/// Construction and accessors.
 impl World {
-    /// A world without hosts on this network.
+    /// Creates a world with the given network and no hosts.
     pub fn new(net: Network, streams: Streams) -> World {
         World {
             net,
@@ -97,15 +97,16 @@ impl World {
         }
     }
 
-    /// Broadcasts to this port wake those whom they concern, as `reader` says.
+    /// Registers `reader` to determine which hosts receive broadcasts to `port`.
     pub fn open_port(&mut self, port: u16, reader: ReadTopic) {
         self.ports.open(port, reader);
     }
 
-    /// Adds a host, switched off. Hosts are actors 0, 1, 2... in order.
+    /// Adds a powered-off host. Hosts are actors 0, 1, 2 and so on, in the order they are added.
     ///
     /// # Errors
-    /// The address is taken or does not belong to the subnet.
+    ///
+    /// Fails if the address is taken or does not belong to the subnet.
     pub fn add_host(
         &mut self,
         spec: HostSpec,
@@ -123,16 +124,17 @@ impl World {
         Ok(id)
     }
 
-    /// Installs a service on a host, behind those that are there.
+    /// Installs a service on a host, after the existing ones.
     pub fn add_service(&mut self, id: HostId, service: Box<dyn Service>) {
         let services = &mut self.hosts[id.0 as usize].services;
-        // Most hosts have one or two, and a list would make room for four.
+        // Most hosts have one or two services, and `push` alone would allocate space for four.
         services.reserve_exact(1);
         services.push(Seat { service: Some(service), next: SimTime::MAX });
     }
 
-    /// Makes a host a server: services may work on its processor, disk and streams. Its chance begins with
-    /// `path`. One that is a server stays as it is.
+    /// Makes a host a server by giving it a processor, a disk and a TCP stack. `path` is the prefix
+    /// of the name of the disk's random number stream. Does nothing if the host is already a
+    /// server.
     pub fn add_hardware(&mut self, id: HostId, spec: HardwareSpec, path: &str, sched: &mut Kernel) {
         if self.hosts[id.0 as usize].hardware.is_some() {
             return;
@@ -143,17 +145,22 @@ impl World {
         self.add_streams(id, spec.tcp);
     }
 
-    /// The run's chance.
+    /// Returns the run's factory of random number streams.
     pub fn streams(&self) -> Streams {
         self.streams
     }
 
-    /// A host.
+    /// Returns the host with the given ID.
+    ///
+    /// # Panics
+    ///
+    /// Panics if there is no such host.
     pub fn host(&self, id: HostId) -> &Host {
         &self.hosts[id.0 as usize]
     }
 
-    /// The adapters to which a host's services are bound, the first one first.
+    /// Returns the adapters to which a host's services are bound, starting with the primary
+    /// adapter.
     pub fn adapters(&self, id: HostId) -> impl Iterator<Item = Adapter> + '_ {
         let host = &self.hosts[id.0 as usize];
         let more = host.system.iter().flat_map(|system| &system.bound).map(|&interface| {
@@ -163,22 +170,23 @@ impl World {
         std::iter::once((host.interface, host.subnet, host.address)).chain(more)
     }
 
-    /// How often a broadcast has woken a host: what it costs that they hear each other.
+    /// Returns how many times a broadcast has woken a host, which indicates the simulation cost of
+    /// broadcasts.
     pub fn wake_ups(&self) -> u64 {
         self.wake_ups
     }
 
-    /// All hosts.
+    /// Returns all hosts, indexed by [`HostId`].
     pub fn hosts(&self) -> &[Host] {
         &self.hosts
     }
 
-    /// What services of a kind share, if they do.
+    /// Returns the shared value of type `T`, if one has been created.
     pub fn shared<T: Any>(&self) -> Option<&T> {
         self.shared.iter().find_map(|(_, one)| one.downcast_ref())
     }
 
-    /// The same, to be changed; made if it is not there.
+    /// Returns the shared value of type `T`, creating a default one if necessary.
     #[inline]
     pub fn shared_mut<T: Any + Default>(&mut self) -> &mut T {
         let kind = TypeId::of::<T>();
@@ -199,8 +207,8 @@ impl World {
         self.happenings.push(sched.now(), HostId(h as u32), what);
     }
 
-    /// The adapter from which a host sends to an address: the one on that subnet, or the first from which a
-    /// route leads there.
+    /// Returns the adapter from which host `h` sends to `to`: the adapter on that subnet, or else
+    /// the first one with a route there.
     #[inline]
     pub(super) fn way_to(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
@@ -215,7 +223,8 @@ impl World {
 
 /// Services.
 impl World {
-    /// Lets a service act. What it has to tell others they learn before this returns.
+    /// Runs `act` on a service, then delivers the notifications that it queued. Returns `None` if
+    /// the slot does not exist or its service is already in a callback.
     #[inline]
     pub(super) fn call<R>(
         &mut self,
@@ -234,7 +243,7 @@ impl World {
         Some(done)
     }
 
-    /// Lets every service of a host act, in order.
+    /// Runs `act` on every service of a host, in installation order.
     pub(super) fn call_all(
         &mut self,
         h: usize,
@@ -246,8 +255,8 @@ impl World {
         }
     }
 
-    /// Does something with a service of this kind, as a program or a person at its host would. `None` if the
-    /// host has none.
+    /// Runs `act` on the host's service of type `T`, as a local program or user would. Returns
+    /// `None` if the host has no such service.
     pub fn with<T: Service, R>(
         &mut self,
         id: HostId,
@@ -264,13 +273,14 @@ impl World {
         done.flatten()
     }
 
-    /// Tells the services of a host something, at once unless one of them is at work.
+    /// Sends a notice to all services of a host, immediately unless a service callback is running.
     pub(super) fn notify(&mut self, h: usize, notice: HostNotice, sched: &mut Kernel) {
         self.pending.push_back((h, PendingNews::Notice(OUTSIDE, notice)));
         self.settle(sched);
     }
 
     fn settle(&mut self, sched: &mut Kernel) {
+        // Callbacks can re-enter this method; the outermost call drains the queue.
         if self.settling {
             return;
         }
@@ -306,7 +316,7 @@ impl World {
 
 /// Events.
 impl World {
-    /// Takes an event of the network or of a host. Returns it if it is neither.
+    /// Handles a network, host or bus event. Any other event is returned to the caller.
     pub fn on_event(&mut self, event: Event, sched: &mut Kernel) -> Option<Event> {
         if event.payload & NETWORK_EVENT != 0 {
             match self.net.on_event(&event, sched) {
@@ -331,7 +341,7 @@ impl World {
         None
     }
 
-    /// See [`super::kernel::Actors::prefetch`].
+    /// Prefetches the state that `upcoming` will need. See [`super::kernel::Actors::prefetch`].
     #[inline(always)]
     pub fn prefetch(&self, upcoming: &Event) {
         if upcoming.payload & NETWORK_EVENT != 0 {
@@ -343,7 +353,7 @@ impl World {
         }
     }
 
-    /// A broadcast wakes those whom it concerns.
+    /// Delivers a broadcast to its subscribers and then to sniffers.
     fn broadcast(&mut self, subnet: SubnetId, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
         let mut woken = std::mem::take(&mut self.woken);
@@ -359,7 +369,7 @@ impl World {
             {
                 self.hand_over((h as usize, slot), packet, sched, |service, heard, desk| {
                     let heard = &Heard { broadcast: true, ..*heard };
-                    // Served at once: nobody's processor is kept busy by broadcasts.
+                    // Broadcasts are served immediately and take no processor time.
                     if service.datagram(heard, desk).is_some() {
                         service.served(heard, desk);
                     }
@@ -373,7 +383,7 @@ impl World {
         self.net.release(packet);
     }
 
-    /// A broadcast wakes those who want all of its port.
+    /// Delivers a broadcast to the services that sniff its subnet and port.
     fn overhear(&mut self, at: (SubnetId, u16), packet: PacketHandle, sched: &mut Kernel) {
         for (h, slot) in self.ports.overhearing(at) {
             if self.hosts[h].life == Life::On {
@@ -386,7 +396,7 @@ impl World {
         }
     }
 
-    /// A packet reaches one host, which releases it in time.
+    /// Delivers a packet to host `h`, which becomes responsible for releasing it.
     pub(super) fn receive(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         match host.life {
@@ -426,13 +436,13 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// A packet has reached its host in vain.
+    /// Drops a packet that reached its host but cannot be processed.
     fn lose(&mut self, packet: PacketHandle, cause: DropCause) {
         self.net.mark_lost(packet, cause);
         self.net.release(packet);
     }
 
-    /// A host that takes no stream answers a segment as TCP does when nobody listens.
+    /// Answers a segment as TCP does when the port has no listener.
     fn refuse_stream(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
         if let Some(header) = crate::net::refuse(&view.header, view.payload.len()) {
@@ -441,7 +451,7 @@ impl World {
         }
     }
 
-    /// Shows a datagram to a service; the packet stays the caller's.
+    /// Passes a datagram to a service. The caller keeps ownership of the packet.
     #[inline]
     fn hand_over<R>(
         &mut self,
@@ -452,7 +462,7 @@ impl World {
     ) -> Option<R> {
         let view = self.net.packet(packet);
         let (from, to) = (view.header.source, view.header.destination);
-        // The service may send meanwhile: its datagram must not lie where packets come and go.
+        // Copy the payload, because the service may send packets and so modify the packet store.
         let mut bytes = std::mem::take(&mut self.payload);
         bytes.clear();
         bytes.extend_from_slice(view.payload);
@@ -517,7 +527,7 @@ impl World {
     fn submit(&mut self, h: usize, work: CpuWork, queued: Queued, sched: &mut Kernel) {
         let bytes = self.net.packet(queued.packet).payload.len();
         let Some(hardware) = &mut self.hosts[h].hardware else {
-            // Whoever has no processor of its own to speak of answers at once.
+            // A host without a modelled processor responds immediately.
             return self.serve(h, queued, sched);
         };
         if let Err(Queued { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
@@ -544,7 +554,7 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// The processor has time for a packet.
+    /// Processes a packet whose processor time has elapsed.
     fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
         self.net.mark_taken(packet, ActorId(h as u32));
         if let Some(slot) = slot {
@@ -558,8 +568,8 @@ impl World {
         self.net.release(packet);
     }
 
-    /// The service in this slot, or any, has its streams no more, and what it had waiting for the processor
-    /// falls.
+    /// Drops the TCP streams and queued processor work of service `of`, or of all services if
+    /// `None`.
     pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
         let no_streams = self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.lose(of));
         if no_streams {

@@ -1,8 +1,9 @@
-//! What an address can stand for.
+//! Classification of IPv4 addresses.
 
 use std::net::Ipv4Addr;
 
-/// Whether an address can be that of one host.
+/// Returns `true` if `address` can identify a single host: it is not unspecified, broadcast or
+/// multicast.
 pub fn is_a_host(address: Ipv4Addr) -> bool {
     !address.is_unspecified() && !address.is_broadcast() && !address.is_multicast()
 }

@@ -4,33 +4,34 @@ use std::borrow::Cow;
 use std::net::SocketAddrV4;
 use winstorm_base::WallTime;
 
-/// A datagram or a segment.
+/// A captured UDP datagram or TCP segment.
 #[derive(Clone, Debug)]
 pub struct Captured<'a> {
-    /// Its place in the file from 1, as Wireshark counts.
+    /// The packet's 1-based position in the file, as in Wireshark.
     pub number: u64,
-    /// By the clock of whoever captured.
+    /// The capture time, by the capturing host's clock.
     pub time: WallTime,
-    /// A hash of its VLAN tags and its sender's hardware address; 0 where the link shows none.
+    /// A hash of the VLAN tags and the sender's hardware address, or 0 if the link type has
+    /// neither.
     pub station: u64,
-    /// Whether the link sent it to everybody.
+    /// Whether the frame was a link-layer broadcast.
     pub to_all: bool,
-    /// The identification in the IP header.
+    /// The identification field of the IP header.
     pub ip_id: u16,
-    /// Its sender.
+    /// The source address and port.
     pub from: SocketAddrV4,
-    /// Its destination.
+    /// The destination address and port.
     pub to: SocketAddrV4,
-    /// Of TCP: the sequence number, and SYN.
+    /// The sequence number and SYN flag of a TCP segment. `None` for UDP.
     pub tcp: Option<(u32, bool)>,
-    /// Whether the capture has less of it than the wire had.
+    /// Whether the capture truncated the packet.
     pub is_cut: bool,
-    /// What stands behind the UDP or TCP header.
+    /// The bytes after the UDP or TCP header.
     pub payload: Cow<'a, [u8]>,
 }
 
 impl<'a> Captured<'a> {
-    /// A datagram that is known without its headers.
+    /// Creates a datagram whose link and IP headers are not available.
     pub fn datagram(
         number: u64,
         time: WallTime,
@@ -53,7 +54,7 @@ impl<'a> Captured<'a> {
         }
     }
 
-    /// Whether it comes from this port or goes to it.
+    /// Returns `true` if `port` is the source or the destination port.
     pub fn has_port(&self, port: u16) -> bool {
         self.from.port() == port || self.to.port() == port
     }

@@ -1,12 +1,12 @@
-//! Code pages: which character each byte of a NetBIOS name stands for.
+//! Code pages, which map the bytes of a NetBIOS name to characters.
 //!
-//! A name on the wire is bytes. Windows and Samba make them in the OEM code page of the machine (MS-NBTE
-//! 2.2.1), 850 in western Europe, in capitals; servers compare bytes. So a text becomes a name, and a name a
-//! text, through a code page. All pages here have ASCII in their lower half.
+//! On the wire, a name is a byte string, and servers compare bytes. Windows and Samba encode names
+//! in upper case in the host's OEM code page (MS-NBTE 2.2.1), which is 850 in western Europe.
+//! Converting between text and names therefore requires a code page. The lower half of every
+//! supported page is ASCII, so ASCII names are the same in all of them.
 //!
-//! The program has one page at a time, as a machine has: [`CodePage::make_current`] is called by whoever
-//! reads a command line, a scenario or a recording, before the first name in it is read. Names in ASCII are
-//! the same in all of them.
+//! Like a real host, the program has one current code page. Code that reads a command line,
+//! scenario or recording calls [`CodePage::make_current`] before parsing the first name.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -14,39 +14,39 @@ use std::str::FromStr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use thiserror::Error;
 
-/// A code page of one byte a character.
+/// A single-byte code page.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u16", into = "u16")]
 pub struct CodePage(usize);
 
-/// No such code page.
+/// The error for an unsupported code page, holding the rejected text.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("`{0}` is no code page; there are {all}", all = CodePage::numbers())]
 pub struct NoSuchPage(pub String);
 
-/// Where the current page stands in [`PAGES`].
+/// The index of the current code page in [`PAGES`].
 static CURRENT: AtomicUsize = AtomicUsize::new(CodePage::DEFAULT.0);
 
 impl CodePage {
-    /// 850, that of western Europe and of Samba.
+    /// Code page 850, the default in western Europe and in Samba.
     pub const DEFAULT: CodePage = CodePage(4);
 
-    /// Its number.
+    /// Returns the code page number, such as 850.
     pub fn number(self) -> u16 {
         PAGES[self.0].0
     }
 
-    /// The page in which names are read and shown now.
+    /// Returns the code page currently used to parse and display names.
     pub fn current() -> CodePage {
         CodePage(CURRENT.load(Ordering::Relaxed))
     }
 
-    /// Reads and shows names in this page from now on.
+    /// Selects this code page for parsing and displaying names throughout the process.
     pub fn make_current(self) {
         CURRENT.store(self.0, Ordering::Relaxed);
     }
 
-    /// The character of a byte, if it has one.
+    /// Returns the character for `byte`, or `None` if the byte is unassigned.
     pub fn decode(self, byte: u8) -> Option<char> {
         if byte.is_ascii() {
             return Some(char::from(byte));
@@ -55,7 +55,7 @@ impl CodePage {
         character.filter(|&c| c != char::REPLACEMENT_CHARACTER)
     }
 
-    /// The byte of a character, if it has one.
+    /// Returns the byte for `character`, or `None` if the code page lacks the character.
     pub fn encode(self, character: char) -> Option<u8> {
         if character.is_ascii() {
             return Some(character as u8);
@@ -64,12 +64,14 @@ impl CodePage {
         (character != char::REPLACEMENT_CHARACTER).then_some(0x80 + place as u8)
     }
 
-    /// The capital of a letter, if the page has it; else the byte itself.
+    /// Converts `byte` to upper case, or returns it unchanged if the code page has no upper-case
+    /// form for it.
     pub fn upper(self, byte: u8) -> u8 {
         if byte.is_ascii() {
             return byte.to_ascii_uppercase();
         }
-        // Windows leaves the micro sign and the dotless i alone; a capital of two letters (SS) is none.
+        // Windows leaves the micro sign and the dotless i unchanged. Two-letter upper-case forms
+        // (SS) are not used.
         let letter = self.decode(byte).filter(|c| !matches!(c, '\u{b5}' | '\u{131}'));
         let mut capitals = letter.into_iter().flat_map(char::to_uppercase);
         match (capitals.next(), capitals.next()) {
@@ -92,7 +94,7 @@ impl Default for CodePage {
 impl TryFrom<u16> for CodePage {
     type Error = NoSuchPage;
 
-    /// The page with this number, such as 850 or 1252.
+    /// Looks up a code page by number, such as 850 or 1252.
     fn try_from(number: u16) -> Result<CodePage, NoSuchPage> {
         let found = PAGES.iter().position(|(page, _)| *page == number);
         found.map(CodePage).ok_or_else(|| NoSuchPage(number.to_string()))
@@ -108,7 +110,7 @@ impl From<CodePage> for u16 {
 impl FromStr for CodePage {
     type Err = NoSuchPage;
 
-    /// `850`, also as Samba writes it: `CP850`.
+    /// Parses a number such as `850`, or Samba's notation `CP850`.
     fn from_str(text: &str) -> Result<CodePage, NoSuchPage> {
         let digits = text.trim_start_matches(|c: char| c.is_ascii_alphabetic() || c == '-');
         let page = digits.parse::<u16>().ok().and_then(|number| CodePage::try_from(number).ok());
@@ -128,8 +130,8 @@ impl fmt::Debug for CodePage {
     }
 }
 
-/// The upper half of each page, from 0x80 on, as Unicode's mapping tables have it; `\u{fffd}` for bytes
-/// without a character.
+/// The number and upper half (from 0x80) of each code page, from Unicode's mapping tables.
+/// `\u{fffd}` marks unassigned bytes.
 #[rustfmt::skip]
 const PAGES: [(u16, &str); 26] = [
     (
@@ -293,7 +295,7 @@ mod tests {
         assert_eq!(upper("850", "müller straße æøå"), "MÜLLER STRAßE ÆØÅ");
         assert_eq!(upper("CP852", "łódź"), "ŁÓDŹ");
         assert_eq!(upper("866", "сервер"), "СЕРВЕР");
-        // 437 has no capital for this letter.
+        // Code page 437 has no upper-case form of the first letter.
         assert_eq!(upper("437", "êé"), "êÉ");
         assert_eq!(CodePage::DEFAULT.number(), 850);
     }

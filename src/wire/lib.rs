@@ -1,6 +1,7 @@
-//! Bytes to values and back, without state.
+//! Stateless encoding and decoding of wire formats.
 //!
-//! Decoding never panics and loses nothing: what decodes encodes to the same bytes. Unknown codes are kept.
+//! Decoding never panics and is lossless: a decoded value encodes to the same bytes. Unknown codes
+//! are preserved.
 
 mod address;
 mod captured;

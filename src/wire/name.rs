@@ -5,16 +5,17 @@ use std::cmp::Ordering;
 use std::fmt;
 use thiserror::Error;
 
-/// The 16th byte of a name: which service stands behind it.
+/// The 16th byte of a NetBIOS name, which identifies the service.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Suffix(pub u8);
 
-/// A NetBIOS name: 16 raw bytes compared exactly, the last of them the suffix.
+/// A NetBIOS name: 16 raw bytes that are compared exactly. The last byte is the suffix.
 #[derive(Copy, Clone, PartialEq, Eq, Hash)]
 pub struct NetbiosName([u8; 16]);
 
 impl Ord for NetbiosName {
-    /// Byte by byte, as one number: names are the keys of most tables.
+    /// Compares bytewise, using a single integer comparison because names are the keys of most
+    /// tables.
     #[inline]
     fn cmp(&self, other: &NetbiosName) -> Ordering {
         u128::from_be_bytes(self.0).cmp(&u128::from_be_bytes(other.0))
@@ -28,51 +29,52 @@ impl PartialOrd for NetbiosName {
     }
 }
 
-/// A NetBIOS scope: dot-separated labels as text, empty for no scope.
+/// A NetBIOS scope: dot-separated labels, or empty for no scope.
 ///
-/// Names in different scopes never meet. Not to be confused with a DHCP scope.
+/// Names in different scopes are unrelated. Not to be confused with a DHCP scope.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ScopeId(Option<Box<ScopeText>>);
 
-/// The text of a scope, never empty. Behind a pointer, because almost no name has one and every message and
-/// record carries room for it.
+/// The non-empty text of a scope. Boxed, because every message and record has a scope field but
+/// almost no name has a scope.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct ScopeText(Box<[u8]>);
 
-/// Why a text is no NetBIOS name.
+/// An error from parsing a NetBIOS name or scope.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum NameError {
-    /// More than 15 bytes before the suffix.
+    /// The name has more than 15 bytes before the suffix.
     #[error("`{0}` has {1} characters, a NetBIOS name has at most 15")]
     TooLong(String, usize),
-    /// What follows `#` or stands between `<` and `>` is no hexadecimal byte.
+    /// The text after `#`, or between `<` and `>`, is not a hexadecimal byte.
     #[error(
         "`{0}` is no suffix: write two hexadecimal digits, such as 20 or 1C; a `#` of the name's own stands in \
          quotes"
     )]
     BadSuffix(String),
-    /// A suffix where the place gives it.
+    /// The name has a suffix although the context determines the suffix.
     #[error("`{0}` has a suffix, which has no place here: write the name alone")]
     SuffixGiven(String),
-    /// Nothing before the suffix.
+    /// The name is empty apart from any suffix.
     #[error("the name is empty")]
     Empty,
-    /// A quote that does not end.
+    /// A closing quote is missing.
     #[error("`{0}` has no closing `\"`")]
     OpenQuote(String),
-    /// A backslash that begins no byte.
+    /// A backslash does not start a valid byte escape.
     #[error("`{0}`: a `\\` is followed by `x` and two hexadecimal digits, such as \\x1b")]
     BadEscape(String),
-    /// A character that the code page lacks.
+    /// The name contains a character that the code page lacks.
     #[error("`{0}`: code page {2} has no `{1}`")]
     NotInPage(String, char, CodePage),
-    /// A scope with an empty label, a label over 63 bytes, or more than [`ScopeId::LEN_MAX`] bytes.
+    /// The scope has an empty label, a label over 63 bytes, or more than [`ScopeId::LEN_MAX`]
+    /// bytes.
     #[error("`{0}` is no scope: labels of 1 to 63 bytes joined by dots, {max} bytes at most", max = ScopeId::LEN_MAX)]
     BadScope(String),
 }
 
 impl Suffix {
-    /// Those that the name of a computer stands for: 00, 03 and 20 (Q172734).
+    /// The suffixes that a computer name implies: `<00>`, `<03>` and `<20>` (Q172734).
     pub const OF_COMPUTER: [Suffix; 3] = [Suffix::WORKSTATION, Suffix::MESSENGER, Suffix::SERVER];
     /// Workstation service of a computer, or (as a group) a domain or workgroup.
     pub const WORKSTATION: Suffix = Suffix(0x00);
@@ -89,8 +91,8 @@ impl Suffix {
     /// Server service.
     pub const SERVER: Suffix = Suffix(0x20);
 
-    /// Whether a name with this suffix is a domain's, not a computer's: of its controllers, its master
-    /// browsers or their elections.
+    /// Returns `true` if the suffix belongs to a domain rather than a computer: domain controllers,
+    /// master browsers or browser elections.
     pub const fn is_of_domain(self) -> bool {
         matches!(self.0, 0x1B..=0x1E)
     }
@@ -100,34 +102,34 @@ impl NetbiosName {
     /// The name every host accepts in node status requests: `*` and fifteen zero bytes (RFC 1002 4.2.17).
     pub const ANY: NetbiosName = NetbiosName([b'*', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 
-    /// `*<1B>`: asks a name server for the holders of all 1B names, as Samba's domain masters do.
+    /// `*<1B>`, the query for the holders of all `<1B>` names that Samba's domain masters send to a
+    /// name server.
     pub const ALL_DOMAIN_MASTERS: NetbiosName = NetbiosName::ANY.with_suffix(Suffix::DOMAIN_MASTER);
 
     /// The group of all local master browsers (Q188305).
     pub const MSBROWSE: NetbiosName = NetbiosName(*b"\x01\x02__MSBROWSE__\x02\x01");
 
-    /// The name with exactly these bytes.
+    /// Creates a name from its raw bytes, without validation or case conversion.
     pub const fn from_bytes(bytes: [u8; 16]) -> NetbiosName {
         NetbiosName(bytes)
     }
 
-    /// All 16 bytes.
+    /// Returns all 16 bytes, including padding and suffix.
     pub const fn as_bytes(&self) -> &[u8; 16] {
         &self.0
     }
 
-    /// The 16th byte.
     pub const fn suffix(&self) -> Suffix {
         Suffix(self.0[15])
     }
 
-    /// The same name with another suffix.
+    /// Returns this name with the suffix replaced.
     pub const fn with_suffix(mut self, suffix: Suffix) -> NetbiosName {
         self.0[15] = suffix.0;
         self
     }
 
-    /// The first 15 bytes without padding.
+    /// Returns the first 15 bytes without trailing spaces or NULs.
     #[inline]
     pub fn base(&self) -> &[u8] {
         let end = self.0[..15].iter().rposition(|&b| b != b' ' && b != 0).map_or(0, |i| i + 1);
@@ -136,21 +138,28 @@ impl NetbiosName {
 }
 
 impl ScopeId {
-    /// No scope.
+    /// Returns the empty scope.
     pub fn none() -> ScopeId {
         ScopeId::default()
     }
-    /// The longest scope text a packet may carry.
+    /// Maximum length in bytes of a scope in a packet.
     ///
-    /// RFC 1002 4.1 ends a whole encoded name at 255 bytes, which leaves 220 for the text; WINS stores
-    /// up to [`ScopeId::STORED_MAX`] and answers SRV_ERR beyond that, so longer ones must be readable.
+    /// RFC 1002 4.1 limits an encoded name to 255 bytes, which leaves 220 for the scope. However,
+    /// WINS stores up to [`ScopeId::STORED_MAX`] bytes and answers SRV_ERR beyond that, so longer
+    /// scopes must be decodable.
     pub const LEN_MAX: usize = 255;
-    /// The longest scope text a WINS server stores.
+    /// Maximum length in bytes of a scope that a WINS server stores.
     pub const STORED_MAX: usize = 237;
-    /// The longest label (RFC 1002 4.1: the two high bits of the length byte are zero).
+    /// Maximum length in bytes of a label (RFC 1002 4.1: the two high bits of the length byte are
+    /// zero).
     pub const LABEL_MAX: usize = 63;
 
-    /// A scope from its text, such as `sales.example`; the empty text is no scope.
+    /// Creates a scope from text such as `sales.example`. Empty text means no scope.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`NameError::BadScope`] if a label is empty or too long, or if the whole text is too
+    /// long.
     pub fn new(text: &[u8]) -> Result<ScopeId, NameError> {
         let fits = |label: &[u8]| (1..=ScopeId::LABEL_MAX).contains(&label.len());
         let good = text.len() <= ScopeId::LEN_MAX && text.split(|&b| b == b'.').all(fits);
@@ -159,20 +168,25 @@ impl ScopeId {
         }
         Ok(ScopeId::of_text(text.into()))
     }
-    /// A scope as a partner replicates it: any text, since replication carries it whole and Windows takes
-    /// labels
-    /// there that no name packet could hold.
+    /// Creates a scope received from a replication partner, without validating its labels.
+    ///
+    /// Replication carries the scope as one string, and Windows accepts labels there that no name
+    /// service packet could hold.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`NameError::BadScope`] if `text` is longer than [`ScopeId::LEN_MAX`].
     pub fn replicated(text: &[u8]) -> Result<ScopeId, NameError> {
         if text.len() > ScopeId::LEN_MAX {
             return Err(NameError::BadScope(String::from_utf8_lossy(text).into_owned()));
         }
         Ok(ScopeId::of_text(text.into()))
     }
-    /// The text, without a leading dot.
+    /// Returns the scope's text, without a leading dot.
     pub fn as_bytes(&self) -> &[u8] {
         self.0.as_ref().map_or(&[], |text| &text.0)
     }
-    /// Whether there is none.
+    /// Returns `true` if the scope is empty.
     #[inline]
     pub fn is_none(&self) -> bool {
         self.0.is_none()
@@ -187,16 +201,18 @@ impl ScopeId {
 pub mod first_level {
     use super::{NetbiosName, ScopeId};
 
-    /// The encoded name without scope: length byte, 32 letters, root.
+    /// Length of an encoded name without a scope: a length byte, 32 letters and the root label.
     const PLAIN_LEN: usize = 34;
-    /// The length byte of the first label.
+    /// The number of letters in the first label, which is also the value of its length byte.
     const LETTERS: usize = 32;
 
-    /// The two letters of a zero byte. Letters are reckoned in pairs and without a branch, so that the
-    /// processor does many at once: every datagram carries a name.
+    /// The two letters that encode a zero byte.
+    ///
+    /// Every datagram carries a name, so letters are processed in pairs and without branches to
+    /// allow vectorisation.
     const ZERO: u16 = u16::from_le_bytes(*b"AA");
 
-    /// Appends the encoded name.
+    /// Appends the encoded name and scope to `out`.
     #[inline(always)]
     pub fn encode(name: &NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
         let mut pairs = [[0; 2]; 16];
@@ -214,7 +230,8 @@ pub mod first_level {
 
     fn encode_scope(scope: &ScopeId, out: &mut Vec<u8>) {
         for label in scope.as_bytes().split(|&b| b == b'.') {
-            // A replicated label that is too long is cut in pieces: no client holds such a name anyway.
+            // Split an overlong label, which can only come from replication. No client holds such a
+            // name anyway.
             for label in label.chunks(ScopeId::LABEL_MAX) {
                 out.push(label.len() as u8);
                 out.extend_from_slice(label);
@@ -222,17 +239,18 @@ pub mod first_level {
         }
     }
 
-    /// Why a name could not be read.
+    /// An error from decoding a first-level encoded name.
     pub enum Flaw {
-        /// The bytes end inside it.
+        /// The input ends inside the name.
         Short,
-        /// No name: see `DecodeError::BadName`.
+        /// The name is malformed; see `DecodeError::BadName`.
         Bad,
-        /// It goes on elsewhere in the packet.
+        /// The name continues at a compression pointer.
         Pointer,
     }
 
-    /// Reads a name at the start of `bytes`: the name, its scope and its encoded length.
+    /// Decodes the name at the start of `bytes`. Returns the name, its scope and the encoded
+    /// length.
     #[inline(always)]
     pub fn decode(bytes: &[u8]) -> Result<(NetbiosName, ScopeId, usize), Flaw> {
         let Some(plain) = bytes.first_chunk::<PLAIN_LEN>().filter(|p| p[0] == LETTERS as u8) else {
@@ -245,7 +263,8 @@ pub mod first_level {
             *byte = (halves << 4 | halves >> 8) as u8;
             all |= halves;
         }
-        // Letters A to P leave 0 to 15.
+        // The letters A to P yield values from 0 to 15, so any higher bit indicates an invalid
+        // letter.
         if all & 0xF0F0 != 0 {
             return Err(Flaw::Bad);
         }
@@ -257,7 +276,7 @@ pub mod first_level {
         Ok((name, scope, LETTERS + 1 + len))
     }
 
-    /// What is wrong with bytes that are too short for a name, or begin with no length of one.
+    /// Classifies input that is too short for a name or starts with the wrong length byte.
     #[cold]
     fn flaw_of_start(bytes: &[u8]) -> Flaw {
         match bytes.first() {
@@ -271,7 +290,8 @@ pub mod first_level {
         }
     }
 
-    /// What a length byte that is none says: the two high bits begin a pointer of two bytes.
+    /// Classifies an invalid length byte. If both high bits are set, the byte starts a two-byte
+    /// compression pointer.
     fn flaw_of_label(len: usize, bytes: &[u8]) -> Flaw {
         match (len >= 0xC0, bytes.len()) {
             (false, _) => Flaw::Bad,
@@ -280,8 +300,10 @@ pub mod first_level {
         }
     }
 
-    /// Reads scope labels and their root byte. A dot inside a label could not be told from a border
-    /// between labels in the text, so it is refused rather than lost.
+    /// Decodes the scope labels and the root byte, and returns the scope and its encoded length.
+    ///
+    /// A dot inside a label is rejected, because the text form could not distinguish it from a
+    /// label separator.
     fn decode_scope(bytes: &[u8]) -> Result<(ScopeId, usize), Flaw> {
         let mut end = 0;
         loop {
@@ -301,7 +323,7 @@ pub mod first_level {
             }
             end += 1 + len;
         }
-        // The length byte of every label but the first becomes the dot before it.
+        // Replace the length byte of every label except the first with a dot.
         let mut text: Box<[u8]> = bytes[1..end].into();
         let mut at = bytes[0] as usize;
         while at < text.len() {

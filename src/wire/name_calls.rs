@@ -1,220 +1,224 @@
-//! What a service asks of the name service of its own host, and what it is told: the name primitives of
-//! RFC 1001 5.2 as data. They never reach a wire; they stand here so that neither side has to know the other.
+//! Requests from a service to its own host's name service, and the replies: the name primitives of
+//! RFC 1001 5.2 as data.
 //!
-//! An `adapter` is a place among the host's addresses, the first one being 0. A `request` is the caller's own
-//! number and comes back in the reply, which comes exactly once.
+//! These values never appear on the wire. They are defined here so that neither side depends on the
+//! other.
+//!
+//! An `adapter` is a 0-based index into the host's addresses. A `request` is an id chosen by the
+//! caller and echoed in the reply, which is sent exactly once.
 
 use super::name_service::{NodeStatusName, NodeType};
 use super::{NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
 use winstorm_base::enum_names;
 
-/// What a service asks.
+/// A request from a service to its host's name service.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameCall {
-    /// Claims a name: [`NameReply::Held`] or [`NameReply::Refused`] follows, at once if the host has it. A 1D
-    /// name is claimed and defended on the subnet of this adapter alone; all others are the whole host's.
+    /// Claims a name. The reply is [`NameReply::Held`] or [`NameReply::Refused`], and is immediate
+    /// if the host already holds the name.
+    ///
+    /// A `<1D>` name is claimed and defended only on the subnet of `adapter`; all other names
+    /// belong to the whole host.
     Claim {
-        /// The name.
         name: NetbiosName,
-        /// Whether it is a group.
+        /// Whether the name is a group name.
         group: bool,
-        /// For which adapter.
+        /// The index of the adapter on which to claim the name.
         adapter: u8,
     },
-    /// Takes a claim back, however often it was made. A name that others of the host use too stays. No reply.
+    /// Withdraws a claim, no matter how many times it was made. The name stays registered if other
+    /// services on the host use it. There is no reply.
     Release {
-        /// The name.
         name: NetbiosName,
-        /// As it was claimed.
+        /// The adapter index given in the claim.
         adapter: u8,
     },
-    /// Asks whether the host holds a name, whoever claimed it: [`NameReply::Holds`] follows at once.
+    /// Asks whether the host holds a name on behalf of any service. [`NameReply::Holds`] follows
+    /// immediately.
     Holds {
-        /// The name.
         name: NetbiosName,
-        /// On which adapter.
+        /// The index of the adapter to check.
         adapter: u8,
     },
-    /// Looks a name up. A 1D name is looked for on the subnet of this adapter, and never in the cache.
+    /// Resolves a name. A `<1D>` name is queried on the subnet of `adapter` and is never taken from
+    /// the cache.
     Resolve {
-        /// The caller's number.
+        /// A caller-chosen id that the reply echoes.
         request: u32,
-        /// The name.
         name: NetbiosName,
-        /// For which adapter.
+        /// The index of the adapter for which to resolve the name.
         adapter: u8,
     },
-    /// Looks a name up for a program of the user's: [`NameReply::LookedUp`] follows.
+    /// Looks up a name on behalf of a user program. The reply is [`NameReply::LookedUp`].
     LookUp {
-        /// The caller's number.
+        /// A caller-chosen id that the reply echoes.
         request: u32,
-        /// The name.
         name: NetbiosName,
-        /// Who is asked.
+        /// The sources to consult.
         part: LookupPart,
     },
-    /// Asks a host for its names (RFC 1002 4.2.17).
+    /// Requests another host's name table (RFC 1002 4.2.17).
     NodeStatus {
-        /// The caller's number.
+        /// A caller-chosen id that the reply echoes.
         request: u32,
-        /// A name of that host, or [`NetbiosName::ANY`].
+        /// A name of the target host, or [`NetbiosName::ANY`].
         name: NetbiosName,
-        /// Where it is.
+        /// The address of the target host.
         address: Ipv4Addr,
     },
-    /// Asks the name server for the holders of all 1B names, and each of them who it is (Q120151).
+    /// Queries the name server for the holders of all `<1B>` names, then asks each holder for its
+    /// names (Q120151).
     DomainMasters {
-        /// The caller's number.
+        /// A caller-chosen id that the reply echoes.
         request: u32,
     },
-    /// Asks for [`NameReply::Settings`], now and whenever they are set anew.
+    /// Subscribes to [`NameReply::Settings`], which is sent now and whenever the settings are
+    /// applied again.
     Settings,
 }
 
-/// What a service is told.
+/// A reply from the host's name service to a service.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NameReply {
-    /// The host has the name.
+    /// The claim succeeded, and the host holds the name.
     Held {
-        /// The name.
         name: NetbiosName,
-        /// As it was claimed.
+        /// The adapter index given in the claim.
         adapter: u8,
     },
-    /// The name was refused, or taken away later. The claim is forgotten and can be made again.
+    /// The name was refused, or was lost later. The claim is discarded and may be made again.
     Refused {
-        /// The name.
         name: NetbiosName,
-        /// As it was claimed.
+        /// The adapter index given in the claim.
         adapter: u8,
-        /// The host that holds it, or the server that said no; the host's own address if it takes no names.
+        /// The host that holds the name or the server that refused it; the host's own address if
+        /// the host accepts no names.
         by: Ipv4Addr,
     },
-    /// The answer to [`NameCall::Holds`].
+    /// The reply to [`NameCall::Holds`].
     Holds {
-        /// The name.
         name: NetbiosName,
-        /// Whether it is registered, and not in conflict.
+        /// Whether the name is registered and not in conflict.
         held: bool,
     },
-    /// A look-up has ended.
+    /// The result of [`NameCall::Resolve`].
     Resolved {
-        /// The caller's number.
+        /// The id given in the request.
         request: u32,
-        /// The name.
         name: NetbiosName,
-        /// In the order of the answer; none if nobody knows it; 255.255.255.255 for a server's normal group.
+        /// The addresses in response order, or empty if the name was not found. A server returns
+        /// 255.255.255.255 for a normal group.
         addresses: Vec<Ipv4Addr>,
-        /// Whether it is a group.
+        /// Whether the name is a group name.
         group: bool,
-        /// Whether the answer came from the subnet, now or when it was cached.
+        /// Whether the answer was obtained by broadcast, either now or when it was cached.
         by_broadcast: bool,
     },
-    /// The look-up of a program has ended.
+    /// The result of [`NameCall::LookUp`].
     LookedUp {
-        /// The caller's number.
+        /// The id given in the request.
         request: u32,
-        /// None if nobody knows the name.
+        /// The addresses, or empty if the name was not found.
         addresses: Vec<Ipv4Addr>,
-        /// Who knew it.
+        /// How the name was found, or why it was not.
         way: LookupWay,
     },
-    /// The names of another host.
+    /// The name table of another host.
     NodeStatus {
-        /// The caller's number.
+        /// The id given in the request.
         request: u32,
-        /// Where it is.
+        /// The address of the queried host.
         address: Ipv4Addr,
-        /// None if it was silent.
+        /// The host's names, or empty if the host did not respond.
         names: Vec<NodeStatusName>,
     },
-    /// The domain master browsers that the name server knows and that answered.
+    /// The domain master browsers that are known to the name server and responded.
     DomainMasters {
-        /// The caller's number.
+        /// The id given in the request.
         request: u32,
-        /// In the order of their domains; none without a server.
+        /// The masters, ordered by domain; empty if there is no name server.
         masters: Vec<FoundDomainMaster>,
     },
-    /// How the host's name service is set up.
+    /// The configuration of the host's name service.
     Settings {
-        /// Its scope.
         scope: ScopeId,
-        /// Its node type.
         node_type: NodeType,
-        /// Whether it asks a name server.
+        /// Whether the host uses a name server.
         has_server: bool,
     },
 }
 
-/// The holder of a domain's 1B name.
+/// The holder of a domain's `<1B>` name.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct FoundDomainMaster {
-    /// The domain, with suffix 1B.
+    /// The domain name, with suffix `<1B>`.
     pub domain: NetbiosName,
-    /// The computer, with suffix 00.
+    /// The computer name, with suffix `<00>`.
     pub computer: NetbiosName,
-    /// Where it is.
     pub address: Ipv4Addr,
 }
 
-/// Who is asked in the look-up of a program.
+/// The sources that a user program's lookup consults.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LookupPart {
-    /// Those whom the node type names, then LMHOSTS.
+    /// The sources that the node type prescribes, then LMHOSTS.
     All,
-    /// The servers, then LMHOSTS.
+    /// The name servers, then LMHOSTS.
     Servers,
-    /// The subnet.
+    /// Only a broadcast on the local subnet.
     Broadcast,
 }
 
-/// How a name was found; or, if it was not, why DNS did not help.
+/// How a name was resolved or, if it was not, why DNS did not resolve it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LookupWay {
-    /// It is the host's own name.
+    /// The name is the host's own.
     Own,
-    /// An earlier answer was kept.
+    /// The name was found in the cache.
     Cache,
-    /// A WINS server knew it.
+    /// A WINS server resolved the name.
     Wins,
-    /// Its holder answered a broadcast.
+    /// The name's holder answered a broadcast.
     Broadcast,
-    /// It stands in LMHOSTS.
+    /// The name was found in LMHOSTS.
     Lmhosts,
-    /// It stands in the hosts file.
+    /// The name was found in the hosts file.
     HostsFile,
-    /// A DNS server knew it.
+    /// A DNS server resolved the name.
     Dns,
-    /// Its holder answered by LLMNR.
+    /// The name's holder answered by LLMNR.
     Llmnr,
-    /// Its holder answered by mDNS.
+    /// The name's holder answered by mDNS.
     Mdns,
-    /// It has digits only, and was taken for an address (Q190294).
+    /// The name consists only of digits and was interpreted as an address (Q190294).
     Number,
-    /// Not found: this host, program or suffix has no use of DNS.
+    /// Not found: DNS is not used for this host, program or suffix.
     DnsNotAsked,
-    /// Not found: the host knows no DNS server.
+    /// Not found: the host has no DNS server configured.
     NoDnsServer,
-    /// Not found: it has no suffix to put behind the name.
+    /// Not found: the host has no DNS suffix to append to the name.
     NoDnsSuffix,
-    /// Not found: the name has characters that DNS does not take.
+    /// Not found: the name contains characters that are invalid in DNS.
     NoDnsName,
-    /// Not found: DNS servers were silent, or failed.
+    /// Not found: the DNS servers failed or did not respond.
     DnsSilent,
-    /// Not found: DNS has it under none of the suffixes.
+    /// Not found: the name does not exist in DNS under any of the suffixes.
     NotInDns,
 }
 
 impl LookupWay {
-    /// What to look into, if anything, when a name was found in one of the ways `before` and is missed as
-    /// `now` says; both in their [`LookupWay::words`].
+    /// Returns a troubleshooting hint for a name that used to resolve and now fails, or an empty
+    /// string.
+    ///
+    /// `before` lists how the name was found, and `now` gives the reason for the failure, both in
+    /// the wording of [`LookupWay::words`].
     pub fn hint(before: &str, now: &str) -> &'static str {
         let had_it = before.split(' ').any(|word| word == LookupWay::Dns.words());
         if had_it && now == LookupWay::NotInDns.words() { " (did its zone ask WINS?)" } else { "" }
     }
 
-    /// What follows "found by", or "not found:".
+    /// Returns a phrase that completes "found by" or "not found:".
     pub fn words(self) -> &'static str {
         match self {
             LookupWay::Own => "the host itself",
@@ -237,16 +241,16 @@ impl LookupWay {
     }
 }
 
-/// What kind of program looks for a name.
+/// The kind of program that requests a lookup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum AskingProgram {
-    /// One that calls `getaddrinfo` or `gethostbyname`: ping, a database client.
+    /// A program that calls `getaddrinfo` or `gethostbyname`, such as ping or a database client.
     Sockets,
     /// File and printer sharing.
     Smb,
-    /// One that wants a controller of its host's domain.
+    /// The locator that finds a domain controller for the host's domain.
     Locator,
-    /// One that speaks NetBIOS itself.
+    /// A program that uses NetBIOS directly.
     Netbios,
 }
 

@@ -1,12 +1,12 @@
 //! The NetBIOS name service (RFC 1002 4.2), UDP port 137.
 //!
-//! One shape serves every message: a header, at most one question and at most one record in each of the
-//! answer, authority and additional sections. Record data borrow from the packet, so decoding allocates
-//! nothing for a name without scope.
+//! A single type represents every message: a header, at most one question, and at most one record
+//! in each of the answer, authority and additional sections. Record data is borrowed from the
+//! packet, so decoding does not allocate for names without a scope.
 //!
-//! Promised: decoding never panics, and what decodes encodes to the same bytes. Names that go on behind
-//! a compression pointer, other than the whole name at the start of the packet, are refused; no message
-//! of RFC 1002 needs them.
+//! Decoding never panics, and a decoded message encodes to the same bytes. The only compression
+//! pointer accepted is one that replaces a whole name with the packet's first name; no message in
+//! RFC 1002 needs any other.
 
 mod codec;
 pub mod compose;
@@ -25,61 +25,63 @@ use winstorm_base::enum_names;
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
 
-/// Addresses that fit into an answer without scope of 576 bytes, headers of IP and UDP included (RFC 1002 6).
+/// Maximum number of addresses in a response without a scope, given the limit of 576 bytes
+/// including IP and UDP headers (RFC 1002 6).
 pub const ENTRIES_MAX: usize = 82;
 
-/// What a message asks for, bits 14 to 11 of the flags word.
+/// The operation of a name service message, in bits 14 to 11 of the flags word.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Opcode {
-    /// 0: query, node status.
+    /// Opcode 0: name query or node status.
     Query,
-    /// 5: registration.
+    /// Opcode 5: name registration.
     Registration,
-    /// 6: release.
+    /// Opcode 6: name release.
     Release,
-    /// 7: wait for acknowledgement.
+    /// Opcode 7: wait for acknowledgement.
     Wack,
-    /// 8: refresh.
+    /// Opcode 8: name refresh.
     Refresh,
-    /// 9: refresh, as RFC 1002 4.2.4 draws it.
+    /// Opcode 9: name refresh, as shown in the diagram in RFC 1002 4.2.4.
     RefreshAlternate,
-    /// 15: registration of one address of a multihomed host (NBTE 2.2.2).
+    /// Opcode 15: registration of one address of a multihomed host (NBTE 2.2.2).
     MultihomedRegistration,
-    /// Anything else.
+    /// Any other opcode.
     Unknown(u8),
 }
 
-/// What an answer says, bits 3 to 0 of the flags word.
+/// The result code of a response, in bits 3 to 0 of the flags word.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Rcode {
-    /// 0: yes.
+    /// Code 0: success.
     Ok,
-    /// 1: malformed request.
+    /// Code 1: the request was malformed.
     FormatError,
-    /// 2: the server failed.
+    /// Code 2: the server failed to process the request.
     ServerFailure,
-    /// 3: no such name.
+    /// Code 3: the name does not exist.
     NameError,
-    /// 4: unsupported request.
+    /// Code 4: the request is not supported.
     Unsupported,
-    /// 5: refused by policy.
+    /// Code 5: the request was refused by policy.
     Refused,
-    /// 6: owned by another node.
+    /// Code 6: another node owns the name.
     Active,
-    /// 7: held by more than one node: the conflict demand.
+    /// Code 7: more than one node holds the name. Used in a name conflict demand.
     Conflict,
-    /// Anything else.
+    /// Any other result code.
     Unknown(u8),
 }
 
-/// The flags word of the header. Every bit is kept.
+/// The flags word of the header. All bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Flags(pub u16);
 
-/// How a node registers and resolves (RFC 1001 10; H is Microsoft's, Q189101).
+/// The method by which a node registers and resolves names (RFC 1001 10; the H node is Microsoft's
+/// extension, Q189101).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum NodeType {
-    /// Broadcast.
+    /// Broadcast node: uses broadcasts only.
     #[default]
     B,
     /// Point to point: name server only.
@@ -91,7 +93,8 @@ pub enum NodeType {
 }
 
 impl NodeType {
-    /// The type of a number in DHCP's option 46 (RFC 2132 8.7) and in the registry.
+    /// Converts the value used in DHCP option 46 (RFC 2132 8.7) and in the registry. Returns `None`
+    /// unless it is 1, 2, 4 or 8.
     pub fn from_number(number: u32) -> Option<NodeType> {
         Some(match number {
             1 => NodeType::B,
@@ -103,45 +106,42 @@ impl NodeType {
     }
 }
 
-/// NB_FLAGS of an address entry: group bit, node type, and the reserved bits as they came.
+/// The NB_FLAGS field of an address entry: group bit and node type. Reserved bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NbFlags(pub u16);
 
-/// One address entry of an NB record.
+/// An address entry in an NB record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NbEntry {
     /// Group bit and node type.
     pub flags: NbFlags,
-    /// The address.
     pub address: Ipv4Addr,
 }
 
-/// What a question asks for.
+/// The question section of a name service message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Question {
-    /// The name.
     pub name: NetbiosName,
-    /// Its scope.
     pub scope: ScopeId,
-    /// NB (0x20), NBSTAT (0x21) or anything else.
+    /// The requested record type, normally NB (0x20) or NBSTAT (0x21).
     pub rr_type: u16,
-    /// IN (1) or anything else.
+    /// The requested class, normally IN (1).
     pub class: u16,
 }
 
-/// A resource record.
+/// A resource record in a name service message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResourceRecord<'a> {
-    /// The name, `None` when the packet points at its first name (0xC00C), as a rule the question's,
-    /// instead of repeating it.
+    /// The name and scope, or `None` if the record uses a pointer (0xC00C) to the packet's first
+    /// name, usually that of the question.
     pub name: Option<(NetbiosName, ScopeId)>,
-    /// NB, NBSTAT, NULL or anything else.
+    /// The record type, normally NB, NBSTAT or NULL.
     pub rr_type: u16,
-    /// IN or anything else.
+    /// The record class, normally IN.
     pub class: u16,
-    /// Seconds.
+    /// The time to live in seconds.
     pub ttl: u32,
-    /// The data as they came: see [`ResourceRecord::entries`].
+    /// The raw record data; see [`ResourceRecord::entries`].
     pub rdata: &'a [u8],
 }
 
@@ -152,53 +152,53 @@ pub struct NamePacket<'a> {
     pub id: u16,
     /// Response bit, opcode, flags and code.
     pub flags: Flags,
-    /// The question, in requests.
+    /// The question, present in requests.
     pub question: Option<Question>,
-    /// The answer, in responses.
+    /// The answer record, present in responses.
     pub answer: Option<ResourceRecord<'a>>,
-    /// Whether the header counts the answer. Microsoft's servers append a record to "no such name" and count
-    /// none, as RFC 1002 4.2.14 draws it.
+    /// Whether the header's answer count includes the answer. Microsoft's servers append a record
+    /// to a negative query response without counting it, as shown in RFC 1002 4.2.14.
     pub answer_is_counted: bool,
-    /// The authority record, in redirects alone.
+    /// The authority record, present only in redirects.
     pub authority: Option<ResourceRecord<'a>>,
     /// The additional record, in registrations, refreshes, releases and redirects.
     pub additional: Option<ResourceRecord<'a>>,
-    /// Bytes after the last record, kept as they came.
+    /// Any bytes after the last record, preserved unchanged.
     pub trailing: &'a [u8],
 }
 
-/// Why bytes are no name service message. Offsets count from the start of the packet.
+/// An error from decoding a name service message. Offsets are relative to the start of the packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DecodeError {
     /// The packet ends inside a field.
     #[error("the packet ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// A name is not 32 letters A to P, or a label is too long.
+    /// A name does not consist of 32 letters from A to P, or a label is too long.
     #[error("bad encoded name at byte {0}")]
     BadName(usize),
-    /// A compression pointer other than the one to the packet's first name.
+    /// A compression pointer refers to something other than the packet's first name.
     #[error("name pointer at byte {0} does not point at the packet's first name")]
     BadPointer(usize),
-    /// More records than any name service message has.
+    /// The header counts more questions or records than any name service message has.
     #[error("{0} questions, {1} answers, {2} authority and {3} additional records")]
     Counts(u16, u16, u16, u16),
 }
 
-/// Record type NB.
+/// Record type NB: the addresses of a name.
 pub const TYPE_NB: u16 = 0x0020;
-/// Record type NBSTAT.
+/// Record type NBSTAT: node status.
 pub const TYPE_NBSTAT: u16 = 0x0021;
 /// Record type NULL: the answer to a query for an unknown name.
 pub const TYPE_NULL: u16 = 0x000A;
-/// Record type NS: the redirect.
+/// Record type NS: the name server in a redirect.
 pub const TYPE_NS: u16 = 0x0002;
 /// Record type A: the address in a redirect.
 pub const TYPE_A: u16 = 0x0001;
-/// Class IN.
+/// The Internet class, IN.
 pub const CLASS_IN: u16 = 1;
 
 impl Opcode {
-    /// The opcode with this number; only the low four bits count.
+    /// Converts the low four bits of `code` to an opcode.
     pub const fn from_code(code: u8) -> Opcode {
         match code & 0x0F {
             0 => Opcode::Query,
@@ -212,7 +212,7 @@ impl Opcode {
         }
     }
 
-    /// Its number, 0 to 15.
+    /// Returns the numeric opcode, from 0 to 15.
     pub const fn code(self) -> u8 {
         match self {
             Opcode::Query => 0,
@@ -228,7 +228,7 @@ impl Opcode {
 }
 
 impl Rcode {
-    /// The code with this number; only the low four bits count.
+    /// Converts the low four bits of `code` to a result code.
     pub const fn from_code(code: u8) -> Rcode {
         match code & 0x0F {
             0 => Rcode::Ok,
@@ -243,7 +243,7 @@ impl Rcode {
         }
     }
 
-    /// Its number, 0 to 15.
+    /// Returns the numeric result code, from 0 to 15.
     pub const fn code(self) -> u8 {
         match self {
             Rcode::Ok => 0,
@@ -267,62 +267,62 @@ impl Flags {
     const RECURSION_AVAILABLE: u16 = 0x0080;
     const BROADCAST: u16 = 0x0010;
 
-    /// A request with this opcode, all flags clear.
+    /// Creates the flags word of a request with this opcode and no flags set.
     pub const fn request(opcode: Opcode) -> Flags {
         Flags((opcode.code() as u16) << 11)
     }
 
-    /// A response with this opcode and code, all flags clear.
+    /// Creates the flags word of a response with this opcode and result code and no other flags
+    /// set.
     pub const fn response(opcode: Opcode, rcode: Rcode) -> Flags {
         Flags(Flags::RESPONSE | (opcode.code() as u16) << 11 | rcode.code() as u16)
     }
 
-    /// Whether this is a response.
     pub const fn is_response(self) -> bool {
         self.0 & Flags::RESPONSE != 0
     }
 
-    /// What is asked for or answered.
     pub const fn opcode(self) -> Opcode {
         Opcode::from_code((self.0 >> 11) as u8)
     }
 
-    /// RD: in requests, the sender takes the receiver for a name server.
+    /// Returns the RD bit. In a request, it means that the sender treats the receiver as a name
+    /// server.
     pub const fn recursion_desired(self) -> bool {
         self.0 & Flags::RECURSION_DESIRED != 0
     }
 
-    /// B: the packet was broadcast.
+    /// Returns the B bit, which marks a broadcast packet.
     pub const fn broadcast(self) -> bool {
         self.0 & Flags::BROADCAST != 0
     }
 
-    /// What the answer says.
+    /// Returns the result code of a response.
     pub const fn rcode(self) -> Rcode {
         Rcode::from_code(self.0 as u8)
     }
 
-    /// The same with AA set or clear.
+    /// Returns these flags with the AA bit set to `on`.
     pub const fn with_authoritative(self, on: bool) -> Flags {
         self.with(Flags::AUTHORITATIVE, on)
     }
 
-    /// The same with RD set or clear.
+    /// Returns these flags with the RD bit set to `on`.
     pub const fn with_recursion_desired(self, on: bool) -> Flags {
         self.with(Flags::RECURSION_DESIRED, on)
     }
 
-    /// The same with RA set or clear.
+    /// Returns these flags with the RA bit set to `on`.
     pub const fn with_recursion_available(self, on: bool) -> Flags {
         self.with(Flags::RECURSION_AVAILABLE, on)
     }
 
-    /// The same with B set or clear.
+    /// Returns these flags with the B bit set to `on`.
     pub const fn with_broadcast(self, on: bool) -> Flags {
         self.with(Flags::BROADCAST, on)
     }
 
-    /// The same with this code.
+    /// Returns these flags with the result code replaced.
     pub const fn with_rcode(self, rcode: Rcode) -> Flags {
         Flags(self.0 & !0x000F | rcode.code() as u16)
     }
@@ -333,7 +333,8 @@ impl Flags {
 }
 
 impl NodeType {
-    /// The two bits of the wire: 0 B, 1 P, 2 M, 3 H; only the low two bits count.
+    /// Converts the low two bits of `bits` from the wire encoding: 0 is B, 1 is P, 2 is M and 3 is
+    /// H.
     pub const fn from_bits(bits: u8) -> NodeType {
         match bits & 3 {
             0 => NodeType::B,
@@ -343,7 +344,7 @@ impl NodeType {
         }
     }
 
-    /// The two bits of the wire.
+    /// Returns the two-bit wire encoding of the node type.
     pub const fn bits(self) -> u8 {
         match self {
             NodeType::B => 0,
@@ -357,28 +358,28 @@ impl NodeType {
 impl NbFlags {
     const GROUP: u16 = 0x8000;
 
-    /// Flags with the group bit and node type given, reserved bits clear.
+    /// Creates flags with the given group bit and node type, and all reserved bits clear.
     pub const fn new(is_group: bool, node_type: NodeType) -> NbFlags {
         let group = if is_group { NbFlags::GROUP } else { 0 };
         NbFlags(group | (node_type.bits() as u16) << 13)
     }
 
-    /// G: a group name.
+    /// Returns `true` for a group name (the G bit).
     pub const fn is_group(self) -> bool {
         self.0 & NbFlags::GROUP != 0
     }
 
-    /// ONT: the owner's node type.
+    /// Returns the owner's node type (the ONT field).
     pub const fn node_type(self) -> NodeType {
         NodeType::from_bits((self.0 >> 13) as u8)
     }
 }
 
 impl NbEntry {
-    /// Bytes of an entry on the wire.
+    /// The encoded length of an entry in bytes.
     pub const LEN: usize = 6;
 
-    /// The entry's bytes (RFC 1002 4.2.1.3).
+    /// Encodes the entry (RFC 1002 4.2.1.3).
     pub const fn to_bytes(self) -> [u8; NbEntry::LEN] {
         let ([f0, f1], [a, b, c, d]) = (self.flags.0.to_be_bytes(), self.address.octets());
         [f0, f1, a, b, c, d]
@@ -386,7 +387,7 @@ impl NbEntry {
 }
 
 impl<'a> ResourceRecord<'a> {
-    /// The address entries of an NB record, in order. A partial entry at the end is skipped.
+    /// Returns the address entries of an NB record in order, ignoring a partial entry at the end.
     #[inline]
     pub fn entries(&self) -> impl ExactSizeIterator<Item = NbEntry> + Clone + use<'a> {
         self.rdata.as_chunks().0.iter().map(|&[f0, f1, a, b, c, d]| NbEntry {
@@ -395,14 +396,16 @@ impl<'a> ResourceRecord<'a> {
         })
     }
 
-    /// The names and statistics of a node status response, `None` if the data are too short for them.
+    /// Returns the names and statistics of a node status response, or `None` if the record data is
+    /// too short.
     pub fn node_status(&self) -> Option<NodeStatus<'a>> {
         NodeStatus::new(self.rdata)
     }
 }
 
 impl NamePacket<'_> {
-    /// The name the message is about: the question's, or else the answer's or the authority record's.
+    /// Returns the name that the message concerns, taken from the question or, failing that, from
+    /// the answer or authority record.
     #[inline]
     pub fn name(&self) -> Option<(&NetbiosName, &ScopeId)> {
         if let Some(question) = &self.question {
@@ -412,14 +415,14 @@ impl NamePacket<'_> {
         first.name.as_ref().map(|(name, scope)| (name, scope))
     }
 
-    /// Whether the message is about this name, with every name in it that tells.
+    /// Returns `true` if the message concerns this name and the answer record, if it has a name,
+    /// agrees.
     #[inline]
     pub fn is_about(&self, name: &NetbiosName, scope: &ScopeId) -> bool {
         let record = self.answer.as_ref().and_then(|record| record.name.as_ref());
         self.name() == Some((name, scope)) && record.is_none_or(|(n, s)| (n, s) == (name, scope))
     }
 
-    /// The opcode of the flags word.
     pub fn opcode(&self) -> Opcode {
         self.flags.opcode()
     }

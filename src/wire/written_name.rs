@@ -1,14 +1,16 @@
-//! NetBIOS names as people write them, and as they are shown.
+//! The text syntax for parsing and displaying NetBIOS names.
 //!
 //! ```text
-//! FILES            a name with the suffix that is usual in its place
+//! FILES            a name with the default suffix for its context
 //! FILES#20         the server service of FILES; also FILES<20>, as nbtstat and nmblookup print it
-//! "App"<14>        exactly these letters, not in capitals; also for names with blanks, `#` or `<`
-//! M\x9aLLER        a byte by its number; LMHOSTS files write it \0x9a
-//! "APP            \0x14"   all 16 bytes, the suffix among them, as in LMHOSTS files
-//! *                any name of a machine: padded with zeros (RFC 1002 4.2.17)
+//! "App"<14>        exactly these characters, case preserved; also for names with spaces, `#` or `<`
+//! M\x9aLLER        a byte in hexadecimal; LMHOSTS files write \0x9a
+//! "APP            \0x14"   all 16 bytes including the suffix, as in LMHOSTS files
+//! *                the wildcard name, padded with zeros (RFC 1002 4.2.17)
 //! ```
-//! Letters go through the code page ([`CodePage`]). What is shown can be read: it gives the same 16 bytes.
+//!
+//! Characters are converted with the current [`CodePage`]. Parsing a displayed name yields the same
+//! 16 bytes.
 
 use super::code_page::CodePage;
 use super::name::{NameError, NetbiosName, ScopeId, Suffix};
@@ -16,7 +18,7 @@ use std::fmt;
 use std::fmt::Write;
 use std::str::FromStr;
 
-/// A name that somebody wrote, with or without a suffix.
+/// A name parsed from text, in which the suffix is optional.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct WrittenName {
     name: NetbiosName,
@@ -24,12 +26,12 @@ pub struct WrittenName {
 }
 
 impl WrittenName {
-    /// The suffix, if one was written.
+    /// Returns the suffix if the text specified one.
     pub fn suffix(&self) -> Option<Suffix> {
         self.suffix
     }
 
-    /// The name, with `usual` unless a suffix was written.
+    /// Returns the name, using the suffix `usual` if the text specified none.
     pub fn or(&self, usual: Suffix) -> NetbiosName {
         self.name.with_suffix(self.suffix.unwrap_or(usual))
     }
@@ -46,7 +48,7 @@ impl FromStr for WrittenName {
             inside => inside.flatten(),
         };
         let bytes = bytes_of(inside.unwrap_or(body), inside.is_some(), text)?;
-        // A name of 16 quoted bytes has its suffix among them.
+        // In a quoted name of 16 bytes, the last byte is the suffix.
         let len = match inside {
             Some(_) if bytes.len() == 16 && suffix.is_none() => {
                 suffix = Some(Suffix(bytes[15]));
@@ -70,14 +72,14 @@ impl FromStr for WrittenName {
     }
 }
 
-/// The name and its suffix.
+/// Splits `text` into the name and its suffix, if any.
 fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     let bad = |part: &str| Err(NameError::BadSuffix(part.to_string()));
     let angle = text.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
     if let Some((body, Some(suffix))) = angle.map(|(body, hex)| (body, Suffix::written(hex))) {
         return Ok((body, Some(suffix)));
     }
-    // What stands in quotes is part of the name.
+    // Quoted text is always part of the name.
     let quoted = match text.strip_prefix('"') {
         None => 0,
         Some(inside) => match inside.find('"') {
@@ -102,14 +104,15 @@ fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
 }
 
 impl Suffix {
-    /// The suffix that two hexadecimal digits stand for.
+    /// Parses a suffix from exactly two hexadecimal digits.
     pub fn written(text: &str) -> Option<Suffix> {
         let digits = text.len() == 2 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
         digits.then(|| u8::from_str_radix(text, 16).ok().map(Suffix)).flatten()
     }
 }
 
-/// The bytes of a name in the code page, in capitals unless they are meant exactly. `whole` is for messages.
+/// Encodes `text` in the current code page, converting it to upper case unless `exactly` is set.
+/// `whole` is the full input, for error messages.
 fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError> {
     let page = CodePage::current();
     let mut bytes = Vec::with_capacity(16);
@@ -135,10 +138,11 @@ fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError
 }
 
 impl NetbiosName {
-    /// The name that a text without a suffix gives, with this suffix.
+    /// Parses a name that has no suffix, and gives it `suffix`.
     ///
     /// # Errors
-    /// The text is no name, or has a suffix of its own.
+    ///
+    /// Returns a [`NameError`] if `text` is not a valid name or already has a suffix.
     pub fn new(text: &str, suffix: Suffix) -> Result<NetbiosName, NameError> {
         let written: WrittenName = text.parse()?;
         match written.suffix {
@@ -147,10 +151,11 @@ impl NetbiosName {
         }
     }
 
-    /// The name without its suffix, as it is shown; [`NetbiosName::new`] reads it.
+    /// Returns the display form of the name without its suffix, which [`NetbiosName::new`] can
+    /// parse.
     pub fn text(&self) -> String {
         let mut text = String::new();
-        // Writing to a text does not fail.
+        // Writing to a `String` cannot fail.
         let _ = self.write_text(&mut text);
         text
     }
@@ -168,21 +173,25 @@ impl NetbiosName {
         out.write_str(quote)?;
         write_letters(bytes, page, out)?;
         out.write_str(quote)?;
-        // Padding that would be lost, or taken for zeros.
+        // Escape one space of padding, or the text would parse as empty or as the zero-padded
+        // wildcard.
         if matches!(bytes, [] | [b'*']) { out.write_str("\\x20") } else { Ok(()) }
     }
 }
 
 impl ScopeId {
-    /// A scope as people write it: in capitals, as Samba and Windows's dialogs send it (Q163112).
+    /// Parses a user-supplied scope and converts it to upper case, as Samba and the Windows dialogs
+    /// do (Q163112).
     ///
     /// # Errors
-    /// See [`ScopeId::new`].
+    ///
+    /// Fails if `text` cannot be encoded in the current code page or is rejected by
+    /// [`ScopeId::new`].
     pub fn written(text: &str) -> Result<ScopeId, NameError> {
         ScopeId::new(&bytes_of(text, false, text)?)
     }
 
-    /// The scope as it is shown, without a leading dot.
+    /// Returns the display form of the scope, without a leading dot.
     pub fn text(&self) -> String {
         let mut text = String::new();
         let _ = write_letters(self.as_bytes(), CodePage::current(), &mut text);
@@ -190,7 +199,8 @@ impl ScopeId {
     }
 }
 
-/// Bytes as letters, or as `\x01` where there is none to be seen.
+/// Writes `bytes` as characters, using escapes such as `\x01` for bytes without a printable
+/// character.
 fn write_letters(bytes: &[u8], page: CodePage, out: &mut impl Write) -> fmt::Result {
     for &byte in bytes {
         match page.decode(byte).filter(|&letter| is_visible(letter)) {
@@ -201,7 +211,7 @@ fn write_letters(bytes: &[u8], page: CodePage, out: &mut impl Write) -> fmt::Res
     Ok(())
 }
 
-/// Whether a letter can stand for itself where names are shown.
+/// Returns `true` if `letter` can be displayed in a name without escaping.
 fn is_visible(letter: char) -> bool {
     let unseen = matches!(letter, '\u{a0}' | '\u{ad}' | '\u{200b}'..='\u{200f}');
     !(letter.is_control() || unseen || matches!(letter, '"' | '\\'))
@@ -210,15 +220,15 @@ fn is_visible(letter: char) -> bool {
 impl FromStr for NetbiosName {
     type Err = NameError;
 
-    /// `FILES1` (suffix 20), or with a suffix: `CORP#1C`, `CORP<1C>`.
+    /// Parses `FILES1` (with the default suffix `<20>`), `CORP#1C` or `CORP<1C>`.
     fn from_str(text: &str) -> Result<NetbiosName, NameError> {
         text.parse().map(|written: WrittenName| written.or(Suffix::SERVER))
     }
 }
 
 impl fmt::Display for NetbiosName {
-    /// As nbtstat prints it: `FILES1<20>`; in quotes where it would be read otherwise; bytes that do not
-    /// print appear as `\x01`.
+    /// Formats the name as nbtstat does: `FILES1<20>`. The name is quoted if it would otherwise
+    /// parse differently, and unprintable bytes are escaped as in `\x01`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_text(f)?;
         write!(f, "<{:02X}>", self.suffix().0)

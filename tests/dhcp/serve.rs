@@ -1,10 +1,13 @@
-//! The DHCP server of `winstorm_dhcp` on a real socket and a real disk, for `tests/dhcp/clients.sh`.
+//! Runs the DHCP server of `winstorm_dhcp` on a real socket and a real disk, for
+//! `tests/dhcp/clients.sh`.
 //!
 //! ```text
 //! dhcp-server INTERFACE ADDRESS LEASE-FILE LEASE-SECONDS PINGS
 //! ```
-//! ADDRESS is the interface's own. Its subnet is a /24, of which .100 to .110 are given out, with options 3,
-//! 6, 15, 44, 46 and 47. Every event is a line on standard output. Not for a network with people in it.
+//!
+//! `ADDRESS` is the interface's own address in a /24 subnet. The server leases .100 to .110, with
+//! options 3, 6, 15, 44, 46 and 47, and prints one line per event to standard output. Do not run it
+//! on a production network.
 
 #![allow(clippy::disallowed_types, reason = "this is where real time comes in")]
 
@@ -24,7 +27,8 @@ use winstorm_dhcp::{
     OptionCode, Options, SERVER_PORT, ScopeConfig, ScopeSubnet, ServerInput, ServerOutput,
 };
 
-/// How long an answer may be late. It also keeps the server from being faster than udhcpc opens its port.
+/// Maximum delay of a response. The delay also keeps the server from responding before udhcpc has
+/// opened its port.
 const TICK: Duration = Duration::from_millis(5);
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -36,7 +40,8 @@ fn main() -> Result<()> {
     };
     let address: Ipv4Addr = address.parse()?;
     let config = config(address, SimDuration::from_secs(lease.parse()?), pings.parse()?);
-    // Each hears only what is sent to its address: so one knows what came by broadcast.
+    // Each socket receives only datagrams sent to its address, which shows whether a datagram was
+    // broadcast.
     let unicast = socket(interface, address)?;
     let broadcast = socket(interface, Ipv4Addr::BROADCAST)?;
     unicast.set_read_timeout(Some(TICK))?;
@@ -99,7 +104,7 @@ fn socket(interface: &str, address: Ipv4Addr) -> Result<UdpSocket> {
     Ok(socket.into())
 }
 
-/// What the machine cannot do itself.
+/// Performs the I/O for the DHCP state machine.
 struct Host<'a> {
     server: DhcpServer,
     disk: &'a Path,
@@ -121,7 +126,8 @@ impl Host<'_> {
                 ServerOutput::Send { to, bytes, .. } => {
                     let to = match to {
                         Destination::Host(to) => to,
-                        // Without a raw socket there is no way to an address that nobody has yet.
+                        // Without a raw socket, an address that is not yet configured cannot be
+                        // reached by unicast.
                         _ => SocketAddrV4::new(Ipv4Addr::BROADCAST, CLIENT_PORT),
                     };
                     if let Err(error) = self.unicast.send_to(out.bytes(bytes), to) {
@@ -146,7 +152,7 @@ impl Host<'_> {
                     file.write_all(out.bytes(bytes))?;
                     file.sync_all()?;
                     fs::rename(&new, self.disk)?;
-                    // The name is on the disk when its folder is.
+                    // The file's name is durable only once its directory is synced.
                     File::open(self.disk.parent().ok_or("a file in no folder")?)?.sync_all()?;
                     durable.push_back(ticket);
                 }

@@ -1,22 +1,22 @@
-//! The system's allocator, counting what lives and how often it is asked.
+//! A wrapper around the system allocator that counts live bytes and allocations.
 
 #![allow(dead_code, reason = "each program uses its part")]
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// To be named as a program's global allocator.
+/// A counting allocator, to be installed as a program's global allocator.
 pub struct Counting;
 
 static LIVE: AtomicI64 = AtomicI64::new(0);
 static ALLOCATIONS: AtomicU64 = AtomicU64::new(0);
 
-/// Bytes that live now.
+/// Returns the number of bytes currently allocated.
 pub fn live() -> i64 {
     LIVE.load(Ordering::Relaxed)
 }
 
-/// Allocations so far, growth in place included.
+/// Returns the number of allocations so far, including reallocations.
 pub fn allocations() -> u64 {
     ALLOCATIONS.load(Ordering::Relaxed)
 }
@@ -26,8 +26,8 @@ fn count(bytes: usize, sign: i64) {
     ALLOCATIONS.fetch_add(u64::from(sign > 0), Ordering::Relaxed);
 }
 
-// A global allocator cannot be written without `unsafe`. It only counts and hands every call on unchanged,
-// so what the system's allocator promises still holds.
+// A global allocator requires `unsafe`. This one only counts and forwards every call unchanged, so
+// the system allocator's guarantees still hold.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size(), 1);

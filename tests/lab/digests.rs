@@ -1,7 +1,7 @@
-//! The digests that every build must reproduce, in `tests/digests.txt`: a debug build, a release build and
-//! a build on another machine all compare with the same file.
+//! The digests in `tests/digests.txt`, which every build must reproduce: debug, release and builds
+//! on other machines all compare against the same file.
 //!
-//! A change that is meant to change histories refreshes the file, and the difference is part of its commit:
+//! A change that intentionally alters histories must refresh the file in the same commit:
 //! `WINSTORM_REFRESH_DIGESTS=1 cargo test --test suite -- scenarios:: determinism::`.
 
 use std::collections::BTreeMap;
@@ -14,9 +14,9 @@ const HEADER: &str = "# scenario, until when, seed, events, digest. Checked by t
                       `determinism`,\n# refreshed by: WINSTORM_REFRESH_DIGESTS=1 cargo test --test \
                       suite -- scenarios:: determinism::\n";
 
-/// One line of the file: scenario, until when, seed.
+/// The key of a line in the file: scenario, end time and seed.
 pub type Run = (String, String, u64);
-/// What the run came to: events and digest.
+/// The result of a run: event count and digest.
 pub type Outcome = (u64, u64);
 
 fn read() -> BTreeMap<Run, Outcome> {
@@ -34,7 +34,7 @@ fn read() -> BTreeMap<Run, Outcome> {
     parsed.collect()
 }
 
-/// How many events a shipped scenario has from beginning to end.
+/// Returns the number of events in a complete run of a shipped scenario, if the file lists it.
 pub fn events_of(scenario: &str) -> Option<u64> {
     static KNOWN: OnceLock<BTreeMap<Run, Outcome>> = OnceLock::new();
     let mut known = KNOWN.get_or_init(read).iter();
@@ -42,15 +42,16 @@ pub fn events_of(scenario: &str) -> Option<u64> {
     known.find(whole).map(|(_, (events, _))| *events)
 }
 
-/// Whether the file is to be written anew.
+/// Returns `true` if the file should be rewritten.
 pub fn refreshes() -> bool {
     std::env::var_os(REFRESH).is_some()
 }
 
-/// Compares these runs with the file; `is_mine` tells which of its lines are about the same test. Returns
-/// what differs, in words. Writes the lines instead if asked to.
+/// Compares `found` with the file and returns a description of each difference. `is_mine` selects
+/// the lines that belong to the calling test. Rewrites those lines instead if a refresh was
+/// requested.
 pub fn compare(found: &BTreeMap<Run, Outcome>, is_mine: impl Fn(&Run) -> bool) -> Vec<String> {
-    // The tests of a program run side by side.
+    // Tests in one binary run concurrently.
     static TURN: Mutex<()> = Mutex::new(());
     let _turn = TURN.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
     let mut known = read();
@@ -86,7 +87,7 @@ pub fn compare(found: &BTreeMap<Run, Outcome>, is_mine: impl Fn(&Run) -> bool) -
     out
 }
 
-/// Does the same with each item on two threads; what comes out has the order of the items.
+/// Applies `work` to each item on two threads and returns the results in item order.
 pub fn on_two_threads<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     use std::sync::atomic::{AtomicUsize, Ordering};
     let next = AtomicUsize::new(0);

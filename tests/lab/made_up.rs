@@ -1,4 +1,5 @@
-//! Made-up captures of one network, 10.0.0.0/24, in which a host is the last byte of its address.
+//! Builds synthetic captures of one network, 10.0.0.0/24, in which a host is identified by the last
+//! byte of its address.
 
 #![allow(dead_code, reason = "each test program uses a part")]
 
@@ -16,10 +17,11 @@ pub const WINS: u8 = 1;
 pub const DNS: u8 = 2;
 pub const ALL: u8 = 255;
 
-/// Host and port.
+/// A host number and a port.
 type Place = (u8, u16);
 
-/// Ethernet frames, a millisecond apart unless it waits.
+/// A capture under construction. Its Ethernet frames are a millisecond apart unless `wait` is
+/// called.
 #[derive(Default, Clone)]
 pub struct MadeUp {
     pub frames: Vec<(Duration, Vec<u8>)>,
@@ -41,7 +43,7 @@ impl MadeUp {
         self.frame(from, to, None, payload)
     }
 
-    /// With a sequence number it is TCP.
+    /// Appends a frame: TCP if a sequence number is given, and UDP otherwise.
     pub fn frame(
         &mut self,
         from: Place,
@@ -64,7 +66,7 @@ impl MadeUp {
         self.wait(1)
     }
 
-    /// `how` is `compose::registration` or one of its like.
+    /// Appends a request encoded by `how`, which is `compose::registration` or a similar function.
     pub fn claim(
         &mut self,
         how: fn(&Claim<'_>, &mut Vec<u8>),
@@ -108,14 +110,15 @@ impl MadeUp {
         self.udp(from, (to, 137), &bytes)
     }
 
-    /// The last frame once more.
+    /// Repeats the last frame.
     pub fn again(&mut self, after_millis: u64) -> &mut Self {
         let (_, frame) = self.wait(after_millis).frames.last().expect("a frame").clone();
         self.frames.push((self.now, frame));
         self
     }
 
-    /// To the last query, with a server's flags as Samba's hosts have them too; without hosts "no such name".
+    /// Appends the response to the last query, with a server's flags (which Samba hosts also set).
+    /// An empty `found` gives a negative response.
     pub fn answer(&mut self, from: u8, to: Place, name: &str, found: &[u8]) -> &mut Self {
         let (name, scope, mut bytes) =
             (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
@@ -138,12 +141,12 @@ impl MadeUp {
         self.udp((from, 137), to, &bytes)
     }
 
-    /// Question and answer.
+    /// Appends a WINS query and its response.
     pub fn wins(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
         self.query((client, 137), WINS, name).answer(WINS, (client, 137), name, found)
     }
 
-    /// Question and answer.
+    /// Appends a DNS query and its response.
     pub fn dns(&mut self, client: u8, name: &str, found: &[u8]) -> &mut Self {
         let (client, found) = ((client, 50_000), Vec::from_iter(found.iter().copied().map(ip)));
         self.dns_message(client, (DNS, 53), name, None).dns_message(
@@ -154,7 +157,7 @@ impl MadeUp {
         )
     }
 
-    /// A question, or with `found` its answer.
+    /// Appends a DNS query, or its response if `found` is given.
     pub fn dns_message(
         &mut self,
         from: Place,

@@ -1,4 +1,5 @@
-//! A laboratory for tests of whole runs: small scenarios from their text, and what came of them.
+//! Helpers for tests of complete runs: load small scenarios from text, run them and inspect the
+//! results.
 
 #![allow(dead_code, reason = "each test program uses its part")]
 
@@ -11,17 +12,18 @@ use winstorm_scenario::metrics::definition::Definition;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, load};
 
-/// A shipped scenario that must be refused: `scenario_files.rs` looks at how.
+/// A shipped scenario that must be rejected; `scenario_files.rs` checks the diagnostics.
 pub const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// Shrunk failures, of which some must fail: `tests/suite/regressions.rs` runs them.
+/// The directory of shrunk counterexamples, some of which must fail; `tests/suite/regressions.rs`
+/// runs them.
 pub const REGRESSIONS: &str = "scenarios/regressions";
 
-/// Too large even to be read by a build without optimisation: `tests/suite/scale.rs` runs it small, `.ci/run`
-/// whole.
+/// A scenario too large for an unoptimized build even to load. `tests/suite/scale.rs` runs it
+/// scaled down, and `.ci/run` at full size.
 pub const MILLION: &str = "scenarios/storms/million.toml";
 
-/// Every other shipped scenario, in order.
+/// Returns the shipped scenarios, sorted, except the regressions and `MILLION`.
 pub fn shipped_scenarios() -> Vec<PathBuf> {
     fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
         for entry in std::fs::read_dir(folder).expect("scenarios/ is there") {
@@ -40,16 +42,16 @@ pub fn shipped_scenarios() -> Vec<PathBuf> {
     found
 }
 
-/// Those of them that run.
+/// Returns the shipped scenarios that can run, which excludes `REFUSED`.
 pub fn running_scenarios() -> Vec<PathBuf> {
     let mut found = shipped_scenarios();
     found.retain(|path| path != Path::new(REFUSED));
     found
 }
 
-/// Two sites, each with a router and a WINS server, the servers partners of each other. Six desks and a
-/// file server use wins-a first and wins-b second; the desks look the file server up every minute, without
-/// their caches.
+/// A scenario with two sites, each with a router and a WINS server; the servers are partners. Six
+/// clients and a file server use wins-a as primary and wins-b as secondary. The clients look up the
+/// file server every minute, bypassing their caches.
 pub const SITES: &str = r#"
 title = "two sites"
 duration = "3h"
@@ -90,7 +92,7 @@ from = "10min"
 cache = false
 "#;
 
-/// One server on one wire, with a host that will not be there for long.
+/// A scenario with one server on one subnet, and a host that soon disappears.
 pub const ONE_SERVER: &str = r#"
 title = "one server"
 duration = "3h"
@@ -100,10 +102,10 @@ host.desk = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 host.ghost = { on = "office", boot = "1min", nbt = { servers = ["wins"] } }
 "#;
 
-/// The file that every scenario of the laboratory finds beside it.
+/// The LMHOSTS file available to every test scenario.
 pub const LMHOSTS: &str = "10.1.0.77 PRINTER\n10.1.0.78 SCANNER\n";
 
-/// The plan of a scenario text, which must be without mistakes.
+/// Returns the plan for a scenario text. Panics if the text has errors.
 pub fn plan(text: &str) -> Arc<Plan> {
     let read = |file: &str| match file {
         "lmhosts" => Ok(LMHOSTS.to_string()),
@@ -113,29 +115,28 @@ pub fn plan(text: &str) -> Arc<Plan> {
     Arc::new(plan.unwrap_or_else(|mistakes| panic!("\n{text}\n{mistakes}\n")))
 }
 
-/// Runs a scenario text with its own seed.
+/// Runs a scenario text with seed 1.
 pub fn run(text: &str) -> RunResult {
     run_seed(text, 1)
 }
 
-/// Runs a scenario text with this seed.
+/// Runs a scenario text with the given seed.
 pub fn run_seed(text: &str, seed: u64) -> RunResult {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     winstorm_explore::run("laboratory", &plan(text), options).expect("a world")
 }
 
-/// One dispatched event in words.
+/// A description of a dispatched event.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Seen {
     /// Seconds since the start.
     pub at: f64,
-    /// Whose event.
+    /// The name of the event's target.
     pub on: String,
-    /// Its kind.
     pub kind: &'static str,
 }
 
-/// Runs a scenario text and keeps its events of these kinds.
+/// Runs a scenario text and returns its events of the given kinds.
 pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
     let mut seen = Vec::new();
     let mut keep = |line: &TraceLine<'_>| {
@@ -151,8 +152,8 @@ pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
     seen
 }
 
-/// The largest value of a measure, which must have been measured. What is counted only when it is seen
-/// counts 0 if it was not.
+/// Returns the largest value of a metric, which must have been recorded. A counter that appears
+/// only when its event occurs defaults to 0.
 pub fn figure(result: &RunResult, name: &str) -> f64 {
     match result.measures.iter().find(|m| m.name == name) {
         Some(measure) => measure.max,
@@ -161,24 +162,24 @@ pub fn figure(result: &RunResult, name: &str) -> f64 {
     }
 }
 
-/// How many values a measure has: none if nothing of the kind happened.
+/// Returns the number of samples of a metric, or 0 if none was recorded.
 pub fn count(result: &RunResult, name: &str) -> u64 {
     let _ = definition(name);
     result.measures.iter().find(|m| m.name == name).map_or(0, |m| m.n)
 }
 
-/// What a name stands for, which must be a measure.
+/// Returns the definition of a metric. Panics if `name` is not a metric.
 fn definition(name: &str) -> &'static Definition {
     winstorm::plugins().catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
 }
 
-/// The verdict on an expectation.
+/// Returns the verdict of the named expectation.
 pub fn verdict(result: &RunResult, name: &str) -> Verdict {
     let found = result.expectations.iter().find(|e| e.name == name);
     found.unwrap_or_else(|| panic!("no expectation `{name}`")).verdict
 }
 
-/// Whether an expectation holds; it must have been judged.
+/// Returns `true` if the named expectation passed. Panics if it was not evaluated.
 pub fn holds(result: &RunResult, name: &str) -> bool {
     let expectation = result.expectations.iter().find(|e| e.name == name);
     let expectation = expectation.unwrap_or_else(|| panic!("no expectation `{name}`"));

@@ -1,6 +1,7 @@
-//! A simulated WINS server under a storm of registrations: one server, one host that sends the requests of
-//! many clients from behind two routers, and nobody who watches. Used by `benches/wins.rs` and the tests of
-//! memory.
+//! A simulated WINS server under a storm of registrations, used by `benches/wins.rs` and the memory
+//! tests.
+//!
+//! One host, two routers away, sends the requests of many clients. No collectors are attached.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Event, Prefix, Scheduler, SimDuration, SimTime, Streams};
@@ -26,11 +27,12 @@ const SERVER: HostId = HostId(0);
 const CLIENTS: HostId = HostId(1);
 const SERVER_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 5);
 const CLIENT_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 2, 0, 5);
-/// Requests sent at a time, and the pause between two such volleys: slower than the server's processor, so
-/// that its queue stays short, and fewer than its reserve of version ids between two commits.
+/// Number of requests per volley; volleys are `PAUSE` apart. The rate is below the server's CPU
+/// capacity, so that its queue stays short, and uses fewer version IDs between two commits than the
+/// server has reserved.
 const VOLLEY: u32 = 16;
 const PAUSE: SimDuration = SimDuration::from_micros(1000);
-/// Processor time of a request in the simulation: 100,000 a second.
+/// Simulated CPU time per request, which allows 100,000 requests per second.
 const SERVICE_TIME: SimDuration = SimDuration::from_micros(10);
 
 /// A disk fast enough that the server never runs out of version ids while it waits for a commit.
@@ -42,21 +44,21 @@ const DISK: DiskParams = DiskParams {
     capacity: 8 << 30,
 };
 
-/// The world, and what is still to be sent.
+/// A simulated server together with the kernel that drives it.
 pub struct Storm {
     pub kernel: Kernel,
     pub rig: Rig,
 }
 
-/// The world as the event loop sees it.
+/// The event loop's model: the world and the requests still to be sent.
 pub struct Rig {
     pub world: World,
     interface: InterfaceId,
-    /// Requests still to be sent: the number of the next one, and of the last one, and what it says.
+    /// The number of the next request to send. Requests of kind `what` are sent up to `end`.
     next: u32,
     end: u32,
     what: Ask,
-    /// Requests answered, by the server's own count.
+    /// The number of requests answered, as counted by the server.
     pub answered: u64,
     pub positive: u64,
     pub commits: u64,
@@ -64,22 +66,23 @@ pub struct Rig {
     id: u16,
 }
 
-/// What the clients send.
+/// The kind of request that the clients send.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Ask {
-    /// Register name number n with an address of its own.
+    /// Registers name `n` as a unique name.
     Register,
-    /// Refresh it.
+    /// Refreshes name `n`.
     Refresh,
-    /// Release it. The server judges by the source address, which is the sender's: see `claim`.
+    /// Releases name `n`. The server checks the source address, which is the sender's; see
+    /// `claimant`.
     Release,
-    /// Ask for it.
+    /// Queries name `n`.
     Query,
-    /// Register n as one of 25 members of the domain controllers' group number n / 25.
+    /// Registers `n` as one of the 25 members of domain controller group `n / 25`.
     Member,
 }
 
-/// Name number n. Numbers are spread, so that names do not come in their order.
+/// Returns name `n`. The numbers are scrambled so that names do not arrive in sorted order.
 pub fn name_of(n: u32) -> NetbiosName {
     let spread = n.wrapping_mul(0x9E37_79B1);
     let mut name = *b"HOST00000000   \x20";
@@ -89,12 +92,12 @@ pub fn name_of(n: u32) -> NetbiosName {
     NetbiosName::from_bytes(name)
 }
 
-/// The name of group number n.
+/// Returns the name of group `n`.
 pub fn group_of(n: u32) -> NetbiosName {
     name_of(n).with_suffix(winstorm_wire::Suffix::DOMAIN_CONTROLLERS)
 }
 
-/// Appends request number n.
+/// Appends request `n` to `bytes`.
 pub fn compose_request(what: Ask, n: u32, id: u16, claimant: Ipv4Addr, bytes: &mut Vec<u8>) {
     let name = if what == Ask::Member { group_of(n / 25) } else { name_of(n) };
     let group = what == Ask::Member;
@@ -115,7 +118,8 @@ pub fn compose_request(what: Ask, n: u32, id: u16, claimant: Ipv4Addr, bytes: &m
     }
 }
 
-/// The address that request number n claims. Singles share the sender's, which releases need.
+/// Returns the address that request `n` registers. Unique names use the sender's address, which
+/// releases require.
 pub fn claimant(what: Ask, n: u32, source: Ipv4Addr) -> Ipv4Addr {
     if what == Ask::Member { Ipv4Addr::from_bits(0x0A80_0000 + n) } else { source }
 }
@@ -159,19 +163,18 @@ impl Rig {
         kernel.schedule(at, winstorm_base::ActorId(CLIENTS.0), kind::BOOT);
     }
 
-    /// The server.
     pub fn wins(&self) -> &WinsServer {
         self.world.host(SERVER).wins().expect("the service runs")
     }
 
-    /// Bytes of the server's simulated disk.
+    /// Returns the bytes used by the server's simulated disk.
     pub fn disk_bytes(&self) -> usize {
         self.world.host(SERVER).hardware().expect("a server").disk().memory()
     }
 }
 
 impl Storm {
-    /// A server that has started, with an empty database.
+    /// Creates a started server with an empty database.
     pub fn new() -> Storm {
         let mut kernel = Kernel::new();
         let actors: Vec<_> = (0..6).map(|_| kernel.add_actor()).collect();
@@ -218,7 +221,8 @@ impl Storm {
         storm
     }
 
-    /// Sends requests number `from` to `to` and lets everything they cause happen, commits not included.
+    /// Sends requests `from..to` and runs until they have been answered, without waiting for
+    /// commits.
     pub fn send(&mut self, what: Ask, from: u32, to: u32) {
         (self.rig.what, self.rig.next, self.rig.end) = (what, from, to);
         let answered = self.rig.answered + u64::from(to - from);
@@ -230,18 +234,18 @@ impl Storm {
             assert!(now < deadline, "{} of {answered} answered", self.rig.answered);
             self.kernel.run_until(now + SimDuration::from_millis(20), &mut self.rig);
         }
-        // The last answer is still on its way.
+        // Let the last response arrive.
         let now = self.now();
         self.kernel.run_until(now + SimDuration::from_millis(20), &mut self.rig);
     }
 
-    /// Two seconds of quiet: commits are made and become durable.
+    /// Runs twenty idle seconds, so that pending commits become durable.
     pub fn rest(&mut self) {
         let end = self.now() + SimDuration::from_secs(20);
         self.kernel.run_until(end, &mut self.rig);
     }
 
-    /// An administrator deletes the names.
+    /// Deletes names `from..to`, as an administrator would.
     pub fn delete(&mut self, from: u32, to: u32) {
         for n in from..to {
             let (name, scope) = (name_of(n), ScopeId::none());

@@ -1,8 +1,8 @@
-//! What a simulated host costs: at most 2 KB at rest, its client machine included, and nothing that grows
-//! while it rests.
+//! Checks that an idle simulated host, including its client state machine, uses at most 2 KB and
+//! does not grow.
 //!
-//! A run reports the program's live bytes at given moments. Two runs that differ in nothing but the number
-//! of hosts give the cost of a host.
+//! A run reports the program's live bytes at given times. The cost of a host is derived from two
+//! runs that differ only in the number of hosts.
 
 use crate::lab::{figure, plan, run};
 use crate::{alone, counting};
@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::RunOptions;
 
-/// Most bytes a host may cost at rest.
+/// Maximum number of bytes per idle host.
 const HOST_BYTES_MAX: i64 = 2048;
 
-/// Hosts that boot within ten minutes and then do nothing for the rest of the day. They find their names by
-/// broadcast: nobody else keeps anything for them.
+/// Returns a scenario whose hosts boot within ten minutes and then stay idle all day. The hosts
+/// register by broadcast, so no other host stores anything for them.
 fn idle(hosts: usize) -> String {
     format!(
         r#"
@@ -30,7 +30,7 @@ nbt = {{ node_type = "B" }}
     )
 }
 
-/// The same with a WINS server that knows them.
+/// Returns the `idle` scenario with a WINS server at which the hosts register.
 fn registered(hosts: usize) -> String {
     let text = idle(hosts).replace(
         "host.first = { on = \"office\" }",
@@ -39,7 +39,7 @@ fn registered(hosts: usize) -> String {
     text.replace("{ node_type = \"B\" }", "{ servers = [\"wins\"] }")
 }
 
-/// The same with addresses from a DHCP server, for longer than the run.
+/// Returns the `idle` scenario with DHCP leases that outlast the run.
 fn leased(hosts: usize) -> String {
     let server = concat!(
         r#"host.first = { on = "office", address = "10.1.255.1", dhcp_server = { lease = "8d", "#,
@@ -49,7 +49,7 @@ fn leased(hosts: usize) -> String {
     text.replace("nbt = { node_type = \"B\" }", "nbt = { node_type = \"B\" }\ndhcp = true")
 }
 
-/// Live bytes of a run, the plan included, at each of its 200 steps.
+/// Returns the live bytes of a run, including its plan, at each of its 200 steps.
 fn live_bytes(text: &str) -> BTreeMap<SimTime, i64> {
     let before = counting::live();
     let plan = plan(text);
@@ -60,7 +60,7 @@ fn live_bytes(text: &str) -> BTreeMap<SimTime, i64> {
     };
     let options = RunOptions { progress: Some(&mut look), ..RunOptions::default() };
     winstorm_explore::run("laboratory", &plan, options).expect("a world");
-    // What the looking itself cost: entries of the map, a few dozen bytes a step.
+    // The samples include the cost of sampling: a map entry of a few dozen bytes per step.
     seen
 }
 
@@ -68,14 +68,16 @@ fn at(hours: u64) -> SimTime {
     SimTime::ZERO + SimDuration::from_hours(hours)
 }
 
-/// Live bytes at the first step from this time on.
+/// Returns the live bytes at the first step at or after `time`.
 fn bytes_at(seen: &BTreeMap<SimTime, i64>, time: SimTime) -> i64 {
     *seen.range(time..).next().expect("the run goes on until then").1
 }
 
-/// What one more host costs, between runs of 500 and of 2,000, at these hours of the run. Lists that double
-/// have nearly no room left at both numbers. More hosts would tell the same and take longer: each claim of
-/// their workgroup's name is heard by all who hold it.
+/// Returns the marginal bytes per host, between runs of 500 and 2,000 hosts, at the given hours.
+///
+/// At both sizes, vectors that grow by doubling have almost no spare capacity. More hosts would
+/// give the same result but take longer, because every member of the workgroup receives each
+/// registration of its name.
 fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) -> [i64; N] {
     let (few, many) = (live_bytes(&text(500)), live_bytes(&text(2_000)));
     hours.map(|hour| (bytes_at(&many, at(hour)) - bytes_at(&few, at(hour))) / 1_500)
@@ -98,7 +100,8 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
     println!(
         "a registered host: {soon} bytes after an hour, {later} after a day, its records included"
     );
-    // The server's records in memory, on the simulated disk and in the measures are not the host's.
+    // The server's records in memory, on the simulated disk and in the metrics do not count against
+    // the host.
     assert!(soon <= 2 * HOST_BYTES_MAX, "{soon} bytes a host");
     assert!(later <= soon + 64, "{soon} bytes a host after an hour, {later} after a day");
 }
@@ -106,8 +109,8 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 #[test]
 fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
     let _turn = alone();
-    // What goes with the server's memory and disk was the server's. All the rest counts for the host, its
-    // part of the plan and of the measures too.
+    // Whatever wiping the server frees belonged to the server. Everything else counts against the
+    // host, including its share of the plan and the metrics.
     let text =
         |hosts| leased(hosts) + "[[fault]]\nat = \"22:00\"\nlasts = \"10min\"\nwipe = \"first\"\n";
     assert_eq!(figure(&run(&text(20)), "dhcp.leases"), 20.0);

@@ -1,4 +1,4 @@
-//! Tests of what things cost in memory: a program of its own, because its allocator counts.
+//! Memory usage tests. They are a separate binary because they install a counting allocator.
 
 #[path = "../lab/counting.rs"]
 mod counting;
@@ -19,7 +19,7 @@ use std::sync::{Mutex, MutexGuard};
 #[global_allocator]
 static ALLOCATOR: counting::Counting = counting::Counting;
 
-/// The count is the whole program's: the tests take turns.
+/// Serializes the tests, because the allocation count is global.
 fn alone() -> MutexGuard<'static, ()> {
     static TURN: Mutex<()> = Mutex::new(());
     TURN.lock().unwrap_or_else(|poisoned| poisoned.into_inner())

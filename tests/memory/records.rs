@@ -1,12 +1,13 @@
-//! What a record costs a simulated WINS server, all in: name table, indexes, the database on the simulated
-//! disk, and whatever else grew. `benches/wins.rs` tells the same of a million records.
+//! Checks the total memory per record of a simulated WINS server: name table, indexes, the database
+//! on the simulated disk, and anything else that grows. `benches/wins.rs` reports the same for a
+//! million records.
 
 use crate::storm::{Ask, Storm};
 use crate::{alone, counting};
 
-/// Most bytes a record with one address may cost.
+/// Maximum number of bytes per record with one address.
 const RECORD_BYTES_MAX: i64 = 400;
-/// Most bytes a member of a group of 25 may cost, buffers of the commits included.
+/// Maximum number of bytes per member of a 25-member group, including commit buffers.
 const MEMBER_BYTES_MAX: i64 = 300;
 
 #[test]
@@ -42,7 +43,7 @@ fn a_member_of_a_group_costs_little_and_a_request_allocates_nothing() {
     let each = (counting::live() - before) / i64::from(MEMBERS);
     println!("a member of a group of 25: {each} bytes");
     assert!(each <= MEMBER_BYTES_MAX, "{each} bytes a member");
-    // Queries and registrations in steady running: next to no allocation on the way.
+    // In steady state, queries and registrations allocate almost nothing.
     storm.send(Ask::Register, 0, 5_000);
     storm.rest();
     for (what, most) in [(Ask::Query, 0.05), (Ask::Register, 0.5)] {

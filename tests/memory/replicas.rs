@@ -1,14 +1,16 @@
-//! What a further server that replicates everything costs a run.
+//! Checks the memory cost of an additional server that replicates all records.
 
 use crate::{alone, counting, lab};
 use winstorm_explore::{RunOptions, run};
 use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
 use winstorm_sim::World;
 
-/// Most bytes that a replica may cost, with its indexes and all that watches it. A record alone has 80.
+/// Maximum number of bytes per replica, including its indexes and all instrumentation. A record
+/// alone takes 80.
 const REPLICA_BYTES_MAX: i64 = 80;
 
-/// Bytes in use at the end of a run, and the records of all servers. Pulls and their buffers are small.
+/// Returns the bytes in use at the end of a run and the total records on all servers. Pulls and
+/// their buffers are kept small.
 fn cost(replicas: u32, desks: u32) -> (i64, i64) {
     let plan = lab::plan(&format!(
         r#"
@@ -33,7 +35,7 @@ host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = 
 #[test]
 fn a_replica_costs_less_than_a_record() {
     let _turn = alone();
-    // Twice the desks, so that what a server costs without any drops out.
+    // Double the number of clients, so that a server's fixed cost cancels out.
     let of_more_desks = |replicas| {
         let (few, many) = (cost(replicas, 1800), cost(replicas, 3600));
         (many.0 - few.0, many.1 - few.1)

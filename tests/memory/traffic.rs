@@ -1,4 +1,4 @@
-//! Reading a capture costs memory for hosts and names, and none for packets.
+//! Checks that reading a capture uses memory per host and name, but not per packet.
 
 use crate::made_up::MadeUp;
 use crate::{alone, counting};
@@ -8,7 +8,7 @@ use winstorm_import::traffic::TrafficDigest;
 const HEADER_LEN: usize = 24;
 const ROUNDS: usize = 50;
 
-/// A capture that is made while it is read, and notes the memory before each round of it.
+/// A capture that is generated as it is read, and samples the memory in use before each round.
 struct Rounds {
     made: MadeUp,
     round: Cursor<Vec<u8>>,
@@ -45,6 +45,6 @@ fn memory_does_not_grow_with_packets() {
         seen.questions.len() == 30 && seen.questions.values().all(|it| it.times as usize == ROUNDS)
     );
     let grown = file.live[ROUNDS - 1] - file.live[5];
-    // The harness allocates a little beside the test.
+    // The test harness allocates a little concurrently.
     assert!(grown < 2 * seen.files[0].packets as i64, "{grown} bytes for {:?}", seen.files);
 }

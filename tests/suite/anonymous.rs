@@ -1,4 +1,4 @@
-//! `import --anonymous`: nothing real is left, and the network is the same.
+//! Tests that `import --anonymous` removes all real identifiers and preserves the network.
 
 use crate::cli::{expect_code, stderr, stdout};
 use crate::formats::{FACTORY, imported, samples};
@@ -7,7 +7,7 @@ use winstorm_import::anonymous::disguise;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::read;
 
-/// Every name, comment and address of the samples has one of these.
+/// Substrings of which every name, comment and address in the samples contains at least one.
 const SECRETS: &str = "kiln ühle quirk pottery quay glaze slip henrietta bygone earthenware tiny yonder \
     pfer showroom orchard pilgrims wheel elder ledger motto vault 10.7. aa:bb aa-bb exports/";
 

@@ -1,5 +1,5 @@
-//! The commands that ask a real server, against peers scripted here: answers, refusals, waits, silence and
-//! lies. What a person reads, and the exit code a script reads.
+//! Tests the commands that query a real server, against scripted peers that respond, refuse, send
+//! WACKs, stay silent or misbehave. Checks both the output and the exit code.
 
 #![allow(clippy::disallowed_methods)] // the peer runs beside the program
 
@@ -21,7 +21,7 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// How long a peer waits for the program before the test fails.
+/// Time for which a peer waits for the program before the test fails.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn run(arguments: &[&str]) -> Output {
@@ -50,14 +50,14 @@ fn entry(address: &str, is_group: bool) -> NbEntry {
     NbEntry { flags, address: address.parse().expect("an address") }
 }
 
-/// A name server that answers each datagram with what `script` pushes for it.
+/// A scripted name server that answers each datagram with the responses that its script produces.
 struct Peer {
     port: String,
     thread: JoinHandle<Vec<Vec<u8>>>,
 }
 
 impl Peer {
-    /// Takes `requests` datagrams.
+    /// Starts a peer that handles `requests` datagrams.
     fn new(
         requests: usize,
         mut script: impl FnMut(&NamePacket<'_>, &mut Vec<Vec<u8>>) + Send + 'static,
@@ -87,7 +87,7 @@ impl Peer {
     }
 }
 
-/// The question's name and scope.
+/// Returns the name and scope in the packet's question.
 fn asked(packet: &NamePacket<'_>) -> (NetbiosName, ScopeId) {
     let question = packet.question.as_ref().expect("a question");
     (question.name, question.scope.clone())
@@ -126,7 +126,8 @@ fn claim(packet: &NamePacket<'_>) -> NbEntry {
     packet.additional.as_ref().expect("a claim").entries().next().expect("an entry")
 }
 
-/// A server that holds these entries, says yes to every claim and release, and keeps to it if `honest`.
+/// Starts a server that holds `held` and acknowledges every registration and release, but applies
+/// them only if `honest` is set.
 fn keeper(requests: usize, mut held: Vec<NbEntry>, honest: bool) -> Peer {
     Peer::new(requests, move |packet, answers| {
         answers.push(match packet.opcode() {
@@ -150,7 +151,7 @@ fn wack(packet: &NamePacket<'_>, seconds: u32) -> Vec<u8> {
     out
 }
 
-/// `--server 127.0.0.1 --port PORT` and the rest.
+/// Runs the program with `arguments` and `--server 127.0.0.1 --port PORT`.
 fn ask(code: i32, peer: &Peer, arguments: &[&str]) -> (String, String) {
     let ends = ["--server", "127.0.0.1", "--port", &peer.port];
     expect(code, &[arguments, &ends].concat())
@@ -194,7 +195,7 @@ fn answers_to_something_else_are_passed_over() {
     assert_eq!(out, "FILES1<20>  10.0.0.1         unique, H node\n");
 }
 
-/// A registration's answer to whatever was asked.
+/// Returns a registration response, whatever the request was.
 fn registered_like(packet: &NamePacket<'_>) -> Vec<u8> {
     let (mut out, (name, scope)) = (Vec::new(), asked(packet));
     let claimed = entry("10.9.9.9", false);
@@ -261,7 +262,7 @@ fn a_wack_stretches_the_wait() {
         let (len, from) = answered.recv_from(&mut buffer).expect("a request");
         let packet = NamePacket::decode(&buffer[..len]).expect("a message");
         answered.send_to(&wack(&packet, 50), from).expect("sent");
-        // Far longer than a try: a request repeated meanwhile would come in first.
+        // Sleep far longer than one timeout, so that any retransmission would arrive first.
         thread::sleep(Duration::from_millis(400));
         answered.set_nonblocking(true).expect("set");
         assert!(answered.recv_from(&mut [0; 2048]).is_err(), "repeated in spite of the WACK");
@@ -285,15 +286,15 @@ fn a_registration_says_what_it_claims() {
         (&["register", "FILES1", "10.0.0.7", "--multihomed", "--node", "p"], 0x7900, 0x2000),
         (&["register", "FILES1", "10.0.0.7", "--refresh"], 0x4100, 0x6000),
         (&["register", "CORP#00", "10.0.0.7", "--group"], 0x2900, 0xE000),
-        // Groups by themselves.
+        // The suffixes `<1C>` and `<1E>` imply a group.
         (&["register", "CORP#1C", "10.0.0.7"], 0x2900, 0xE000),
         (&["register", "CORP#1E", "10.0.0.7"], 0x2900, 0xE000),
         (&["release", "FILES1", "--address", "10.0.0.7"], 0x3000, 0x6000),
-        // The server knows that it is one.
+        // The server's response shows that the name is a group.
         (&["release", "CORP#00", "--address", "10.0.0.7"], 0x3000, 0xE000),
     ];
     for (arguments, flags, nb_flags) in cases {
-        // A release is looked up before and after, a claim after.
+        // The program queries the name before and after a release, and after a registration.
         let releases = flags == 0x3000;
         let held = releases.then(|| entry("10.0.0.7", nb_flags & 0x8000 != 0));
         let (requests, at) = if releases { (3, 1) } else { (2, 0) };
@@ -333,7 +334,7 @@ fn several_addresses_are_claimed_one_by_one() {
 
 #[test]
 fn an_address_that_the_server_dropped_is_not_registered() {
-    // As a server does when nobody answers it at the first address.
+    // Mimic a server whose challenge of the first address went unanswered.
     let peer = Peer::new(3, |packet, answers| match packet.opcode() {
         Opcode::Query => answers.push(positive(packet, &[entry("10.0.0.2", false)])),
         _ => answers.push(registered(packet, Rcode::Ok, 300)),
@@ -355,7 +356,7 @@ fn an_address_that_the_server_dropped_is_not_registered() {
     peer.seen();
 }
 
-/// As a terminal in the code page itself gives it.
+/// A terminal that uses the code page itself passes such bytes.
 #[cfg(unix)]
 #[test]
 fn a_byte_that_is_no_utf_8_is_one_of_the_code_page() {
@@ -383,13 +384,13 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
                 request came from 127.0.0.1";
     assert!(out.starts_with(says), "{out}");
     peer.seen();
-    // Nor does it help to give the holder's address.
+    // Passing the holder's address does not help either.
     let peer = keeper(3, held(), false);
     let json = ["release", "DESK7", "--address", "10.0.0.7", "--format", "json"];
     let object: Value = serde_json::from_str(&ask(1, &peer, &json).0).expect("JSON");
     assert_eq!((&object["released"], &object["left"][0]), (&false.into(), &"10.0.0.7".into()));
     peer.seen();
-    // One that keeps its own: a static mapping.
+    // A server that keeps the sender's own record, as for a static mapping.
     let peer = keeper(3, vec![entry("127.0.0.1", false)], false);
     assert!(ask(1, &peer, &["release", "DESK7"]).0.contains("as it keeps static mappings"));
     peer.seen();
@@ -397,7 +398,7 @@ fn a_release_is_believed_only_when_the_name_is_gone() {
     let (out, _) = ask(1, &peer, &["release", "NOBODY"]);
     assert_eq!(out, "NOBODY<20>  nothing released: NAM_ERR (3): the server knows no such name\n");
     peer.seen();
-    // A normal group is answered for whoever gives it up, members and strangers alike.
+    // A normal group still resolves after a release, whether or not the sender was a member.
     let group = keeper(3, vec![entry("255.255.255.255", true)], false);
     let (out, _) = ask(1, &group, &["release", "CORP#00"]);
     assert!(out.contains("nothing shows that anything was released"), "{out}");
@@ -423,7 +424,7 @@ fn a_name_is_asked_for_however_it_is_written() {
         let seen = peer.seen();
         let request = NamePacket::decode(&seen[0]).expect("a request");
         assert_eq!(asked(&request).0.as_bytes(), bytes, "{arguments:?}");
-        // What is printed can be typed again, and shows letters.
+        // The printed name shows letters and can be entered again.
         let shown = out.split("  ").next().expect("a name");
         let peer = keeper(1, vec![entry("10.0.0.1", false)], true);
         ask(0, &peer, &[&["query", shown], &arguments[1..]].concat());
@@ -451,7 +452,7 @@ fn a_refusal_counts_with_and_without_its_record_and_only_for_its_name() {
         uncounted[7] = 0;
         let mut other = uncounted.clone();
         other[13] ^= 1;
-        // The same of another name, counted and not, and one that is cut short.
+        // Send refusals for another name, with and without an answer count, and a truncated one.
         let mut counted = other.clone();
         counted[7] = 1;
         answers.extend([
@@ -480,7 +481,7 @@ fn a_release_gives_the_address_it_is_sent_from() {
     assert_eq!(out, "FILES1<20>  released for 127.0.0.9\n");
     let seen = peer.seen();
     let request = NamePacket::decode(&seen[1]).expect("a request");
-    // Servers compare bytes, and Samba sends capitals.
+    // Servers compare scopes bytewise, and Samba sends uppercase.
     assert_eq!(asked(&request).1, ScopeId::new(b"A.B").expect("a scope"));
     let claim = request.additional.expect("a claim");
     assert_eq!(claim.entries().next().expect("an entry").address, Ipv4Addr::new(127, 0, 0, 9));
@@ -550,19 +551,19 @@ fn mistakes_say_how_to_proceed() {
     assert!(err.contains("nobody listens on UDP port"), "{err}");
 }
 
-/// What a scripted replication peer does with a connection.
+/// The behavior of a scripted replication peer on one connection.
 type Script = Box<dyn FnOnce(&mut Line) + Send>;
 
-/// One connection at the peer.
+/// The scripted peer's end of a connection.
 struct Line {
     stream: TcpStream,
     frames: FrameReader,
-    /// The handle the puller wants to see.
+    /// The association handle that the client expects.
     handle: u32,
 }
 
 impl Line {
-    /// The next message, `None` at the end.
+    /// Returns the next message, or `None` at the end of the stream.
     fn receive(&mut self) -> Option<Message> {
         loop {
             if let Some(frame) = self.frames.next_frame().expect("frames") {
@@ -579,11 +580,11 @@ impl Line {
     fn send(&mut self, message: &Message) {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
-        // The puller may have given up already.
+        // The client may have disconnected already.
         let _ = self.stream.write_all(&bytes);
     }
 
-    /// Answers the start, and the map request that follows.
+    /// Answers the association start and the map request that follows.
     fn open(&mut self, owners: &[OwnerRecord]) {
         self.accept();
         let request = self.receive().expect("a map request");
@@ -599,7 +600,7 @@ impl Line {
         self.send(&Message::start_response(self.handle, 77, 5));
     }
 
-    /// What is wanted next; `None` for a stop or the end.
+    /// Returns the next requested range, or `None` for a stop message or the end of the stream.
     fn wanted(&mut self) -> Option<OwnerRecord> {
         match self.receive()?.body {
             ReplicationBody::RecordsRequest(wanted) => Some(wanted),
@@ -608,7 +609,7 @@ impl Line {
     }
 }
 
-/// A peer that takes one connection.
+/// Starts a peer that accepts one connection, and returns its port and thread.
 fn partner(script: impl FnOnce(&mut Line) + Send + 'static) -> (String, JoinHandle<()>) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
     let SocketAddr::V4(address) = listener.local_addr().expect("an address") else {
@@ -635,7 +636,7 @@ fn unique(text: &str, version: u64, last: u8) -> ReplicaRecord {
     ReplicaRecord::new(name(text), ScopeId::none(), version, address)
 }
 
-/// Two owners, four records, the second owner's in two parts.
+/// Serves four records of two owners, sending the second owner's in two parts.
 fn honest(line: &mut Line) {
     line.open(&[OwnerRecord::new(A, 0, 5), OwnerRecord::new(B, 0, 9)]);
     let members = vec![ReplicaMember { owner: A, address: Ipv4Addr::new(10, 1, 0, 9) }];
@@ -701,7 +702,8 @@ fn a_pull_keeps_records_in_a_database() {
     let stored = std::fs::OpenOptions::new().read(true).write(true).open(&path).expect("a file");
     let backend = redb::backends::FileBackend::new(stored).expect("a backend");
     let loaded = WinsStore::open(backend).expect("a database").load().expect("records");
-    // The server itself is noted though it owns nothing: `--take-over` knows its copy by that.
+    // The server is listed even though it owns nothing, because `--take-over` identifies its copy
+    // that way.
     assert_eq!(
         loaded.maxima,
         [
@@ -748,7 +750,8 @@ fn one_owner_is_pulled_alone() {
     peer.join().expect("the peer ends");
 }
 
-/// A peer's doing, what the puller says, and with which exit code; options beside.
+/// Pulls with `arguments` from a peer that follows `script`, and checks that the pull fails with
+/// the message `says`.
 fn lie(says: &str, arguments: &[&str], script: impl FnOnce(&mut Line) + Send + 'static) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("pulled.redb");
@@ -815,7 +818,7 @@ fn a_lying_peer_costs_little() {
     lie("malformed message", &[], |line| {
         line.accept();
         line.receive();
-        // A map that claims more owners than the message has bytes.
+        // Send a map that declares more owners than the message has bytes.
         let mut bytes = Vec::new();
         Message::map_response(line.handle, vec![OwnerRecord::new(A, 0, 5)]).encode(&mut bytes);
         bytes[20..24].copy_from_slice(&[0xFF; 4]);
@@ -824,7 +827,7 @@ fn a_lying_peer_costs_little() {
     });
 }
 
-/// A byte now and then must not keep the puller for ever.
+/// A peer that sends an occasional byte must not stall the pull forever.
 #[test]
 fn a_message_that_drips_is_given_up() {
     lie("sent no whole message within 500ms", &["--timeout", "500ms"], |line| {
@@ -870,7 +873,7 @@ fn endless_records_and_messages_end() {
         line.accept();
         line.receive();
         for _ in 0..100 {
-            // Another connection's handle.
+            // Use another connection's handle.
             line.send(&Message::map_response(line.handle + 1, Vec::new()));
         }
         line.receive();
@@ -882,7 +885,7 @@ fn endless_records_and_messages_end() {
     });
 }
 
-/// The commands of the front page, word for word but for the addresses, one after the other.
+/// Runs the README's commands in order, changing only the addresses.
 #[test]
 fn the_commands_of_the_front_page_do_what_it_says() {
     let text = std::fs::read_to_string("README.md").expect("the front page");
@@ -891,7 +894,7 @@ fn the_commands_of_the_front_page_do_what_it_says() {
     let server = Server::start();
     let mut outs = Vec::new();
     for line in block.trim().lines() {
-        // The server's address and that of the desk.
+        // Replace the server's and the client's address.
         let line = line.replace("192.0.2.10", "127.0.0.1").replace("192.0.2.77", "127.0.0.9");
         let mut words: Vec<&str> = line.split_whitespace().collect();
         assert_eq!(words.remove(0), "winstorm");
@@ -938,17 +941,17 @@ fn static_mappings_are_read_with_a_word_about_every_line_left_out() {
     let (server, log) = start(&wide(&good));
     assert!(server.ask(0, &["query", "müller"]).contains("10.0.1.1"));
     assert!(server.ask(0, &["query", "APP<14>"]).contains("10.0.1.2"));
-    // The oldest two gave way (Q140064).
+    // The two oldest members were evicted (Q140064).
     let list = server.ask(0, &["query", "CORP#1C"]);
     assert_eq!(list.lines().count(), 25, "{list}");
     assert!(!list.contains("10.0.0.2 ") && list.contains("10.0.0.27 "), "{list}");
     server.stop();
     let said = std::fs::read_to_string(&log).expect("a log");
-    // Nothing else, and no counters for whoever wants none.
+    // Nothing else is logged, not even the counters, which were not requested.
     let full = "the list of a group is full name=CORP<1C>";
     assert!(said.contains(full) && said.lines().count() == 1, "{said}");
 
-    // The same with a bad line: nothing is new, and the line is named.
+    // Restart with bad lines added: nothing is new, and the lines are reported.
     let (server, log) = start(&wide(&format!("{good}10.0.1.300 BAD\r\n10.0.1.3 ŁÓDŹ\r\n")));
     assert!(server.ask(0, &["query", "müller"]).contains("10.0.1.1"));
     server.stop();
@@ -959,11 +962,11 @@ fn static_mappings_are_read_with_a_word_about_every_line_left_out() {
         "{said}"
     );
     assert!(said.contains("line 31: `ŁÓDŹ`: code page 850 has no `Ł`"), "{said}");
-    // The full list would be named again if it had been entered again, with new versions.
+    // The full list would be reported again if it had been re-imported with new versions.
     assert_eq!(said.lines().count(), 2, "{said}");
 }
 
-/// `winstorm serve wins` on ports of its own; ends with the value.
+/// A `winstorm serve wins` process on private ports, which is stopped on drop.
 struct Server {
     child: std::process::Child,
     port: String,
@@ -976,7 +979,7 @@ impl Server {
         Server::start_with(None, |_| ())
     }
 
-    /// With a database that outlives it, and more arguments.
+    /// Starts a server with an optional database that outlives it, and additional arguments.
     fn start_with(store: Option<std::path::PathBuf>, more: impl FnOnce(&mut Command)) -> Server {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let names = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
@@ -993,7 +996,7 @@ impl Server {
         more(&mut command);
         let child = command.spawn().expect("the program starts");
         let server = Server { child, port, replication, _folder: folder };
-        // Its own names are there when it serves.
+        // The server is ready once its own names resolve.
         let up = || {
             let query = ["query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
             run(&[&query[..], &["--timeout", "100ms"]].concat()).status.success()
@@ -1009,7 +1012,7 @@ impl Server {
         server
     }
 
-    /// Ends it as an administrator does, with everything durable.
+    /// Stops the server with SIGTERM, so that all changes are durable.
     fn stop(mut self) {
         let pid = self.child.id().to_string();
         let told = Command::new("kill").args(["-TERM", &pid]).status().expect("kill");
@@ -1037,7 +1040,7 @@ fn a_name_lives_and_ends_at_the_server() {
     let out = server.ask(0, &[&["register", "FILES1", "127.0.0.1"], &own[..]].concat());
     assert_eq!(out, "FILES1<20>  127.0.0.1        registered, TTL 518400 s\n");
     assert!(server.ask(0, &["query", "FILES1"]).contains("127.0.0.1        unique"));
-    // Only the holder can release it.
+    // Only the holder can release the name.
     let stranger = server.ask(1, &["release", "FILES1", "--from", "127.0.0.9"]);
     assert!(stranger.contains("still held by 127.0.0.1"), "{stranger}");
     let refresh = ["register", "FILES1", "127.0.0.1", "--refresh"];

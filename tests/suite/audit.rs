@@ -1,4 +1,4 @@
-//! The verdicts of `winstorm audit`, on made-up captures.
+//! Tests the verdicts of `winstorm audit` on synthetic captures.
 
 use crate::made_up::{ALL, DNS, MadeUp, WINS, ip};
 use serde_json::{Value, json};
@@ -23,7 +23,7 @@ fn each(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().expect("a list").iter()
 }
 
-/// The verdicts on the questions of host 10, or their rules of noise.
+/// Returns the verdict, or the matching noise rule, for each query of host 10.
 fn verdicts(story: impl FnOnce(&mut MadeUp) -> &mut MadeUp) -> String {
     let audit = audit(&story(&mut MadeUp::default()).pcap());
     let questions = each(&audit["clients"])
@@ -202,7 +202,7 @@ fn an_announcement_tells_samba_though_it_claims_the_version_of_windows_7() {
     assert_eq!(json!([client["system"], client["system_by"]]), json!(["Samba", "announcement"]));
 }
 
-/// Something of everything.
+/// Returns a capture with every kind of traffic.
 pub fn office() -> MadeUp {
     let (mut net, mut bytes) = (MadeUp::default(), Vec::new());
     let mut ack = DhcpMessage::request(MessageType::Inform, 1, HardwareAddress::ethernet([11; 6]))

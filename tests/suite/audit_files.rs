@@ -1,4 +1,5 @@
-//! What `winstorm audit` reads and writes: forms of captures, damage, replication, recordings, the command.
+//! Tests the inputs and outputs of `winstorm audit`: capture formats, damaged files, replication,
+//! recordings and the command line.
 
 use crate::audit::{audit, office, seen};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
@@ -27,7 +28,8 @@ fn has(text: &str, part: &str) {
     assert!(text.contains(part), "no `{part}` in\n{text}");
 }
 
-/// The frames go round interfaces of all kinds, in microseconds, and have wrong checksums.
+/// Encodes `net` as pcapng with microsecond time stamps and wrong checksums, cycling the frames
+/// through every link type.
 fn pcapng(net: &MadeUp) -> Vec<u8> {
     let links: [(u32, Vec<u8>); 5] = [
         (1, [&[2; 12][..], &[0x81, 0, 0, 7, 8, 0]].concat()),
@@ -160,7 +162,8 @@ fn a_full_table_says_so_and_goes_on_with_what_it_has() {
     has(&seen.notes.concat(), "of one host is full at 12");
 }
 
-/// Host 3 pulls so many records of owner 8, then of 9, in segments of 500 bytes.
+/// Returns a capture in which host 3 pulls `records` records of owner 8 and then of owner 9, in
+/// 500-byte segments.
 fn pull(records: u64) -> MadeUp {
     let (mut net, ends, mut next) =
         (MadeUp::default(), [(3, 2000), (WINS, 42)], [7, u32::MAX - 600]);

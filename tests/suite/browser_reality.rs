@@ -1,7 +1,8 @@
-//! Simulated browsers beside real ones: what was measured on nmbd 4.17, and what Microsoft says of NT.
+//! Compares simulated browsers with real ones: measurements of nmbd 4.17, and Microsoft's
+//! documentation of NT.
 //!
-//! Optimised builds take 100 seeds and keep `results/browsers/reality.md` true; others take a few, for the
-//! rows that do not hang on chance.
+//! Optimized builds run 100 seeds and keep `results/browsers/reality.md` up to date. Other builds
+//! run a few seeds, for the rows that do not depend on randomness.
 
 mod laboratory;
 mod nmbd;
@@ -12,25 +13,27 @@ const REFRESH: &str = "WINSTORM_REFRESH_REALITY";
 const IS_FULL: bool = !cfg!(debug_assertions);
 const SEEDS: u64 = if IS_FULL { 100 } else { 7 };
 
-/// A real figure, and with it how the simulated ones are judged.
+/// A real-world value, which also determines how simulated values are compared with it.
 #[derive(Copy, Clone)]
 enum Real {
-    /// Least, median and most, in seconds; and the step of the timer behind it.
+    /// Minimum, median and maximum in seconds, and the resolution of the underlying timer.
     Seconds([f64; 3], f64),
-    /// A range of seconds or a count that the median must lie in.
+    /// A range, in seconds or as a count, that must contain the median.
     Between(f64, f64),
-    /// A worst case in seconds: never passed by more than a timer step, and reached within one announcement
-    /// period.
+    /// A worst case in seconds. The simulated maximum may exceed it by at most one timer step, and
+    /// must come within one announcement period of it.
     Worst(f64),
-    /// It must be so in this many of 100 runs; the text says how often it really was.
+    /// The number of runs out of 100 in which a condition must hold, and a description of how often
+    /// it held in reality.
     Share(u64, &'static str),
 }
 
-/// The steps of elections and of nmbd's idle loop.
+/// Timer resolution of elections, in seconds.
 const ELECTION: f64 = 2.0;
+/// Timer resolution of nmbd's idle loop, in seconds.
 const IDLE: f64 = 10.0;
 
-/// Rows in the order in which they first came, each with a value for every seed.
+/// The rows of the table in insertion order, each with one value per seed.
 #[derive(Default)]
 struct Figures(Vec<(String, Real, Vec<f64>)>);
 
@@ -42,12 +45,12 @@ impl Figures {
         }
     }
 
-    /// What must be so in every run.
+    /// Records a condition that must hold in every run.
     fn always(&mut self, what: &str, is_so: bool) {
         self.note(what, Real::Share(100, "always"), is_so.into());
     }
 
-    /// A figure of which one value is known.
+    /// Records a value for which only one real measurement is known.
     fn about(&mut self, what: &str, real: f64, step: f64, value: f64) {
         self.note(what, Real::Seconds([real; 3], step), value);
     }
@@ -61,7 +64,7 @@ fn spread([least, median, most]: [f64; 3]) -> String {
     }
 }
 
-/// The cells of a row behind its name, and whether it holds.
+/// Returns the cells that follow a row's name, and whether the row passes.
 fn judge(real: Real, values: &mut [f64]) -> (String, bool) {
     values.sort_by(f64::total_cmp);
     let ours @ [_, median, most] =

@@ -1,5 +1,5 @@
-//! Browsers in whole runs: the service on hosts that move, stand still and get leases; its words, measures
-//! and rule; what it costs; and what people read when a scenario of it is wrong.
+//! Tests browsers in complete runs: hosts that move, pause and get leases; the browser's keywords,
+//! metrics and invariant; its cost; and the diagnostics for invalid scenarios.
 
 use crate::lab::{count, figure, holds};
 use std::path::Path;
@@ -9,7 +9,8 @@ use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, explain, load, load_file};
 use winstorm_sim::World;
 
-/// A server that becomes master of the north, and a desk beside it. Tests change it by overrides.
+/// A scenario with a server that becomes master of the north subnet, and a client on the same
+/// subnet. Tests modify it with overrides.
 const OFFICE: &str = r#"
 title = "an office"
 duration = "1h"
@@ -42,7 +43,7 @@ fn run(more: &str, sets: &[&str]) -> RunResult {
     winstorm_explore::run("office", &plan, RunOptions::default()).expect("a world")
 }
 
-/// Whether a condition holds in the last minute.
+/// Returns `true` if `condition` holds throughout the last minute.
 fn in_the_end(condition: &str, sets: &[&str]) -> bool {
     holds(&run(&format!("[[expect]]\nalways = \"it\"\nfrom = \"59min\"\n{condition}"), sets), "it")
 }
@@ -59,7 +60,7 @@ fn tells(result: &RunResult, who: &str, what: &str) -> bool {
     result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
-/// A run of a shipped scenario, and how often a broadcast woke a host.
+/// Runs a shipped scenario. Returns the result and the number of times a broadcast woke a host.
 fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
     let plan = load_file(
         &winstorm::plugins(),
@@ -72,7 +73,7 @@ fn shipped(name: &str, sets: &[&str]) -> (RunResult, u64) {
     (winstorm_explore::run(name, &plan, options).expect("a world"), wake_ups)
 }
 
-/// An override that gives the desk a registry with this line in the parameters of a service.
+/// Returns an override that adds `line` to a service's parameters in the client's registry.
 fn registry(service: &str, line: &str) -> String {
     let key = format!(r"HKEY_LOCAL_MACHINE\System\CurrentControlSet\Services\{service}\Parameters");
     format!("host.desk.registry={:?}", format!("REGEDIT4\n\n[{key}]\n{line}\n"))
@@ -176,7 +177,7 @@ fn the_time_without_a_master_is_measured_drawn_and_told() {
     assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
     assert!(tells(&result, "files", "forces an election of CORP on north: it finds no master"));
     assert!(tells(&result, "files", "is master browser of CORP on north"));
-    // 243 bytes on an Ethernet, less its header and those of IP and UDP.
+    // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
     let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
     assert_eq!(figure(&result, &bytes) / figure(&result, &frames), 201.0);
 }
@@ -190,12 +191,13 @@ fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
             figure(result, name)
         );
     };
-    // It has promised the next announcement in four minutes: one entry of two is stale for twelve of sixty.
+    // The client promised its next announcement in four minutes, so one of two entries is stale for
+    // twelve of sixty minutes.
     let dead = run("", &[r#"fault.it={ at = "2min 35s", crash = "desk" }"#]);
     near(&dead, "browser.stale_time", 720.0);
     near(&dead, "browser.list_staleness", 10.0);
     near(&dead, "browser.list_completeness", 100.0);
-    // Without WINS the south never finds the PDC, and has one server of three.
+    // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
     assert_eq!(
         apart.notable.iter().filter(|it| it.what.contains("finds no domain master")).count(),
@@ -280,7 +282,7 @@ fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
     };
     let (morning, whole) = (day("duration=1h"), day("duration=24h"));
     let (events, packets) = (whole.0 - morning.0, whole.1 - morning.1);
-    // A deadline and an arrival each.
+    // Each packet costs one deadline event and one arrival event.
     assert!(
         (3000.0..5000.0).contains(&packets) && events < 2.1 * packets,
         "{events} for {packets}"

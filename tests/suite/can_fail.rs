@@ -1,11 +1,12 @@
-//! An expectation that cannot fail says nothing: of every shipped scenario each workload, fault and step is
-//! taken out, one at a time, and each time an expectation that passed must fail.
+//! Checks that expectations can fail. Each workload, fault and step of a shipped scenario is
+//! removed in turn, and each removal must make a passing expectation fail.
 //!
-//! An entry on which nothing depends says why: `background = "..."`. Such a reason on an entry that does make
-//! an expectation fail is a mistake, and at most one entry in twenty has one.
+//! An entry on which nothing depends must give a reason with `background = "..."`. Such a reason is
+//! an error on an entry whose removal does make an expectation fail, and at most one entry in
+//! twenty may have one.
 //!
-//! `.ci/run` has `winstorm check --each-entry` do it with all scenarios. Here is a sample of those that run
-//! in a moment, and what the command rests on.
+//! `.ci/run` checks all scenarios with `winstorm check --each-entry`. This file checks a sample of
+//! fast scenarios, and the mechanisms that the command relies on.
 
 use crate::lab;
 use crate::lab::digests::events_of;
@@ -17,7 +18,7 @@ use winstorm_explore::{Missed, RunOptions, run, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, SMALL, load, load_file, parse_moment};
 
-/// Of a scenario in the sample: events of its run, times its runs.
+/// Limit for a scenario in the sample, on the events per run multiplied by the number of runs.
 const EVENTS_MAX: u64 = 20_000;
 
 fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
@@ -32,7 +33,8 @@ fn loaded(path: &Path, overrides: &[&str]) -> Arc<Plan> {
 fn without_any_entry_of_a_quick_scenario_an_expectation_fails() {
     let quick = |path: &PathBuf| {
         let events = events_of(&path.display().to_string()).expect("it is in tests/digests.txt");
-        // Each has at least one entry. What is too long is not even read.
+        // Every scenario has at least one entry, so needs at least two runs. Skip long ones without
+        // loading them.
         let plan = (events * 2 <= EVENTS_MAX).then(|| loaded(path, &[]))?;
         let runs = 1 + plan.entries().len() as u64;
         (events * runs <= EVENTS_MAX).then(|| (path.display().to_string(), plan))
@@ -62,7 +64,7 @@ fn few_entries_are_background() {
     assert!(background * 20 <= entries, "{background} of {entries} entries are background");
 }
 
-/// Which expectations of a shipped scenario fail when it is changed like this.
+/// Returns the expectations of a shipped scenario that fail with the given overrides.
 fn failing(path: &str, overrides: &[&str], until: Option<&str>) -> Vec<String> {
     let plan = loaded(Path::new(path), overrides);
     let until = until.map(|text| parse_moment(text).expect("a moment"));
@@ -89,7 +91,8 @@ fn a_storm_without_burst_handling_at_one_server_is_seen() {
     }
 }
 
-/// A desk asks for a server whose power fails; what of it is judged depends on what is left out.
+/// A scenario in which a client looks up a server that loses power. Which expectations are
+/// evaluated depends on the removed entry.
 const STORY: &str = r#"
 title = "a server goes away"
 duration = "1h"
@@ -177,7 +180,7 @@ fn a_whole_entry_can_be_added_under_a_new_label() {
     assert!(story(STORY, &["fault.more.at=30min"]).is_err(), "there is nothing to change");
 }
 
-/// What fails without each entry of a scenario.
+/// Returns, for each entry of a scenario, what fails without it.
 fn missed(plan: &Arc<Plan>) -> Vec<Missed> {
     let mut entries = Vec::new();
     without_each_entry(&[("story".to_string(), plan.clone())], 1, |_, outcome| {
@@ -199,7 +202,7 @@ fn an_entry_is_missed_by_what_fails_without_it_and_a_false_reason_is_wrong() {
     assert!(missed(&excused)[1].is_wrong(&excused), "something depends on it");
 }
 
-/// A value is written, and then asked for where it was written.
+/// A scenario that writes a value and then expects it in the same place.
 const ECHO: &str = r#"
 title = "an echo"
 duration = "10min"

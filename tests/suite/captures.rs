@@ -1,6 +1,6 @@
-//! Captures, read by an independent dissector: tshark must decode every name service and replication
-//! message, find nothing malformed and agree with every checksum. Without tshark these tests say so and
-//! check nothing.
+//! Checks captures with an independent dissector: tshark must decode every name service and
+//! replication message, find nothing malformed and accept every checksum. Without tshark, these
+//! tests print a notice and check nothing.
 
 use crate::wire_golden::samples;
 use std::io::BufWriter;
@@ -21,7 +21,7 @@ const SERVER: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 2);
 const PARTNER: Ipv4Addr = Ipv4Addr::new(10, 2, 0, 2);
 const SUBNET_BROADCAST: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 255);
 
-/// A capture under construction: packets a millisecond apart.
+/// A capture under construction, with packets a millisecond apart.
 struct Capture {
     _folder: tempfile::TempDir,
     path: PathBuf,
@@ -62,7 +62,7 @@ impl Capture {
         });
     }
 
-    /// Closes the file and has tshark print these fields, one packet a line.
+    /// Closes the file and returns the `fields` that tshark reports for each packet.
     fn dissect(self, tshark: &Path, fields: &[&str]) -> Vec<Vec<String>> {
         self.writer.finish().expect("a finished capture");
         let mut command = Command::new(tshark);
@@ -80,11 +80,11 @@ impl Capture {
     }
 }
 
-/// One direction after the other of a TCP connection between two servers.
+/// A TCP connection between two servers, which take turns sending.
 struct Connection {
     client: SocketAddrV4,
     server: SocketAddrV4,
-    /// Next sequence numbers of client and server.
+    /// The next sequence numbers of the client and the server.
     next: [u32; 2],
 }
 
@@ -136,7 +136,7 @@ impl Connection {
     }
 }
 
-/// tshark, if it is there.
+/// Returns the path of tshark, or `None` if it is not installed.
 fn tshark() -> Option<PathBuf> {
     let path = PathBuf::from("tshark");
     let version = Command::new(&path).arg("--version").stderr(Stdio::null()).output();
@@ -153,7 +153,7 @@ fn encoded(message: &Message) -> Vec<u8> {
     bytes
 }
 
-/// What every packet must show; the first fields asked for.
+/// The fields that are checked in every packet. They are requested before any others.
 const CHECKS: [&str; 7] = [
     "frame.protocols",
     "_ws.malformed",
@@ -173,7 +173,7 @@ fn assert_sound<'a>(what: &str, line: &'a [String], protocols: &str) -> &'a [Str
     let (checks, rest) = line.split_at(CHECKS.len());
     assert_eq!(checks[0], protocols, "{what}: {line:?}");
     assert_eq!(checks[1], "", "{what} is malformed: {line:?}");
-    // 0x00800000 and above are errors, 0x00600000 warnings.
+    // A severity of 0x00800000 or above is an error; 0x00600000 is a warning.
     for severity in checks[2].split(',').filter(|s| !s.is_empty()) {
         let severity: u32 = severity.parse().expect("a number");
         assert!(severity < 0x0060_0000, "{what}: {line:?}");
@@ -204,7 +204,7 @@ fn tshark_decodes_every_name_service_message() {
     for (i, ((file, bytes), line)) in samples.iter().zip(&lines).enumerate() {
         let rest = assert_sound(file, line, "eth:ethertype:ip:udp:nbns");
         let (id, flags) = peek(bytes).expect("a header");
-        // The data of a WACK are the flags of the request that must wait.
+        // A WACK's data contains the flags of the pending request.
         let waiting = if *file == "wack" { ",0x2900" } else { "" };
         assert_eq!(rest[0], format!("0x{:04x}{waiting}", flags.0), "{file}");
         assert_eq!(rest[1], format!("0x{id:04x}"), "{file}");

@@ -1,14 +1,14 @@
-//! tshark reads the captures of the shipped scenarios: every packet is decoded to its last layer and none is
-//! malformed. Without tshark the test says so and passes.
+//! Checks that tshark decodes every packet in the shipped scenarios' captures down to the last
+//! layer and finds none malformed. Without tshark, the test prints a notice and passes.
 //!
-//! The long and the big scenarios are cut short, to keep the test short; what they have that others lack is
-//! in what is left.
+//! Long and large scenarios are truncated to keep the test fast; the remaining part contains their
+//! distinctive traffic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Scenarios and where their captures end.
+/// The scenarios, each with the end time of its capture.
 const RUNS: [(&str, &str); 12] = [
     ("basics/two-hosts.toml", "10min"),
     ("basics/roaming.toml", "10:30"),
@@ -17,7 +17,7 @@ const RUNS: [(&str, &str); 12] = [
     ("wins/static-mappings.toml", "02:10"),
     ("wins/topologies/chain.toml", "1h"),
     ("storms/power-return.toml", "75s"),
-    // A hundred clients get their addresses; then some behind a relay agent.
+    // A hundred clients get their addresses, followed by some behind a relay agent.
     ("dhcp/new-wins-by-option-44.toml", "07:50"),
     ("kb/Q187742.toml", "20min"),
     // DNS with updates and service records, LLMNR, mDNS.
@@ -27,8 +27,8 @@ const RUNS: [(&str, &str); 12] = [
     ("cluster/failover.toml", "45min"),
 ];
 
-/// What a packet may consist of. The end of a replication message may come in a later segment. Messages of
-/// clusters have a layout of their own, which no dissector knows.
+/// The permitted protocol stacks of a packet. A replication message may end in a later segment.
+/// Cluster messages have a custom layout that no dissector knows.
 const PROTOCOLS: [&str; 8] = [
     "eth:ethertype:ip:udp:dns",
     "eth:ethertype:ip:udp:llmnr",
@@ -40,7 +40,7 @@ const PROTOCOLS: [&str; 8] = [
     "eth:ethertype:ip:tcp:winsrepl",
 ];
 
-/// And on ports 138 and 139, for which `real_traffic/ours.rs` has a run.
+/// The permitted protocol stacks on ports 138 and 139, which `real_traffic/ours.rs` exercises.
 const OF_BROWSERS: [&str; 4] = [
     "eth:ethertype:ip:udp:nbdgm:smb:browser",
     "eth:ethertype:ip:udp:nbdgm:smb:data",
@@ -48,14 +48,14 @@ const OF_BROWSERS: [&str; 4] = [
     "eth:ethertype:ip:tcp:nbss:smb",
 ];
 
-/// The port of clusters is also that of another protocol (MS-RCMP), of which tshark has a dissector.
+/// Disables tshark's dissector for MS-RCMP, which uses the same port as the cluster service.
 const OTHER_ON_3343: [&str; 2] = ["--disable-protocol", "msrcp"];
 
-/// Warnings and worse; notes and chats are about retransmissions and the like, which networks have.
+/// The severity at which a finding counts: warning or worse. Notes and chats concern
+/// retransmissions and similar normal network behavior.
 const SEVERITY_MAX: u32 = 0x0060_0000;
 
-/// What tshark says of segments that were lost on the way, and of queries that are repeated: true, and no
-/// fault.
+/// Findings about lost segments and repeated queries, which are accurate and not defects.
 const ORDER: [&str; 3] =
     ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
 
@@ -64,8 +64,10 @@ pub fn tshark_is_there() -> bool {
     version.is_ok_and(|output| output.status.success())
 }
 
-/// Splits a capture by interface. A datagram on its way is seen on both subnets and on the link between them,
-/// and tshark, which takes a capture for one wire, would put its streams together from all three.
+/// Splits a capture by interface.
+///
+/// A routed datagram appears on both subnets and on the link between them. tshark treats a capture
+/// as one wire and would reassemble streams from all three.
 pub fn by_interface(capture: &Path) -> Vec<PathBuf> {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-e", "frame.interface_id"]);
@@ -84,7 +86,7 @@ pub fn by_interface(capture: &Path) -> Vec<PathBuf> {
     interfaces.iter().map(part).collect()
 }
 
-/// Packets by what they consist of, and what is wrong with some, in words.
+/// Returns the packet count per protocol stack, and a description of each problem found.
 pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
     let mut command = Command::new("tshark");
     command.arg("-r").arg(capture).args(["-n", "-T", "fields", "-E", "separator=|"]);
@@ -109,7 +111,7 @@ pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
         let [_, protocols, malformed, severities, message] = fields[..] else {
             panic!("tshark printed {line}");
         };
-        // Several messages in one segment are dissected one after the other.
+        // Several messages in one segment are dissected consecutively.
         let mut protocols = protocols.to_string();
         while let Some(shorter) = protocols.strip_suffix(":winsrepl:winsrepl") {
             protocols = format!("{shorter}:winsrepl");
@@ -143,7 +145,7 @@ fn tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios() {
         let output = program.output().expect("the program starts");
         let code = output.status.code();
         let said = String::from_utf8_lossy(&output.stderr);
-        // What is cut off may have no verdict any more.
+        // A truncated run may be inconclusive.
         assert!(matches!(code, Some(0 | 1 | 5)), "{scenario}: {code:?}\n{said}");
         for part in by_interface(&folder.path().join("packets.pcapng")) {
             let (kinds, wrong) = dissect(&part);

@@ -1,13 +1,15 @@
-//! Power fails while the file of a registry checkpoint is written, before and after, in two saves that follow
-//! one another; another node takes over. It restores the state before or the state after, and the judge finds
-//! nothing; on NT 4.0, which writes in place and checks nothing, also a mixture, and the judge says so.
+//! Cuts the power before, during and after two consecutive saves of a registry checkpoint, so that
+//! another node takes over.
+//!
+//! The new owner must restore either the old or the new state, with no violation reported. NT 4.0
+//! writes in place without validation, so it may also restore a mixture, which must be reported.
 
 use crate::lab::{holds, run_seed};
 use std::collections::BTreeMap;
 
-/// The key's values A and Z have one number, first 1, then 2, then 3, with sectors between them. The saves
-/// begin half a second after the change, and take some 10 ms, or 20 where a new file is put in the place of
-/// the old one.
+/// A scenario in which the key's values A and Z, which are sectors apart, both hold 1, then 2,
+/// then 3. A save begins half a second after the change and takes about 10 ms, or 20 ms if a new
+/// file replaces the old one.
 const STORY: &str = r#"
 title = "power fails while a checkpoint is saved"
 duration = "8min"
@@ -47,9 +49,11 @@ always = "nothing is broken that NT 4.0 does not break"
 violation_only = ["Q216064"]
 "#;
 
-/// When power fails, in milliseconds after the change to 2, the state before, and with how many times as
-/// many seeds as in the calmest moment: they say what is torn, and most of what is cut is not. The change
-/// to 3 comes two seconds later.
+/// The power cuts to test: milliseconds after the change to 2, the preceding state, and a
+/// multiplier for the number of seeds.
+///
+/// The seed determines what is torn, and most cuts tear nothing. The change to 3 follows two
+/// seconds after the change to 2.
 const CUTS: [(u32, u32, u64); 8] = [
     (490, 1, 1),
     (506, 1, 10),
@@ -61,7 +65,7 @@ const CUTS: [(u32, u32, u64); 8] = [
     (2540, 2, 1),
 ];
 
-/// The story with power failing so many milliseconds after 00:06.
+/// Returns the scenario with a power cut `at` milliseconds after 00:06.
 fn story(host: &str, cluster: &str, at: u32) -> String {
     let at = format!("{}s {}ms", at / 1000, at % 1000);
     let mut text = STORY.replace("HOST", host).replace("CLUSTER", cluster).replace("AT", &at);
@@ -100,8 +104,8 @@ data = {number}
     text
 }
 
-/// What came of every cut: how often, by the values that were restored less the number of the state before,
-/// and whether the judge found it broken.
+/// Runs every cut and counts the outcomes. A key consists of the two restored values, relative to
+/// the preceding state, and whether a violation was reported.
 fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u32> {
     let mut seen = BTreeMap::new();
     for (at, before, seeds) in CUTS {
@@ -135,7 +139,7 @@ fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
 
 #[test]
 fn a_power_cut_on_nt40_restores_a_mixture_and_the_judge_knows_why() {
-    // A mixture is rare: three times as many.
+    // A mixture is rare, so use three times as many seeds.
     let seen = sweep("nt40", "nt40-sp6", 3);
     let kinds: Vec<_> = seen.keys().copied().collect();
     assert_eq!(kinds, [(0, 0, false), (0, 1, true), (1, 0, true), (1, 1, false)], "{seen:?}");

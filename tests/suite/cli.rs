@@ -1,5 +1,5 @@
-//! The program as a person or a script runs it: exit codes, what it prints, what it writes and what it does
-//! not.
+//! Tests the command line as a user or script sees it: exit codes, output, and which files are and
+//! are not written.
 
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use std::process::{Command, Output, Stdio};
 
 const TWO_HOSTS: &str = "scenarios/basics/two-hosts.toml";
 
-/// The program, to be run in the repository's folder.
+/// Returns a command that runs the program in the repository root.
 fn winstorm(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(arguments).stdin(Stdio::null());
@@ -20,7 +20,7 @@ fn run(arguments: &[&str]) -> Output {
     winstorm(arguments).output().expect("the program starts")
 }
 
-/// Runs it and holds its exit code against the one expected.
+/// Runs the program and asserts its exit code.
 pub fn expect_code(code: i32, arguments: &[&str]) -> Output {
     let output = run(arguments);
     let said = stderr(&output);
@@ -37,7 +37,7 @@ pub fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).expect("text")
 }
 
-/// What `--format json` says.
+/// Runs the program with `--format json` and parses its output.
 fn json(arguments: &[&str]) -> Value {
     let all: Vec<&str> = arguments.iter().chain(&["--format", "json"]).copied().collect();
     let output = run(&all);
@@ -61,7 +61,7 @@ fn text(path: &Path) -> &str {
     path.to_str().expect("a path in UTF-8")
 }
 
-/// All files below a folder, relative to it.
+/// Returns the relative paths of all files under `folder`.
 fn files_below(folder: &Path) -> BTreeSet<String> {
     fn walk(root: &Path, folder: &Path, found: &mut BTreeSet<String>) {
         for entry in fs::read_dir(folder).expect("a folder") {
@@ -79,7 +79,7 @@ fn files_below(folder: &Path) -> BTreeSet<String> {
     found
 }
 
-/// A changed copy of the smallest scenario, in a folder of its own.
+/// Writes a modified copy of the smallest scenario to a temporary directory.
 fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
     let original = Path::new(env!("CARGO_MANIFEST_DIR")).join(TWO_HOSTS);
     let folder = temporary();
@@ -89,10 +89,10 @@ fn scenario(change: impl Fn(String) -> String) -> (tempfile::TempDir, PathBuf) {
     (folder, path)
 }
 
-/// A scenario that must be refused.
+/// A scenario that must be rejected.
 const REFUSED: &str = "scenarios/cluster/nt40-refuses-wins.toml";
 
-/// The shipped scenarios that run.
+/// Returns the shipped scenarios that can run.
 fn shipped() -> Vec<String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let all = files_below(&root.join("scenarios"));
@@ -127,7 +127,8 @@ fn what_cannot_be_judged_is_5_unless_something_failed() {
     let output = expect_code(5, &["run", text(&path)]);
     assert!(stdout(&output).starts_with("NOT JUDGED"), "{}", stdout(&output));
     assert_eq!(json(&["run", text(&path)])["verdict"], "not-judged");
-    // So does a sweep in which no run judged it, and whoever draws that sweep later.
+    // A sweep in which no run evaluated the expectation also exits with 5, and so does charting
+    // that sweep later.
     let (swept, drawn) = (folder.path().join("swept"), folder.path().join("drawn"));
     let sweep = ["sweep", text(&path), "--seeds", "1..2", "--out", text(&swept)];
     let named =
@@ -154,7 +155,7 @@ fn a_part_alone_is_not_the_whole_for_whoever_charts_it() {
     let said = stdout(&output);
     assert!(said.contains("not complete: 1 of 2 runs is missing"), "{said}");
     assert!(said.contains("--seeds 1..2 --shard 2/2"), "{said}");
-    // Nor is it beside something else.
+    // A partial sweep also counts as incomplete when charted with other results.
     let run = folder.path().join("run");
     expect_code(0, &["run", text(&path), "--out", text(&run)]);
     let output = expect_code(5, &["chart", text(&part), text(&run), "--out", text(&drawn)]);
@@ -268,7 +269,7 @@ fn every_shipped_scenario_checks_out() {
     }
 }
 
-// What it cannot write.
+// Output failures.
 
 #[test]
 fn an_output_folder_that_cannot_be_is_an_error_and_nothing_is_left() {
@@ -276,7 +277,7 @@ fn an_output_folder_that_cannot_be_is_an_error_and_nothing_is_left() {
     let taken = folder.path().join("taken");
     fs::write(&taken, "mine").expect("a file");
     let below = taken.join("below");
-    // A file in the way is a mistake of whoever names the folder; what the system refuses is a fault.
+    // An existing file at the path is a usage error; a refusal by the OS is a system error.
     for (code, out) in
         [(2, text(&taken)), (2, text(&below)), (2, "/dev/null/out"), (4, "/proc/out")]
     {
@@ -294,7 +295,7 @@ fn a_full_disk_is_4_and_leaves_no_damaged_file() {
     let out = folder.path().join("out");
     expect_code(0, &["run", TWO_HOSTS, "--out", text(&out), "--trace", "--pcap"]);
     let before: Vec<_> = contents(&out);
-    // No file may get longer than 8 KB: writing fails in the middle, as on a full disk.
+    // Limit files to 8 KB, so that writing fails midway, as on a full disk.
     let program = env!("CARGO_BIN_EXE_winstorm");
     for more in ["", "--trace", "--pcap", "--trace --pcap"] {
         let script = format!(
@@ -339,7 +340,7 @@ fn a_reader_that_has_gone_is_no_error() {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the program starts");
-        // As `| head -0`: the reading end is closed before anything is written.
+        // Close the read end before anything is written, like `| head -0`.
         drop(child.stdout.take());
         let output = child.wait_with_output().expect("it ends");
         assert!(!stderr(&output).contains("panicked"), "{}", stderr(&output));
@@ -347,7 +348,7 @@ fn a_reader_that_has_gone_is_no_error() {
     }
 }
 
-// What it prints and writes.
+// Printed output and written files.
 
 #[test]
 fn json_has_exactly_its_keys() {
@@ -388,7 +389,7 @@ fn json_has_exactly_its_keys() {
     }
 }
 
-/// Name and bytes of every file below a folder.
+/// Returns the name and contents of every file under `folder`.
 fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
     let names = files_below(folder).into_iter();
     names.map(|name| (name.clone(), fs::read(folder.join(&name)).expect("a file"))).collect()
@@ -508,7 +509,7 @@ fn seed_until_and_set_change_the_run_as_they_say() {
     let whole = json(&["run", TWO_HOSTS, "--until", "10min"]);
     assert_eq!(whole["digest"], plain["digest"], "until its end is the whole run");
 
-    // The file says `wins = true`, and that is where its settings go.
+    // The file has `wins = true`, and the override must still apply to it.
     json(&["run", TWO_HOSTS, "--set", "host.wins.wins.renewal_interval=1h"]);
     let output = expect_code(2, &["run", TWO_HOSTS, "--set", "host.wins.wins.renewal=1h"]);
     assert!(stderr(&output).contains("did you mean `renewal_interval`?"), "{}", stderr(&output));
@@ -552,7 +553,7 @@ fn ctrl_c_keeps_what_there_is() {
             .spawn()
             .expect("the program starts");
     let id = child.id().to_string();
-    // The run is under way when its folder is there.
+    // The run has started once its output directory exists.
     let begun = (0..600).any(|_| {
         wait_a_little();
         out.exists()
@@ -624,7 +625,7 @@ fn names_of_a_scenario_go_through_its_code_page() {
     assert!(stderr(&expect_code(2, &["check", text(&file)])).contains("in one code page"));
 }
 
-/// On a terminal, which `script` pretends to be.
+/// Uses `script` to emulate a terminal.
 #[test]
 fn colours_are_only_for_terminals_that_are_to_have_them() {
     let shown = |set: &str| {

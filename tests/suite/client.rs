@@ -1,4 +1,4 @@
-//! The NetBT client in scenarios: what its registry says, scopes at servers, and mistakes in its settings.
+//! Tests the NetBT client in scenarios: registry settings, scopes at servers, and invalid settings.
 
 use crate::lab::{figure, holds, plan, run};
 use winstorm_scenario::load_file;
@@ -26,7 +26,8 @@ const KEY: &str = r"System\CurrentControlSet\Services\NetBT\Parameters";
 
 #[test]
 fn values_of_the_registry_count_from_a_file_and_after_an_edit() {
-    // Who has the value, the value, the rest of the set-up, and whether the file server is found with it.
+    // Each case is the host, the registry value and its data, further setup, and whether the file
+    // server is then found.
     for (host, value, data, rest, found) in [
         ("desk", "ScopeId", "\"X\"", "host.desk.nbt.servers = ['wins']", false),
         (

@@ -1,4 +1,4 @@
-//! Clusters in a world: what the parts do together, from the first boot to a failover and back.
+//! Integration tests of clusters in a world, from first boot to failover and failback.
 
 use crate::cluster_support::{
     APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, HandmadeWorld, config, config_with_wins,
@@ -13,7 +13,7 @@ use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
 use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{Death, HostId, What};
 
-/// How long a resource was not online after the last time it was, at most.
+/// Returns the longest time for which a resource that had been online was not online.
 fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
     for happening in lab.inner.world.happenings.iter() {
@@ -162,7 +162,7 @@ fn a_group_nobody_knows_is_nobodys() {
     assert_eq!(lab.owner(GroupId(7)), None);
 }
 
-/// Files of the quorum disk that belong to checkpoints.
+/// Returns the checkpoint files on the quorum disk.
 fn checkpoint_files(lab: &HandmadeWorld) -> Vec<String> {
     let cluster = &lab.world().clusters()[0];
     let disk = cluster.spec().disks[0].signature;
@@ -171,13 +171,13 @@ fn checkpoint_files(lab: &HandmadeWorld) -> Vec<String> {
     names
 }
 
-/// The checkpoints in the list of each node that is up.
+/// Returns the number of checkpoints in the cluster database of `host`.
 fn listed(lab: &HandmadeWorld, host: u32) -> usize {
     let part = lab.world().host(HostId(host)).cluster().expect("a node");
     part.service().expect("its service runs").database().all_checkpoints().len()
 }
 
-/// Asked of either node: the one that holds the quorum, and the one that has only the list.
+/// Sends the request to each node in turn: the quorum owner, and the node that has only the list.
 // cluster rule: checkpoint/deleted
 #[test]
 fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
@@ -194,7 +194,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         let found = checkpoint_files(&lab);
         assert!(found.len() == 1 && found[0].eq_ignore_ascii_case(&file), "{found:?}");
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [1, 1]);
-        // While it is online it cannot be deleted, and nothing of it goes.
+        // An online resource cannot be deleted, and nothing of it is removed.
         let from = lab.inner.world.happenings.iter().len();
         lab.ask(asked, Control::DeleteResource(APP));
         lab.run_for(10);
@@ -209,7 +209,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         lab.run_for(10);
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [0, 0], "asked of node {}", asked + 1);
         assert_eq!(checkpoint_files(&lab), [""; 0], "asked of node {}", asked + 1);
-        // And a node that was away for all of this does not bring it back.
+        // A node that was down during the deletion does not bring the resource back.
         lab.act(0, |world, kernel| world.kill(HostId(0), Death::PowerCut, kernel));
         lab.run_for(60);
         lab.boot(0, SimDuration::from_secs(30));
@@ -219,7 +219,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
     }
 }
 
-/// Entries of event logs from here on, of either node.
+/// Returns the event log IDs from either node, starting at event index `from`.
 fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
     let of = |what: &What| match what {
         What::Logged(entry) => Some(entry.id),
@@ -234,7 +234,8 @@ fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
         .collect()
 }
 
-/// What the event logs say of a data disk to which this was done while its group was offline.
+/// Applies `harm` to a data disk while its group is offline, then brings the group online. Returns
+/// the disk-related event IDs and whether the disk came online.
 fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool) {
     let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 10);
     lab.ask(0, Control::OfflineGroup(APP_GROUP));

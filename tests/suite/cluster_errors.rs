@@ -1,11 +1,12 @@
-//! What people read when a cluster in a scenario file is wrong: the exact text for every kind of mistake.
+//! Checks the exact diagnostic for every kind of error in a scenario's cluster definition.
 //!
-//! A companion of `scenario_errors.rs`. What a version of the product refused is refused here when the
-//! file is checked, with the number of the error or of the article where there is one.
+//! A configuration that a version of the product rejected is rejected when the file is checked,
+//! with the error code or article number if there is one.
 
 use winstorm_scenario::load;
 
-/// A sound cluster that the cases change or add something to. What is added first is one more resource.
+/// A valid cluster that the test cases modify or extend. Appended text continues with a further
+/// resource.
 const BASE: &str = r#"title = "a cluster"
 duration = "10h"
 subnet.office = "10.1.0.0/24"
@@ -23,7 +24,7 @@ ip = { type = "ip-address", address = "10.1.0.50" }
 name = { type = "network-name", name = "FILES", depends_on = ["ip"] }
 "#;
 
-/// A `.reg` text with three mistakes.
+/// A `.reg` text with three errors.
 const BAD_REG: &str = r#"Windows Registry Editor Version 5.00
 
 [HKEY_LOCAL_MACHINE\Software\Inventory]
@@ -39,7 +40,8 @@ fn read_file(name: &str) -> Result<String, String> {
     }
 }
 
-/// Changes pieces of the sound cluster, adds something, and compares the mistakes with those expected.
+/// Applies `changes` to the valid cluster, appends `added`, and compares the diagnostics with
+/// `expected`.
 #[track_caller]
 fn expect_changed(changes: &[(&str, &str)], added: &str, expected: &str) {
     let mut text = BASE.to_string();

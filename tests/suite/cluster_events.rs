@@ -1,11 +1,11 @@
-//! Every number that the cluster service can write into the event log is expected by a shipped scenario, or
-//! stands here with the reason why none shows it.
+//! Checks that every event ID that the cluster service can log is either expected by a shipped
+//! scenario or listed here with the reason why it is not.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 use winstorm_cluster::ClusterEvent;
 
-/// Numbers that no scenario shows, and why.
+/// Event IDs that no scenario expects, each with the reason.
 const UNSEEN: [(u16, &str); 3] = [
     (1000, "fatal errors of a node whose own files are gone: tests of the quorum and of the node"),
     (
@@ -15,7 +15,7 @@ const UNSEEN: [(u16, &str); 3] = [
     (1073, "a node that cannot apply an update: tests of the global updates"),
 ];
 
-/// The numbers in `event_logged = { id = N, .. }` of all files below a folder.
+/// Collects the IDs in `event_logged = { id = N, .. }` from all files under `folder`.
 fn expected(folder: &Path, found: &mut BTreeSet<u16>) {
     for entry in std::fs::read_dir(folder).expect("the folder is there") {
         let path = entry.expect("it can be listed").path();

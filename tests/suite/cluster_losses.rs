@@ -1,5 +1,5 @@
-//! What scenarios with a cluster say about losses: the later changes are saved the more a crash takes, and
-//! the designs that `replicate-or-cluster.toml` compares come out in the order that it claims.
+//! Checks data loss in cluster scenarios: a crash loses more the later changes are saved, and the
+//! designs in `replicate-or-cluster.toml` rank as that file claims.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -13,7 +13,7 @@ const CRASH: &str = "scenarios/cluster/crash-loses-last-change.toml";
 const DESIGNS: &str = "scenarios/cluster/replicate-or-cluster.toml";
 const DESIGN_NAMES: [&str; 3] = ["pair", "cluster", "both"];
 
-/// What a scenario varies, with one axis.
+/// Returns the values of a scenario's only `vary` axis.
 fn values(file: &str) -> Vec<VaryValue> {
     let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
@@ -21,8 +21,8 @@ fn values(file: &str) -> Vec<VaryValue> {
     axis.values.clone()
 }
 
-/// Runs a scenario with one of these values and a seed, in which every expectation must hold; the figures of
-/// these measures.
+/// Runs a scenario with one axis value and a seed, asserts that every expectation holds, and
+/// returns the named metrics.
 fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&str; N]) -> [f64; N] {
     let overrides = std::slice::from_ref(&value.pick);
     let plan = load_file(&winstorm::plugins(), Path::new(file), overrides)
@@ -43,7 +43,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
 #[test]
 fn a_crash_takes_the_more_the_later_a_change_is_saved() {
     let lost = values(CRASH).into_iter().map(|delay| {
-        // The moment of the crash differs from seed to seed, and is the same for each delay.
+        // The time of the crash depends on the seed but is the same for each delay.
         let of = |seed| figures(CRASH, seed, &delay, ["cluster.lost_changes"])[0];
         (1..=3).map(of).sum()
     });
@@ -53,14 +53,14 @@ fn a_crash_takes_the_more_the_later_a_change_is_saved() {
     assert!(lost.is_sorted(), "with longer delays less is lost: {lost:?}");
 }
 
-/// The rows of a CSV file without quotes, each cell by the name of its column.
+/// Parses an unquoted CSV file into rows keyed by column name.
 fn rows(csv: &str) -> Vec<BTreeMap<String, String>> {
     let mut lines = csv.lines().map(|line| line.split(',').map(str::to_owned));
     let head: Vec<String> = lines.next().expect("a head").collect();
     lines.map(|cells| head.iter().cloned().zip(cells).collect()).collect()
 }
 
-/// The figures of one design and one seed, out of `runs.csv`.
+/// The metrics of one design and one seed, from `runs.csv`.
 struct Losses {
     unresolved: f64,
     stale: f64,
@@ -76,8 +76,8 @@ fn losses(row: &BTreeMap<String, String>) -> Losses {
     }
 }
 
-/// The table and the chart that README.md shows come out of the sweep that it names. It gives medians of
-/// twenty seeds; with the first alone the order of the designs is the same.
+/// Runs the sweep behind the table and chart in README.md. The README shows medians of twenty
+/// seeds; the first seed alone ranks the designs the same way.
 // cluster rule: Q174956/replicate
 #[test]
 fn the_cluster_forgets_nothing_the_pair_is_away_less_and_both_together_are_best() {

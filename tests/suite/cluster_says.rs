@@ -1,5 +1,6 @@
-//! What a run says of clusters is so: which changes a checkpoint lost, who gave up and why, what operators
-//! and checkpoints did, when groups and resources differ from what the file set up.
+//! Checks that a run reports cluster behavior accurately: which changes a checkpoint lost, which
+//! node gave up and why, what operators and checkpoints did, and when groups and resources differ
+//! from the scenario's setup.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,7 +8,8 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::{By, ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{load, load_file};
 
-/// Two nodes of NT 4.0 with one service, whose key is `Software\Inventory` with `Limit` = 1.
+/// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
+/// 1.
 pub const BASE: &str = r#"
 title = "two nodes and a service"
 duration = "40min"
@@ -63,7 +65,7 @@ fn set(at: &str, on: &str, limit: u32) -> String {
     )
 }
 
-/// The second at which the story says this for the last time.
+/// Returns the time, in seconds, of the last timeline entry that contains `what`.
 pub fn last_told(result: &RunResult, what: &str) -> f64 {
     let last = result.notable.iter().rfind(|moment| moment.what.contains(what));
     last.unwrap_or_else(|| panic!("no `{what}` in\n{}", story(result))).at.as_secs_f64()
@@ -87,7 +89,8 @@ fn who_owns_a_group_is_who_has_it_online_for_services_as_for_values() {
     let result = run_with(&[offline, always("service", service), always("value", &value)].concat());
     expectation(&result, "service", Verdict::Pass);
     expectation(&result, "value", Verdict::Pass);
-    // It breaks where the owner has the group online and the service does not run.
+    // The condition is violated while the owner has the group online but the service is not
+    // running.
     let kill =
         "[[fault]]\nat = \"00:10\"\nservice_crash = { on = \"node-1\", service = \"Inventory\" }\n";
     let result = run_with(&[kill.to_string(), always("service", service)].concat());
@@ -156,7 +159,7 @@ fn an_edit_on_the_wrong_node_is_lost_when_that_one_takes_over() {
     ];
     let result = run_with(&steps.concat());
     assert_eq!(lost(&result), 1.0, "{}", story(&result));
-    // The same edit on both nodes is there, and nothing is lost.
+    // If the same edit is made on both nodes, nothing is lost.
     let result = run_with(&(set("00:09", "node-1", 7) + &steps.concat()));
     assert_eq!(lost(&result), 0.0, "{}", story(&result));
 }
@@ -198,7 +201,7 @@ fn what_a_new_checkpoint_saved_is_told_with_its_time() {
     assert!(story.contains("it is 7, as saved at 00:12:00"), "{story}");
 }
 
-/// What happens in an instant has neither an end nor figures of what came long after it.
+/// An instantaneous fault has no end time, and much later events do not count toward its metrics.
 #[test]
 fn a_fault_that_is_over_at_once_lasts_no_time() {
     let fault =
@@ -236,7 +239,8 @@ fn of_a_deleted_key_nothing_is_due_to_be_saved_and_its_checkpoint_brings_it_back
     assert!(story.contains(r"loses the deletion of Software\Inventory on node-1 at "), "{story}");
 }
 
-/// The key that is saved is the owner's, whoever is asked: what he says is the outcome.
+/// The owner's key is saved regardless of which node receives the request, so the owner's response
+/// is the outcome.
 #[test]
 fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
     let add = |key: &str| format!("add_checkpoint = {{ resource = \"other\", key = '{key}' }}");
@@ -260,7 +264,8 @@ fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
     assert!(!refused(r"Software\Kept"), "{}", story(&result));
 }
 
-/// The rest of a group is online after one of its resources was deleted, and a new one counts.
+/// A group is online after one of its resources has been deleted, and a newly added resource
+/// counts.
 #[test]
 fn groups_are_judged_by_the_resources_they_have_now() {
     let steps = [
@@ -318,7 +323,7 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
         r"00:15:00.100 node-1 saves Software\Inventory: inventory goes offline (Stopped = 3)",
         r"00:20:00.000 node-2 restores Software\Inventory before inventory goes online, as saved at 00:15:00.1",
     ] {
-        // To the tenth of a second: writing takes its time.
+        // Compare only to a tenth of a second, because writing takes time.
         let (time, what) = line.split_at(9);
         let found = rest.lines().position(|l| l.starts_with(time) && l.contains(&what[4..]));
         let found = found.unwrap_or_else(|| panic!("{line} is not in\n{story}"));
@@ -436,7 +441,7 @@ fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
 
 #[test]
 fn what_must_never_be_so_during_a_fault_is_broken_by_one_of_its_times() {
-    // The first outage takes the group away; at the second one it is on the other node already.
+    // The first outage takes the group down; by the second, the group is already on the other node.
     let never = |length: &str| {
         let result = run_with(&format!(
             "[[fault]]\nlabel = \"outage\"\nat = \"00:10\"\nevery = \"15min\"\nlasts = \"3min\"\n\

@@ -1,4 +1,4 @@
-//! Clusters in scenarios: a file with a cluster runs, is judged, and runs the same way twice.
+//! Checks that a scenario with a cluster runs, is evaluated, and is deterministic.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -38,8 +38,9 @@ fn the_same_seed_gives_the_same_cluster_twice() {
     assert_eq!(run_file(&[]).digest, run_file(&[]).digest);
 }
 
-/// Node 2 moves the quorum away in the middle of a regroup that rests on its having won it: with the disk
-/// given back at once, the other half of the cut cluster wins it too.
+/// Node 2 moves the quorum during a regroup that depends on its having won the quorum. If it
+/// released the disk immediately, the other half of the partitioned cluster would win the quorum
+/// too.
 #[test]
 fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let file = Path::new("scenarios/cluster/swarm-four-nodes.toml");
@@ -52,7 +53,8 @@ fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     assert_eq!(broken.map(|m| m.max), Some(0.0));
 }
 
-/// A sweep can be tabulated by what was broken, and by which documented fault explains it.
+/// A sweep can be tabulated by violated invariant, and by the documented defect that explains the
+/// violation.
 #[test]
 fn broken_rules_and_documented_faults_are_counted_one_by_one() {
     let file = Path::new("scenarios/cluster/split-brain-nt40.toml");
@@ -76,7 +78,7 @@ fn broken_rules_and_documented_faults_are_counted_one_by_one() {
     assert!(!named(".broken.") && !named(".quirk."), "what never happened is not measured");
 }
 
-/// All nodes boot at once; whoever owns the quorum loses power, and comes back.
+/// A scenario in which all nodes boot at once, and the quorum owner loses power and returns.
 const MANY: &str = r#"title = "many nodes"
 duration = "5min"
 subnet = { office = "10.1.0.0/24", heart = "10.9.0.0/24" }

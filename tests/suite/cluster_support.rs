@@ -1,4 +1,4 @@
-//! A small cluster in a world of its own, built by hand: two nodes or more, two networks, two disks.
+//! A small hand-built cluster in its own world: two or more nodes, two networks and two disks.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -24,10 +24,11 @@ use winstorm_sim::{
 use winstorm_wire::NameError;
 use winstorm_wire::name_service::NodeType;
 
-/// The Cluster Group, and the group with the application.
+/// The Cluster Group.
 pub const CLUSTER_GROUP: GroupId = GroupId(0);
+/// The group that contains the application.
 pub const APP_GROUP: GroupId = GroupId(1);
-/// Resources by number.
+/// The resource IDs, starting with the quorum disk.
 pub const QUORUM_DISK: ResourceId = ResourceId(0);
 pub const CLUSTER_ADDRESS: ResourceId = ResourceId(1);
 pub const APP_DISK: ResourceId = ResourceId(3);
@@ -38,13 +39,13 @@ pub const APP: ResourceId = ResourceId(6);
 /// The checkpointed key.
 pub const KEY: &str = r"Software\Lab\App";
 
-/// A world with one cluster, and everything that happened in it.
+/// A world with one cluster, and its event history.
 pub struct HandmadeWorld {
     pub kernel: Kernel,
     pub inner: Inner,
 }
 
-/// The world, as the event loop sees it.
+/// The event loop's view of the world.
 pub struct Inner {
     pub world: World,
 }
@@ -65,7 +66,7 @@ fn resource(
     ResourceConfig::new(name, kind, group, below.to_vec())
 }
 
-/// What the cluster is set up as.
+/// Returns the configuration of the test cluster.
 pub fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
     let disk = |disk| ResourceKind::PhysicalDisk {
         disk: DiskId(disk),
@@ -112,7 +113,7 @@ pub fn config(profile: ClusterProfile, nodes: u8) -> ClusterConfig {
     }
 }
 
-/// The same with WINS in the place of the application.
+/// Returns the two-node configuration with WINS instead of the application.
 pub fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
     let mut config = config(profile, 2);
     let app = &mut config.resources[APP.0 as usize];
@@ -125,7 +126,7 @@ pub fn config_with_wins(profile: ClusterProfile) -> ClusterConfig {
     config
 }
 
-/// A client of Windows 2000.
+/// Returns a Windows 2000 NetBT client.
 fn net_bt(
     kind: Option<NodeType>,
     who: Result<Identity, NameError>,
@@ -137,7 +138,7 @@ fn net_bt(
     NbtInstall { config, identity: who.expect("names"), servers, plain }
 }
 
-/// What a node works for others on.
+/// Returns the hardware on which a node serves requests.
 fn hardware() -> HardwareSpec {
     let cpu = winstorm_sim::cpu::CpuConfig {
         name_changes_max: 1000,
@@ -147,7 +148,7 @@ fn hardware() -> HardwareSpec {
     HardwareSpec { cpu, disk: DiskParams::default(), tcp: winstorm_sim::net::TcpConfig::W2K }
 }
 
-/// A WINS server behind a resource.
+/// Returns the WINS server that runs as a cluster resource.
 pub fn wins() -> WinsInstall {
     let profile =
         winstorm_netbios::wins::WinsProfile::new(winstorm_netbios::wins::WinsVersion::W2k, 2);
@@ -165,7 +166,8 @@ pub fn wins() -> WinsInstall {
     }
 }
 
-/// Four nodes, and so many groups of four resources beside the Cluster Group.
+/// Returns a configuration with four nodes and `groups` groups of four resources, plus the Cluster
+/// Group.
 pub fn large(groups: u16) -> ClusterConfig {
     let mut config = config(ClusterProfile::w2k(2), 4);
     config.groups.truncate(1);
@@ -198,7 +200,7 @@ pub fn large(groups: u16) -> ClusterConfig {
     config
 }
 
-/// What runs behind the resource [`APP`]: counts in the registry.
+/// Returns the program of the resource [`APP`], which increments a counter in the registry.
 pub fn program() -> ProgramSpec {
     let seconds = |s| (SimDuration::from_secs(s), SimDuration::from_secs(s));
     ProgramSpec {
@@ -222,18 +224,19 @@ pub fn program() -> ProgramSpec {
     }
 }
 
-/// The checkpointed key.
+/// Returns the path of the checkpointed key.
 pub fn key() -> KeyPath {
     KeyPath::parse(KEY).expect("a path")
 }
 
 impl HandmadeWorld {
-    /// A cluster with this set-up, all nodes off. Host 0 is node 1.
+    /// Creates a cluster with all nodes powered off. Host 0 is node 1.
     pub fn new(config: ClusterConfig, seed: u64) -> HandmadeWorld {
         HandmadeWorld::with_wins(config, seed, None)
     }
 
-    /// The same with a WINS server behind its WINS resource, and a client that knows it as its only server.
+    /// Creates a powered-off cluster with a WINS server for its WINS resource, and a client that
+    /// uses only that server.
     pub fn with_wins(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> HandmadeWorld {
         let streams = Streams::new(seed);
         let mut kernel = Kernel::new();
@@ -305,12 +308,12 @@ impl HandmadeWorld {
         HandmadeWorld { kernel, inner: Inner { world } }
     }
 
-    /// The same, with the nodes switched on one after the other, and time to come up.
+    /// Creates a cluster, boots the nodes one after another, and runs until they are up.
     pub fn up(config: ClusterConfig, seed: u64) -> HandmadeWorld {
         HandmadeWorld::new(config, seed).started()
     }
 
-    /// Switches everything on.
+    /// Boots every host.
     pub fn started(self) -> HandmadeWorld {
         let mut lab = self;
         for host in 0..lab.inner.world.hosts().len() as u32 {
@@ -320,13 +323,13 @@ impl HandmadeWorld {
         lab
     }
 
-    /// Switches a host on.
+    /// Boots a host, which needs `takes` to come up.
     pub fn boot(&mut self, host: u32, takes: SimDuration) {
         self.kernel.set_lane(ActorId(host));
         self.inner.world.boot(HostId(host), takes, &mut self.kernel);
     }
 
-    /// Lets so many seconds pass.
+    /// Advances the simulation by `seconds`.
     pub fn run_for(&mut self, seconds: u64) {
         let end = self.now() + SimDuration::from_secs(seconds);
         self.kernel.run_until(end, &mut self.inner);
@@ -337,13 +340,13 @@ impl HandmadeWorld {
         self.kernel.now()
     }
 
-    /// Does something to the world, as if a host's own actor did.
+    /// Runs `act` on the world as if it were an event of `host`.
     pub fn act(&mut self, host: u32, act: impl FnOnce(&mut World, &mut Kernel)) {
         self.kernel.set_lane(ActorId(host));
         act(&mut self.inner.world, &mut self.kernel);
     }
 
-    /// Asks the service on a node for something.
+    /// Sends a control request to the cluster service on `host`.
     pub fn ask(&mut self, host: u32, control: Control) {
         self.act(host, |world, kernel| {
             assert!(world.ask_cluster(HostId(host), 1, &control, kernel), "a service to ask");
@@ -354,12 +357,12 @@ impl HandmadeWorld {
         &self.inner.world
     }
 
-    /// Who owns a group, as the world knows it.
+    /// Returns the actual owner of a group.
     pub fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.world().clusters()[0].owner(group)
     }
 
-    /// The state of a resource at its owner.
+    /// Returns the state of a resource on its owner.
     pub fn state(&self, resource: ResourceId) -> ResourceState {
         let group = self.world().clusters()[0].spec().config.resources[resource.0 as usize].group;
         let host = self.owner(group).and_then(|node| self.world().clusters()[0].host(node));
@@ -367,19 +370,19 @@ impl HandmadeWorld {
         part.map_or(ResourceState::Offline, |part| part.state(resource))
     }
 
-    /// Whether everything is online.
+    /// Returns `true` if every resource is online.
     pub fn all_online(&self) -> bool {
         let count = self.world().clusters()[0].spec().config.resources.len() as u16;
         (0..count).all(|r| self.state(ResourceId(r)) == ResourceState::Online)
     }
 
-    /// The number the program has counted to on a host.
+    /// Returns the value of the program's counter on `host`.
     pub fn count(&self, host: u32) -> Option<u32> {
         let registry = self.world().host(HostId(host)).system().expect("a system").registry();
         registry.get(&key(), "Count").and_then(Value::as_dword)
     }
 
-    /// What happened to the cluster, a line each.
+    /// Returns the cluster's events, one per line.
     pub fn history(&self) -> String {
         use winstorm_sim::What;
         let mut lines = String::new();

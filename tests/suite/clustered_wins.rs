@@ -1,5 +1,6 @@
-//! A WINS server on a cluster as others see it: a partner and a client's server like any other, measured and
-//! judged like any other. What fails over with it is in scenarios/cluster/wins-on-a-cluster.toml.
+//! Checks that a clustered WINS server behaves like any other as a partner and as a client's
+//! server, and is measured and evaluated the same way. Failover itself is covered by
+//! `scenarios/cluster/wins-on-a-cluster.toml`.
 
 use crate::lab;
 use std::net::Ipv4Addr;
@@ -9,8 +10,8 @@ use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, load};
 
-/// A clustered server, a plain one whose partner is `PARTNER`, and two desks across a router, one of which
-/// asks `SERVER`.
+/// A scenario with a clustered server, a standalone server whose partner is `PARTNER`, and two
+/// clients across a router, one of which uses `SERVER`.
 const BASE: &str = r#"
 title = "a clustered WINS server"
 duration = "40min"
@@ -106,8 +107,8 @@ fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
     assert!(mistakes.contains("node `node-1` runs a WINS server of its own"), "{mistakes}");
 }
 
-/// Partners are in the registry, below a key that is checkpointed: what is set on one node counts on the
-/// other.
+/// Partners are stored under a checkpointed registry key, so a change on one node takes effect on
+/// the other.
 #[test]
 fn partners_that_an_administrator_sets_survive_a_failover() {
     let added = r#"
@@ -138,8 +139,8 @@ within = "5min"
     assert!(measure(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
 }
 
-/// A network name is looked up as any: right while its resource is online, a failure if nobody answers then,
-/// rightly absent while it is offline.
+/// A lookup of a network name is evaluated like any other. While the resource is online, an answer
+/// is correct and no answer is a failure; while it is offline, the name is correctly absent.
 #[test]
 fn look_ups_of_network_names_are_judged() {
     let added = r#"
@@ -157,7 +158,7 @@ offline_group = "naming"
     let whole = lab::run(&asking("far", "names", added));
     assert!(measure(&whole, "lookup.success").is_some_and(|share| share == 100.0));
     assert_eq!(measure(&whole, "loss.unresolved_time"), Some(0.0));
-    // A desk that asks nobody but its own subnet fails as long as the name is there.
+    // A client that queries only its own subnet fails for as long as the name exists.
     let asked = "nbt = { servers = [\"far\"] }\n[host.other]";
     let deaf =
         asking("far", "names", added).replace(asked, "nbt = { node_type = \"B\" }\n[host.other]");
@@ -178,8 +179,8 @@ fn its_service_is_started_and_stopped_by_its_cluster() {
     assert!(read(&story("10.1.0.50", step)).is_ok());
 }
 
-/// Each node has a registry of its own. That of the node on which the server was set up goes with the
-/// server: of the one that its group prefers, else of the first.
+/// Each node has its own registry. The settings of the node on which the server was set up move
+/// with the server; that node is the group's preferred owner, or else the first node.
 #[test]
 fn it_follows_the_registry_of_the_node_that_runs_it() {
     let node = |number: u32, seconds: u32| {

@@ -1,8 +1,9 @@
-//! Datagrams to names in whole runs, beyond what `scenarios/datagrams` shows.
+//! Tests NetBIOS datagrams in complete runs, beyond what `scenarios/datagrams` covers.
 
 use crate::lab::{figure, run};
 
-/// How many messages were received, not sent and discarded, when `a` sends these at 5 minutes.
+/// Returns the numbers of messages received, not sent and discarded when host `a` sends `datagrams`
+/// at 5 minutes.
 fn outcome(more: &str, datagrams: &[&str]) -> [f64; 3] {
     let step = |what| format!("[[step]]\nat = '5min'\nsend_datagram = {{ host = 'a', {what} }}\n");
     let result = run(&format!(

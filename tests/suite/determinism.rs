@@ -1,6 +1,7 @@
-//! A run is a function of scenario, overrides and seed: seeds of the main job run as every other build runs
-//! them, some of them twice, watched and not watched. And should it ever not be so, the first event that
-//! differs is named.
+//! Checks that a run is a function of scenario, overrides and seed.
+//!
+//! Seeds of the main scenario must give the same results in every build, when repeated, and with or
+//! without instrumentation. If they ever diverge, the first differing event must be identified.
 
 use crate::lab::digests::{compare, on_two_threads};
 use crate::lab::{ONE_SERVER, plan};
@@ -19,7 +20,8 @@ use winstorm_sim::trace::{Observer, RunTrace};
 
 const MAIN_JOB: &str = "scenarios/wins/primary-failover.toml";
 
-/// Where the seeds stop, to save time: the outage from 09:00 to 09:30 and the way back are in it.
+/// The end time of the runs, chosen to save time. It covers the outage from 09:00 to 09:30 and the
+/// recovery.
 const STOP: &str = "10:00";
 
 fn main_job() -> Arc<Plan> {
@@ -36,7 +38,7 @@ fn once(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunResult {
     run(MAIN_JOB, plan, options).expect("a world")
 }
 
-/// That two runs were the same in everything that can be seen of them.
+/// Asserts that two runs are identical in every observable result.
 fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
     let seed = first.seed;
     assert_eq!(first.digest, second.digest, "{what}, seed {seed}");
@@ -69,7 +71,7 @@ fn a_seed_runs_the_same_on_two_threads_at_once() {
     assert_same(&runs[0], &runs[1], "two threads");
 }
 
-/// Counts what it is shown.
+/// A capture that counts its frames.
 struct Counting(Arc<AtomicU64>);
 
 impl Capture for Counting {
@@ -119,9 +121,9 @@ fn a_run_that_stops_early_is_the_beginning_of_the_whole() {
     assert_eq!(short.events(), &long.events()[..common]);
 }
 
-// Should a run ever not be deterministic.
+// Diagnosing nondeterminism.
 
-/// A run's events, kept.
+/// Runs the plan and returns its recorded events.
 fn recorded(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunTrace {
     let mut recording = RunTrace::default();
     let mut keep = |line: &TraceLine<'_>| recording.dispatched(line.dispatched);
@@ -144,7 +146,7 @@ fn no_difference_is_found_where_there_is_none() {
 
 #[test]
 fn a_host_that_is_a_moment_late_is_named() {
-    // As if the desk had read a real clock: everything else is the same.
+    // Delay one client as if it had read a real clock; everything else is unchanged.
     let late = ONE_SERVER.replace(
         "host.desk = { on = \"office\", boot = \"1min\"",
         "host.desk = { on = \"office\", boot = \"60001ms\"",
@@ -161,13 +163,13 @@ fn a_host_that_is_a_moment_late_is_named() {
     let minute = SimTime::ZERO + SimDuration::from_mins(1);
     assert_eq!((first.dispatched.event.target, first.dispatched.event.time), (desk, minute));
     assert_eq!(first.cause, None, "a boot that the scenario asks for has no cause in the run");
-    // In the other run somebody else comes first.
+    // In the other run, a different actor's event comes first.
     assert_ne!(second.dispatched.event.target, desk);
     assert_eq!(first.dispatched.ordinal, second.dispatched.ordinal);
     assert_eq!(difference.ordinal, first.dispatched.ordinal);
 }
 
-/// Two actors that pass a ball to each other; `drift` makes the tenth pass late by what is in it.
+/// Two actors that pass a ball back and forth. The tenth pass is delayed by the value of `drift`.
 struct PassingTheBall<'a> {
     passes: u64,
     drift: &'a AtomicU64,
@@ -176,7 +178,7 @@ struct PassingTheBall<'a> {
 impl kernel::Actors for PassingTheBall<'_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         self.passes += 1;
-        // The planted fault: something that is not the same in every run.
+        // The injected bug: state that differs between runs.
         let late = if self.passes == 10 { self.drift.fetch_add(1, Ordering::Relaxed) } else { 0 };
         let at = kernel.now() + SimDuration::from_secs(1) + SimDuration(late);
         kernel.schedule(at, ActorId(1 - event.target.0), 0);

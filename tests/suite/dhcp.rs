@@ -1,12 +1,15 @@
-//! DHCP in whole runs: what hosts get, keep and lose, and what people read when a scenario of it is wrong.
+//! Tests DHCP in complete runs: what hosts acquire, keep and lose, and the diagnostics for invalid
+//! scenarios.
 //!
-//! Each behaviour is run beside the same scenario without its cause, so that it cannot hold by itself.
+//! Each behavior is compared with the same scenario without its cause, so that the test cannot pass
+//! trivially.
 
 use crate::lab::{figure, holds, run, run_seed};
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::RunResult;
 
-/// Two subnets with a relay agent between them, a WINS and a DHCP server; leases last an hour.
+/// A scenario with two subnets joined by a relay agent, a WINS server, and a DHCP server with
+/// one-hour leases.
 const SITES: &str = r#"
 title = "two sites with DHCP"
 duration = "3h"
@@ -32,12 +35,12 @@ scopes = [
 ]
 "#;
 
-/// Whether a moment of the timeline says this of a host.
+/// Returns `true` if a timeline entry for the host `who` contains `what`.
 fn tells(result: &RunResult, who: &str, what: &str) -> bool {
     result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
-/// An expectation that WINS has this address for a name by some time.
+/// Returns an expectation that WINS maps `name` to `address` within two minutes of `after`.
 fn known_as(name: &str, address: &str, after: &str) -> String {
     format!(
         "[[expect]]\ngoal = \"{name} is {address}\"\nafter = \"{after}\"\nwithin = \"2min\"\n\
@@ -56,7 +59,7 @@ fn address_servers_and_node_type_come_by_dhcp_and_a_new_address_is_registered() 
     };
     assert_eq!(said(&run(&format!("{SITES}{client}{roams}{expects}"))), [true, true]);
     assert_eq!(said(&run(&format!("{SITES}{client}{expects}"))), [true, false], "it stays");
-    // Without option 44, or as a B node, nobody registers with a server.
+    // Without option 44, or as a B node, a client does not register with a server.
     for (option, other) in [("wins = [\"wins\"]\n", ""), ("\"H\"", "\"B\"")] {
         let text = format!("{SITES}{client}{roams}{expects}").replacen(option, other, 1);
         assert_eq!(said(&run(&text)), [false, false], "{option}");
@@ -65,7 +68,8 @@ fn address_servers_and_node_type_come_by_dhcp_and_a_new_address_is_registered() 
 
 #[test]
 fn a_reboot_asks_for_the_old_address() {
-    // The first server is gone when both start again, in the other order, and the new one knows nobody.
+    // When both clients reboot, in reverse order, the first server is gone and the new one has no
+    // leases.
     let story = r#"
 [host.dhcp-new]
 on = "north"
@@ -103,7 +107,7 @@ boot = "one"
     };
     let story = story.replace("\"*o*\"", "[\"one\", \"two\"]");
     assert_eq!(said(&story), [true, true]);
-    // Who has lost its disk has nothing to ask for.
+    // A client whose disk was wiped has no previous address to request.
     let wiped = "[[fault]]\nat = \"15min\"\nlasts = \"1min\"\nwipe = [\"one\", \"two\"]\n";
     let wiped = story.replace("at = \"20min\"", "at = \"10min\"") + wiped;
     assert_eq!(said(&wiped), [false, false]);
@@ -115,7 +119,8 @@ fn a_power_cut_of_the_server_loses_no_lease() {
                  [host.\"late-{1..30}\"]\non = \"north\"\nboot = \"10min..12min\"\ndhcp = true\n";
     let mut forgotten = 0.0;
     for seed in 1..=20 {
-        // Somewhere among the first desks, another moment each time.
+        // Cut the power while the first clients get their leases, at a different time for each
+        // seed.
         let at = 100 + seed * 13;
         let cut = |fault: &str| {
             let fault = format!("[[fault]]\nat = \"{at}s\"\nlasts = \"30s\"\n{fault} = \"dhcp\"\n");
@@ -158,7 +163,7 @@ fn an_address_is_given_back_at_shut_down_only_if_the_client_is_told_to() {
              [host.second]\non = \"north\"\nboot = \"20min\"\ndhcp = true\n\
              [[step]]\nat = \"10min\"\nshut_down = \"first\"\n"
         );
-        // One address for both.
+        // Both clients share a pool of one address.
         let result = run(&text.replace("10.1.0.50..10.1.0.149", "10.1.0.50..10.1.0.50"));
         assert_eq!(tells(&result, "first", "gives 10.1.0.50 back"), gives_back);
         let left_out = if gives_back { 0.0 } else { 1.0 };
@@ -179,7 +184,7 @@ fn a_renewal_brings_another_node_type() {
     }
 }
 
-/// What is said of a scenario: its mistakes, or else its remarks.
+/// Returns a scenario's errors, or its warnings if it has no errors.
 fn said(text: &str) -> String {
     match load(&winstorm::plugins(), "case.toml", text, &[], &|file| Err(format!("no file {file}")))
     {
@@ -188,7 +193,8 @@ fn said(text: &str) -> String {
     }
 }
 
-/// Replaces something in [`SITES`], adds a client, and looks for what is said, and where.
+/// Replaces `from` with `to` in [`SITES`], adds a client, and checks the diagnostic's message and
+/// location.
 #[track_caller]
 fn expect(from: &str, to: &str, message: &str, marked: &str) {
     let client = "[host.desk]\non = \"north\"\ndhcp = true\n";
@@ -352,7 +358,7 @@ power_cut = "node-1"
 
 #[test]
 fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
-    // A second for each of twenty relayed requests: WINS stops while most of them wait.
+    // Each of twenty relayed requests takes a second, so WINS stops while most are still queued.
     let both = "address = \"10.1.0.3\"\nwins = {}\ncpu = { query = \"1s\" }\n";
     let text = SITES.replace("address = \"10.1.0.3\"\n", both).replace("\"3h\"", "\"10min\"")
         + "[host.\"desk-{1..20}\"]\non = \"south\"\nboot = \"1min\"\ndhcp = true\n";
@@ -369,7 +375,7 @@ fn requests_that_wait_for_the_processor_outlive_the_wins_service_beside_them() {
 #[test]
 fn events_of_clients_and_servers_can_be_asked_for() {
     let events = [(1003, "pc"), (1006, "pc"), (1008, "pc"), (1011, "dhcp"), (1020, "dhcp")];
-    // Full scopes are reported when the server cleans up.
+    // Full scopes are reported during the server's cleanup.
     let mut text = SITES.replace("\"1h\"", "\"8d\"")
         + "[host.pc]\non = \"north\"\nprofile = \"w2k\"\nboot = \"2min\"\ndhcp = true\n";
     for (id, host) in events {
@@ -428,7 +434,7 @@ fn leases_and_changed_options_follow_a_clustered_server() {
     let set = "set_dhcp_options = { server = \"node-2\", wins = [\"wins\"], node_type = \"H\" }";
     let result = run(&(text.clone() + &step("4min", set)));
     assert!(holds(&result, "told") && !holds(&run(&text), "told"));
-    // A server that did not know them would have nothing to renew for the early ones.
+    // A server that had lost the leases could not renew those of the early clients.
     assert_eq!(figure(&result, "dhcp.leases"), 100.0);
     assert!(figure(&result, "dhcp.renewals") >= 130.0, "theirs twice, the others once");
 }

@@ -1,5 +1,5 @@
-//! How hosts find short names, version by version, against what is documented and what was measured
-//! (`docs/dns.md`); and what DNS servers do for them.
+//! Tests how each OS version resolves short names, against documentation and measurements
+//! (`docs/dns.md`), and the part that DNS servers play.
 
 use crate::lab::{figure, plan, run};
 use proptest::prelude::*;
@@ -10,7 +10,8 @@ use winstorm_dns::*;
 use winstorm_scenario::LaterWindows;
 use winstorm_scenario::metrics::RunResult;
 
-/// WINS has its names at 10.9.0.1, DNS at 10.9.0.2. Nobody has 10.1.0.201 and what follows.
+/// A scenario in which WINS maps its names to 10.9.0.1 and DNS maps them to 10.9.0.2. Addresses
+/// from 10.1.0.201 upward are unused.
 const NETWORK: &str = "title = 'dns'
 duration = '2h'
 subnet = { servers = '10.1.0.0/24', office = '10.2.0.0/24' }
@@ -45,7 +46,7 @@ fn with_desk(profile: &str, more: &str) -> String {
     format!("{NETWORK}[host.desk]\non = 'office'\nprofile = '{profile}'\n{more}")
 }
 
-/// The last byte of what each look-up found, `-` for nothing.
+/// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 fn found(result: &RunResult) -> String {
     let said = result.notable.iter().filter_map(|it| match it.what.split_once("desk finds ") {
         Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
@@ -54,13 +55,14 @@ fn found(result: &RunResult) -> String {
     Vec::from_iter(said).join(" ")
 }
 
-/// What one look-up at 15 minutes finds, and after how many seconds.
+/// Returns the result of one lookup at 15 minutes, and its duration in seconds.
 fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
     let result = run(&(with_desk(profile, more) + &asks("15min", name)).replace("'2h'", "'20min'"));
     (found(&result), figure(&result, "lookup.time"))
 }
 
-/// Compares with `ADDRESS SECONDS`. What was measured includes the start of a program, about 0.1 s.
+/// Asserts that a lookup gives `wanted`, in the form `ADDRESS SECONDS`. Measured times include
+/// about 0.1 s of program startup.
 #[track_caller]
 fn comes_to(wanted: &str, profile: &str, more: &str, name: &str) {
     let ((address, seconds), (found, took)) =
@@ -78,7 +80,7 @@ fn a_samba_host_takes_the_times_that_were_measured() {
         ("dns.order = ['hosts', 'netbios', 'dns']", "00"),
         ("", "20"),
     ];
-    // nsswitch `files dns`, `files dns wins`, `files wins dns`; smbclient.
+    // The columns are nsswitch `files dns`, `files dns wins` and `files wins dns`, then smbclient.
     let measured = [
         ("WONLY", "", ["- 0", "1 0", "1 0", "1 0.1"]),
         ("WONLY", "'wins'", ["- 0", "- 2.3", "- 2.3", "- 2.6"]),

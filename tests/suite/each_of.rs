@@ -1,10 +1,10 @@
-//! Faults and steps that belong together and share an entry: `each_of`.
+//! Tests `each_of`, which groups related faults or steps into one entry.
 
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::{EntryRef, FaultSchedule, Plan, explain, load};
 
-/// A desk, a server, and two things that go wrong again and again; each file adds how it says so.
+/// A scenario with a client and a server. Each test adds two recurring faults in its own notation.
 const OFFICE: &str = r#"title = "an office with bad luck"
 duration = "2h"
 subnet.office = "10.0.0.0/24"
@@ -66,7 +66,7 @@ fn loaded(added: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
     plan.map(Arc::new).map_err(|mistakes| mistakes.to_string())
 }
 
-/// The first line of a mistake and what stands right of the underline.
+/// Asserts that the scenario is rejected with `message`, and with `hint` next to the underline.
 #[track_caller]
 fn refused(added: &str, message: &str, hint: &str) {
     let said = loaded(added, &[]).expect_err("it is a mistake");

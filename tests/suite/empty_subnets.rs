@@ -1,4 +1,4 @@
-//! Hosts that come to a subnet on which none stood.
+//! Tests hosts that move to an initially empty subnet.
 
 use crate::lab;
 use crate::lab::{holds, run};

@@ -1,13 +1,13 @@
-//! Every kind of expectation and every condition, once holding and once not: an expectation that cannot
-//! fail is worth nothing.
+//! Tests every kind of expectation and every condition, once passing and once failing, because an
+//! expectation that cannot fail is worthless.
 //!
-//! Each expectation's name begins with how it must come out.
+//! Each expectation's name begins with its required verdict.
 
 use crate::lab::{SITES, run};
 use winstorm_scenario::metrics::Verdict;
 
-/// At 1 h wins-a is gone for half an hour; at 2 h the file server moves to the south, and a reader goes on
-/// believing its cache.
+/// The faults and steps: wins-a goes down for half an hour at 1 h. At 2 h the file server moves to
+/// the south subnet, while a client keeps using its cached address.
 const STORY: &str = r#"
 [[fault]]
 label = "outage"
@@ -46,15 +46,15 @@ at = "35min"
 lookup = { host = "desk-n2", name = "NOBODY#20" }
 "#;
 
-/// Expectations, one a line: how it must come out, when it must hold, what must hold.
+/// The test cases: the required verdict, the period, and the condition.
 const EXPECTATIONS: &[(Verdict, &str, &str)] = {
     use Verdict::{Fail, NotJudged, Pass};
     &[
-        // A share of none is there before any host is.
+        // A share of 0% is reached even before any host exists.
         (Pass, "always|until = \"1h\"", "registered = { at_least = \"0%\" }"),
         (Fail, "never|until = \"1s\"", "registered = { at_least = \"0%\" }"),
         (Fail, "always|until = \"1h\"", "registered = { at_least = \"1%\" }"),
-        // When: levels.
+        // Periods, with state conditions.
         (
             Pass,
             "always|from = \"1h 40min\"",
@@ -73,7 +73,7 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = {
         (Fail, "goal|after = \"outage\"\nwithin = \"20min\"", KNOWN_A),
         (Pass, "goal|after = \"heal\"\nwithin = \"5min\"\nstays = \"30min\"", KNOWN_A),
         (Fail, "goal|after = \"10min\"\nwithin = \"30min\"\nstays = \"1h\"", KNOWN_A),
-        // When: look-ups.
+        // Periods, with lookup conditions.
         (Pass, "always|from = \"20min\"\nuntil = \"34min\"", HOME),
         (Fail, "always|from = \"20min\"\nuntil = \"2h 15min\"", HOME),
         (Pass, "never|from = \"20min\"\nuntil = \"2h\"", AWAY),
@@ -151,7 +151,7 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = {
             "server_lacks = { server = \"wins-servers\", name = \"files\" }",
         ),
         (Fail, "always", "server_lacks = { server = \"wins-servers\", name = \"files\" }"),
-        // Look-ups.
+        // Lookups.
         (
             Pass,
             "always|from = \"20min\"\nuntil = \"34min\"",
@@ -215,7 +215,7 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = {
         (Fail, "always", "registered = { hosts = \"desk-*\" }"),
         (Pass, "always|until = \"2h\"", "one_holder = true"),
         (Pass, "always", "one_holder = \"KIOSK#20\""),
-        // Figures.
+        // Metrics.
         (
             Pass,
             "always",
@@ -243,7 +243,7 @@ const KNOWN_A: &str = "server_knows = { server = \"wins-a\", name = \"files\" }"
 const HOME: &str = "answer = { name = \"files\", contains = [\"10.1.0.50\"], hosts = \"desk-n*\" }";
 const AWAY: &str = "answer = { name = \"files\", contains = [\"10.2.0.99\"], hosts = \"desk-n*\" }";
 
-/// The text of an expectation of this name.
+/// Returns the TOML text of an expectation.
 fn expectation(name: &str, when: &str, condition: &str) -> String {
     let (kind, period) = when.split_once('|').unwrap_or((when, ""));
     format!("[[expect]]\n{kind} = \"{name}\"\n{period}\n{condition}\n")
@@ -274,7 +274,8 @@ fn every_condition_is_judged_as_it_was() {
     check(&format!("{SITES}\n{story}"), EXPECTATIONS);
 }
 
-/// Both sides of a split claim one name: two holders, until they hear of each other.
+/// Both sides of a partition register the same name, so it has two holders until they reach each
+/// other.
 const CLAIMED_TWICE: &str = r#"
 [[fault]]
 label = "split"
@@ -312,7 +313,8 @@ fn two_holders_and_their_end_are_seen() {
     );
 }
 
-/// A name whose holder the server does not know: somebody typed in a wrong address.
+/// A static mapping with a mistyped address, so that the server does not know the name's real
+/// holder.
 const MISTYPED: &str = r#"
 [[step]]
 at = "10s"
@@ -347,9 +349,9 @@ fn rules_hold_or_are_broken_one_by_one() {
 #[test]
 fn every_condition_has_both_verdicts_here() {
     let source = include_str!("expectations.rs");
-    // Registries and clusters, which come last, have tests of their own.
+    // The registry and cluster conditions come last and have their own tests.
     let conditions = winstorm::plugins().keywords(|p| p.conditions).map(|word| word.key.name);
-    // A case reaches from its verdict to the next one, however it is laid out.
+    // A case extends from its verdict to the next verdict, regardless of formatting.
     for condition in conditions.take_while(|name| *name != "registry_value") {
         for (verdict, other) in [("Pass,", "Fail,"), ("Fail,", "Pass,")] {
             let mut cases =

@@ -1,11 +1,12 @@
-//! Every kind of fault does what only it can do: each is run beside the same scenario without it.
+//! Checks that every kind of fault has its characteristic effect, by comparing each with the same
+//! scenario without it.
 
 use crate::cluster_says::{BASE as CLUSTER, last_told};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::RunResult;
 
-/// A scenario without and with a fault.
+/// Runs a scenario without and with `fault`.
 fn without_and_with(base: &str, fault: &str) -> (RunResult, RunResult) {
     (run(base), run(&format!("{base}\n[[fault]]\nlabel = \"f\"\n{fault}\n")))
 }
@@ -14,7 +15,7 @@ fn expecting(base: &str, expects: &str) -> String {
     format!("{base}\n{expects}\n")
 }
 
-/// What happens to south desks that lose the north for a while.
+/// Expectations for southern clients that temporarily lose contact with the north.
 const SOUTH_ALONE: &str = r#"
 [[expect]]
 reach = "the south uses its own server"
@@ -36,8 +37,9 @@ fn south_is_alone_only_with(fault: &str) {
     assert!(figure(&hit, "lookup.slow") >= 3.0, "each south desk waits once");
 }
 
-/// The keys of faults in shipped scenarios that an expectation depends on: `check --each-entry` takes each
-/// out and wants one to fail. Of a fault that stands for several, that says nothing about any one.
+/// Returns the kinds of fault on which an expectation in a shipped scenario depends, as verified by
+/// `check --each-entry`. Entries that combine several faults are excluded, because removing one
+/// proves nothing about any single fault.
 fn needed_by_scenarios() -> BTreeSet<String> {
     let mut keys = BTreeSet::new();
     for path in running_scenarios() {
@@ -62,7 +64,8 @@ fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
     assert!(kinds.is_empty(), "nothing shows that these bite: {kinds:?}");
 }
 
-/// When the group with the quorum disk is online after a move, without and with a fault.
+/// Returns the time at which the quorum disk's group is online after a move, without and with
+/// `fault`.
 fn move_of_the_quorum(fault: &str) -> [f64; 2] {
     let moves =
         "[[step]]\nat = \"20min\"\nmove_group = { group = \"cluster-group\", to = \"node-2\" }";
@@ -114,13 +117,13 @@ fn power_cut_sends_clients_to_their_second_server() {
     assert_eq!(figure(&calm, "client.server_switches"), 0.0);
     assert!(figure(&hit, "client.server_switches") >= 6.0, "all six desks");
     assert!(count(&hit, "fault.f.detect_time") >= 6);
-    // Three tries of 1.5 s.
+    // The client makes three attempts of 1.5 s each.
     assert!(figure(&hit, "lookup.time") >= 4.5, "{}", figure(&hit, "lookup.time"));
     assert!(figure(&calm, "lookup.time") < 0.5);
 }
 
-/// A registration on a slow disk: half a second later the lazy commit begins, which takes five more. Who
-/// claimed the name is gone by then, so nobody claims it again.
+/// A registration on a slow disk. The lazy commit starts half a second later and takes five
+/// seconds. By then the registrant is gone, so the name is not registered again.
 const UNFINISHED_COMMIT: &str = r#"
 title = "a commit under way"
 duration = "40min"
@@ -288,12 +291,12 @@ fn duplicate_makes_servers_answer_twice() {
     let (calm, hit) = without_and_with(SITES, fault);
     let answered = |result| figure(result, "wins.answered_yes");
     let more = answered(&hit) - answered(&calm);
-    // Three desks, two hours, a look-up a minute.
+    // Three clients make one lookup per minute for two hours.
     assert!((340.0..=440.0).contains(&more), "{} and {}", answered(&calm), answered(&hit));
     assert_eq!(figure(&hit, "lookup.failed"), 0.0);
 }
 
-/// A scavenging pass when the ghost's record is 1 h 44 min old, of the 2 h that it holds.
+/// A scavenging pass when the ghost's record is 1 h 44 min old, out of a lifetime of 2 h.
 const SCAVENGED: &str = r#"
 [[fault]]
 label = "end of ghost"
@@ -366,8 +369,8 @@ within = "2min"
     assert!(holds(&hit, "the claim is granted at once"), "a lazy commit keeps nobody waiting");
 }
 
-/// A full disk refuses what needs more room: rewriting what is there goes on. So it bites when the database
-/// has to grow, and for that many new names must come.
+/// A full disk rejects only writes that need more space; overwriting still works. The fault
+/// therefore takes effect only when the database must grow, which requires many new names.
 // rule: database/full-disk
 #[test]
 fn full_disk_stops_the_service_until_there_is_room() {

@@ -1,12 +1,13 @@
-//! Figures and verdicts of names that are no computer's, of goals after steps, and of what can never be
-//! judged: nothing counts as 0 that was not counted, and nothing passes that was not judged.
+//! Tests metrics and verdicts for non-computer names, for goals after steps, and for expectations
+//! that can never be evaluated. A value that was not counted must not appear as 0, and an
+//! unevaluated expectation must not pass.
 
 use crate::lab;
 use crate::lab::{count, figure, run, verdict};
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
-/// A desk looks for something of its domain; `{dc}` may bring a controller, `{name}` is asked for.
+/// A scenario in which a client looks up the domain name `{name}`. `{dc}` may add a controller.
 const DOMAIN: &str = r#"
 title = "a desk looks for its domain"
 duration = "1h"
@@ -50,7 +51,7 @@ fn a_domain_is_found_as_long_as_one_of_its_controllers_lives() {
         let crash = "[[fault]]\nlabel = \"gone\"\nat = \"30min\"\ncrash = \"dc\"\n";
         let gone = domain(name, CONTROLLER, crash);
         assert_eq!(verdict(&gone, "it is found"), Verdict::Fail, "{name}");
-        // The server does not know yet: its answers lead to a dead machine.
+        // The server has not noticed yet, so its responses point to a dead host.
         let stale = figure(&gone, "fault.gone.stale_answers");
         assert!(stale + figure(&gone, "fault.gone.failed_lookups") > 25.0, "{name}: {stale}");
     }
@@ -75,7 +76,7 @@ fn names_that_steps_and_mappings_bring_are_found_while_they_are_held() {
     }
 }
 
-/// What the loader says about a scenario that it takes.
+/// Returns the loader's warnings for a valid scenario.
 fn warnings(text: &str) -> String {
     let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
     plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"))
@@ -100,7 +101,7 @@ fn a_name_that_nobody_ever_holds_is_told_before_the_run() {
     let told = warnings(&asks("CORP#1C"));
     assert!(told.contains("ever holds") && told.contains("pdc"), "{told}");
     assert!(!told.contains("CORP#1E"), "elections are something else:\n{told}");
-    // Of a list of names that are like no other one note is enough, and a slip among them has its own.
+    // Names that resemble no known name share one warning, while a likely typo gets its own.
     let told = warnings(&asks("ARC1#20\", \"ARC2#20\", \"DEKS#20\", \"ARC3#20\", \"ARC4#20"));
     assert_eq!(told.matches("note: ").count(), 3, "{told}");
     assert!(told.contains("ever holds `ARC1#20` or `ARC2#20`"), "{told}");
@@ -117,7 +118,7 @@ fn a_name_that_nobody_ever_holds_is_told_before_the_run() {
     assert_eq!(warnings(&(asks("DEKS#20") + late)), "");
 }
 
-/// A measure, its limit, and what is said about it.
+/// Invalid metric limits, each with the expected diagnostic.
 const REFUSED: &[(&str, &str)] = &[
     ("name = \"lookup.tiem\", at_most = \"5s\"", "did you mean `lookup.time`?"),
     ("name = \"lookup.time\", at_most = 5", "write \"5s\""),
@@ -144,7 +145,8 @@ fn a_measure_that_is_none_or_never_recorded_is_a_mistake() {
     assert!(mistakes(&(text + part)).contains("a measure is of the whole run"));
 }
 
-/// What is added to a scenario of an hour, and what is said: nothing of it could ever happen, or be judged.
+/// Additions to a one-hour scenario that could never happen or be evaluated, each with the expected
+/// diagnostic.
 const NEVER: &[(&str, &str)] = &[
     (
         "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n[[expect]]\ngoal = \"back\"\n\
@@ -240,7 +242,8 @@ fn legends_count_the_values_and_not_the_points() {
 
 #[test]
 fn a_name_that_is_released_and_back_within_a_second_was_not_lost() {
-    // A clock that jumps releases the server's own name for a second, and a desk's for twelve hours.
+    // A clock jump releases the server's own name for a second, and a client's name for twelve
+    // hours.
     let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
     assert_eq!(figure(&result, "loss.lost_registrations"), 1.0);
 }

@@ -1,12 +1,13 @@
-//! What a command may write: no file that it uses for something else as well, however it is named, and none
-//! that winstorm did not write. And what it prints never holds a control character from elsewhere.
+//! Checks that a command never overwrites a file that it also uses for another purpose, under any
+//! name, or a file that winstorm did not write. Also checks that its output never contains control
+//! characters from its input.
 
 use crate::loopback_support::{Folder, Server, address, expect_exit, program};
 use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-/// Runs the program to its end; what it said must hold `says`.
+/// Runs the program and asserts that it exits with `code` and that its output contains `says`.
 fn refused(code: i32, arguments: &[&str], says: &str) {
     let arguments: Vec<String> = arguments.iter().map(ToString::to_string).collect();
     let said = expect_exit(code, &arguments);
@@ -49,7 +50,7 @@ fn one_file_is_not_two_however_it_is_named() {
         refused(2, &["replay", &text(&store), "--store", other], "are the same file");
     }
     assert!(fs::read(&store).expect("still there") == before, "the database is as it was");
-    // Where nothing is yet, names are compared.
+    // For files that do not exist yet, the paths are compared.
     let new = here.join("new");
     let said =
         expect_exit(2, &Server::arguments(own, &new, &["--record", &text(&around.join("new"))]));
@@ -92,7 +93,7 @@ fn a_backup_replaces_only_a_backup_of_the_same_server() {
     let other = folder.path().join("other.db");
     let said = expect_exit(2, &Server::arguments(stranger, &other, &options));
     assert!(said.contains(&format!("a backup of the WINS server {own}")), "{said}");
-    // Named the wrong way round, the copy would take the place of the original.
+    // With the arguments swapped, the backup would replace the original.
     let before = fs::read(folder.store()).expect("a database");
     let swapped = Server::arguments(own, &copy, &["--backup", &text(&folder.store())]);
     let said = expect_exit(2, &swapped);
@@ -130,7 +131,7 @@ fn what_the_scenario_is_read_from_is_not_replaced() {
         .expect("written");
     let (scenario, shown) = (text(&scenario), text(&out));
     refused(0, &["run", &scenario, "--out", &shown], "registry/");
-    // The registry that came out is what the next run begins with.
+    // Use the exported registry as the input of the next run.
     let exported = out.join("registry/wins.reg");
     let before = fs::read(&exported).expect("exported");
     let host = "host.wins = { on = \"a\", wins = true, registry = \"out/registry/wins.reg\" }\n";

@@ -1,5 +1,5 @@
-//! Every format of `import`, on the made-up files of `tests/exports`: what is read, what is remarked, and
-//! that no encoding, cut or strange line changes that in silence.
+//! Tests every `import` format on the synthetic files in `tests/exports`: what is read, what causes
+//! warnings, and that no encoding, truncation or unknown line changes the result silently.
 
 use crate::cli::expect_code;
 use std::net::Ipv4Addr;
@@ -21,7 +21,7 @@ pub const FACTORY: [&str; 4] = [
     "docs/retire/zone.txt",
 ];
 
-/// Name and text of every sample.
+/// Returns the name and text of every sample.
 pub fn samples() -> Vec<(String, String)> {
     let folder = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/exports"));
     let named = |file: std::fs::DirEntry| {
@@ -36,7 +36,7 @@ fn text_of(name: &str) -> String {
     samples().into_iter().find(|sample| sample.0 == name).unwrap().1
 }
 
-/// Under a name that says nothing.
+/// Reads `text` under a file name that does not reveal its format.
 fn of(text: &str) -> Export {
     read("file", text.as_bytes()).unwrap()
 }
@@ -202,7 +202,7 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
     assert_eq!(remarked(&read("file", &bytes[..41_000]).unwrap(), Warning), [0]);
 }
 
-/// A TDB file of one chain with one record, which lies at 176.
+/// Builds a TDB file with one chain of one record, located at offset 176.
 pub fn tdb(next: u32, key: &[u8], value: &[u8]) -> Vec<u8> {
     let mut bytes = b"TDB file\n".to_vec();
     bytes.resize(172, 0);
@@ -385,7 +385,8 @@ fn a_strange_line_is_told_wherever_it_stands() {
     for (name, text) in samples() {
         let whole = of(&text);
         assert_eq!(remarked(&whole, NotUnderstood), [0; 0], "{name}");
-        // Between the lines of one entry it spoils that entry, and text between tags is valid XML.
+        // Skip positions within an entry, where the line would corrupt that entry, and between
+        // tags, where text is valid XML.
         let lines: Vec<&str> = text.lines().collect();
         for at in (0..lines.len()).filter(|&at| !lines[at].starts_with([' ', '<'])) {
             let text = [&lines[..at], &["what \x1b[2J is this"], &lines[at..], &[""]].concat();
@@ -436,7 +437,8 @@ fn what_cannot_be_read_gets_advice() {
     }
 }
 
-/// The path of the checked scenario that `import` writes, and the folder that it lasts as long as.
+/// Runs `import` and checks the scenario. Returns the temporary directory that holds the scenario,
+/// and the scenario's path.
 pub fn imported(arguments: &[&str]) -> (tempfile::TempDir, String) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("ours.toml").to_str().unwrap().to_string();

@@ -1,10 +1,12 @@
-//! A fuzzer of our own: a corpus of golden bytes and made-up conversations, mutated, on the targets of
-//! `fuzzing`. Inputs that reach something new join the corpus.
+//! A built-in fuzzer that mutates a corpus of golden bytes and synthetic conversations, and runs
+//! them on the targets in `fuzzing`. Inputs that reach a new feature join the corpus.
 //!
-//! `cargo test --test suite fuzz::` runs each target briefly, the same way each time.
-//! `WINSTORM_FUZZ_SECONDS=120` runs them that long in all, `WINSTORM_FUZZ_SEED=7` takes other mutations; the
-//! seed is printed. An input that fails is made as small as it goes, written to a file, and a line says how
-//! to run that file again. Inputs that once failed stay in `fuzzing/failures`, as TARGET-NAME.hex.
+//! `cargo test --test suite fuzz::` runs each target briefly and deterministically.
+//! `WINSTORM_FUZZ_SECONDS=120` sets the total run time, and `WINSTORM_FUZZ_SEED=7` selects other
+//! mutations; the seed is printed.
+//!
+//! A failing input is shrunk and written to a file, and the command to rerun it is printed. Past
+//! failures are kept in `fuzzing/failures` as TARGET-NAME.hex.
 
 #![allow(
     clippy::disallowed_types,
@@ -22,19 +24,19 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 use winstorm_base::{Stream, Streams};
 
-/// Inputs of a target when no time is given: about a second each in a debug build.
+/// Number of inputs per target when no time is given; about a second each in a debug build.
 const BRIEF: u32 = 4_000;
 const BRIEF_SCRIPTS: u32 = 150;
-/// Inputs kept; further ones replace old ones at random.
+/// Maximum corpus size. Further inputs replace old ones at random.
 const CORPUS_MAX: usize = 4_000;
-/// Attempts to make a failing input smaller.
+/// Maximum number of attempts to shrink a failing input.
 const SHRINK_MAX: u32 = 3_000;
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
-/// Runs one input. `Err` holds what went wrong.
+/// Runs one input. Returns the panic message if the target fails.
 fn attempt(target: &Target, input: &[u8], features: &mut Features) -> Result<(), String> {
     let run = catch_unwind(AssertUnwindSafe(|| (target.run)(input, features)));
     run.map_err(|panic| {
@@ -43,7 +45,7 @@ fn attempt(target: &Target, input: &[u8], features: &mut Features) -> Result<(),
     })
 }
 
-/// How long to go on.
+/// The limit of a fuzzing run.
 enum Budget {
     Inputs(u32),
     Until(Instant),
@@ -58,7 +60,7 @@ impl Budget {
     }
 }
 
-/// Fuzzes a target. Returns how many inputs ran, how many were kept, and the first that failed.
+/// Fuzzes a target. Returns the number of inputs run, the number kept, and the first failing input.
 fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<u8>>) {
     let mut chance = Streams::new(seed).stream(&format!("fuzz/{}", target.name));
     let mut corpus: Vec<Vec<u8>> = Vec::new();
@@ -76,7 +78,8 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
     while !budget.is_spent(inputs) {
         inputs += 1;
         let pick = |chance: &mut Stream| {
-            // Half of the time one of the latest: what it opened may lead further.
+            // Pick a recent input half of the time, because newly reached features may lead to
+            // more.
             let all = corpus.len() as u64;
             let from = if chance.below(2) == 0 { all.saturating_sub(30) } else { 0 };
             chance.between(from, all - 1) as usize
@@ -98,7 +101,7 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
     (inputs, corpus.len(), None)
 }
 
-/// Takes parts out of a failing input, and makes bytes zero, as long as it fails.
+/// Removes parts of a failing input and zeroes bytes for as long as it still fails.
 fn shrink(target: &Target, mut input: Vec<u8>) -> Vec<u8> {
     let mut attempts = 0;
     let mut still_fails = |input: &[u8]| {
@@ -143,16 +146,16 @@ fn shrink(target: &Target, mut input: Vec<u8>) -> Vec<u8> {
     }
 }
 
-/// Where failing inputs are written.
+/// Returns the directory to which failing inputs are written.
 fn failures() -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("fuzz-failures")
 }
 
-/// Panics are expected while a failing input is made smaller: nobody wants to read them all.
+/// Runs `work` with panic messages suppressed, because shrinking causes many expected panics.
 fn quietly<T>(work: impl FnOnce() -> T) -> T {
     thread_local! { static QUIET: Cell<bool> = const { Cell::new(false) } }
     static HOOK: Once = Once::new();
-    // The hook is the whole program's; the other tests want to be heard.
+    // The hook is global, so panics in other tests must still be printed.
     HOOK.call_once(|| {
         let usual = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
@@ -167,7 +170,7 @@ fn quietly<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Makes a failing input small, writes it down and says how to run it again.
+/// Shrinks a failing input, saves it, and returns instructions for rerunning it.
 fn report(target: &Target, input: Vec<u8>) -> String {
     let whole = input.len();
     let small = quietly(|| shrink(target, input));
@@ -193,7 +196,7 @@ fn nothing_breaks_what_must_hold() {
     let seconds = number("WINSTORM_FUZZ_SECONDS");
     println!("fuzzing with seed {seed}");
     let mut failed = Vec::new();
-    // The server deserves more of the time than a decoder.
+    // Give the server more of the time than a decoder.
     let weight = |target: &Target| if target.script { 7 } else { 1 };
     let all: u32 = TARGETS.iter().map(weight).sum();
     for target in &TARGETS {
@@ -210,7 +213,7 @@ fn nothing_breaks_what_must_hold() {
     assert!(failed.is_empty(), "seed {seed}\n{}", failed.join("\n"));
 }
 
-/// The target that a file's name begins with.
+/// Returns the target whose name is the prefix of the file name.
 fn target_of(path: &Path) -> Target {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut matching = TARGETS.iter().filter(|t| name.starts_with(&format!("{}-", t.name)));
@@ -242,20 +245,20 @@ fn once_more() {
     }
 }
 
-/// What the fuzzer finds and how small it makes it: two mistakes planted in a decoder of lists.
+/// Checks that the fuzzer finds and shrinks two bugs injected into a list decoder.
 #[test]
 fn planted_mistakes_are_found_and_made_small() {
     fn panics(data: &[u8], features: &mut Features) {
         features.reach(1, u64::from(data.first() == Some(&0x12)));
         features.size(2, data.len());
-        // A length field believed without a look.
+        // Injected bug: an unchecked length field.
         if data.len() > 12 && data[0] == 0x12 && data[11] > 1 {
             let len = usize::from(data[11]) * 16;
             assert!(data.len() >= len, "index out of bounds: {len}");
         }
     }
     fn grows(data: &[u8], features: &mut Features) {
-        // A queue without an end.
+        // Injected bug: an unbounded queue.
         let queued = data.iter().filter(|&&byte| byte == 0x43).count();
         features.size(1, queued);
         assert!(queued < 40, "{queued} queued");

@@ -1,4 +1,5 @@
-//! The answer to "what breaks?": who cannot reach what, since when, how long it takes, and in which order.
+//! Tests the impact report ("what breaks?"): which hosts cannot reach which names, since when, for
+//! how long, and in which order they are listed.
 
 use crate::lab::{figure, run, shipped_scenarios};
 use std::path::Path;
@@ -10,7 +11,8 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::impact::ImpactKind::*;
 
-/// One name for each thing that can come of stopping WINS, and `files`, which is well.
+/// A scenario with one name for each possible consequence of stopping WINS, plus `files`, which is
+/// unaffected.
 const OFFICE: &str = "title = 'office'
 duration = '1h'
 impact = { since = '20min', caveats = ['all is guessed'] }
@@ -114,7 +116,7 @@ fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_
     assert_eq!([impact(OFFICE).caveats.len(), late.caveats.len()], [1, 2]);
 }
 
-/// What comes of these steps for four desks that ask for `name` every minute.
+/// Returns the impact of the steps in `more` on four clients that look up `name` every minute.
 fn desks(name: &str, more: &str) -> Vec<(winstorm_scenario::metrics::impact::ImpactKind, u64)> {
     let network = OFFICE
         .split("workload")
@@ -222,7 +224,7 @@ fn every_way_of_every_plan_and_story_ends_as_it_says_and_not_all_alike() {
             result.impact.map(|it| (it.cut_off, it.slowed))
         }));
         outcomes.dedup();
-        // That its cure changes nothing is the point of this one.
+        // The point of this scenario is that its fix changes nothing.
         assert_eq!(outcomes.len() == 1, path.ends_with("busy-but-not-needed.toml"), "{path:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! `winstorm import`: what the scenario says, and what comes of it when it runs.
+//! Tests `winstorm import`: the contents of the generated scenario, and the results of running it.
 
 mod any_sources;
 mod command;
@@ -19,7 +19,7 @@ use winstorm_scenario::load;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::World;
 
-/// By name: whether it is static, and its addresses.
+/// Maps each name to whether it is static, and its addresses.
 type Held = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
 
 const DHCP: &str = "option netbios-name-servers 10.1.0.2, 10.1.0.3; default-lease-time 691200;
@@ -30,7 +30,7 @@ fn file(name: &str, text: &str) -> Export {
     formats::read(name, text.as_bytes()).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
 
-/// WINSDMP's list of records that are written `OWNER NAME SUFFIX ADDRESS`.
+/// Builds a WINSDMP export from records written as `OWNER NAME SUFFIX ADDRESS`.
 fn dump(name: &str, records: &str) -> Export {
     let line = |(version, record): (u32, &str)| {
         let [owner, name, suffix, address] = Vec::from_iter(record.split_whitespace())[..] else {
@@ -66,7 +66,7 @@ fn scenario(exports: &[Export]) -> String {
     ImportedScenario::of(exports, &[]).toml
 }
 
-/// Without the breaks in comments.
+/// Removes the line wrapping from comments.
 fn flowing(text: &str) -> String {
     Vec::from_iter(text.split_whitespace().filter(|word| *word != "#")).join(" ")
 }
@@ -78,7 +78,7 @@ fn says(text: &str, parts: &[&str]) {
     });
 }
 
-/// What each server holds when the plans begin.
+/// Returns each server's records at the time the plans begin.
 fn databases(text: &str) -> BTreeMap<Ipv4Addr, Held> {
     let (plan, mut all) = (lab::plan(text), BTreeMap::new());
     let mut look = |world: &World| {

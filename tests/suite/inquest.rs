@@ -1,4 +1,4 @@
-//! `why`, `diff` and `when`, on failures whose causes are known because they were staged.
+//! Tests `why`, `diff` and `when` on deliberately constructed failures with known causes.
 
 use crate::cli::{expect_code, stderr, stdout};
 use crate::lab;
@@ -6,7 +6,7 @@ use serde_json::Value;
 use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_explore::{RunOptions, TraceLine};
 
-/// A desk that needs its one server, and a printer that nobody needs.
+/// A scenario with a client that depends on its only server, and a printer that nothing depends on.
 const OFFICE: &str = r#"
 title = "office"
 duration = "20min"
@@ -25,7 +25,8 @@ const OUTAGE: &str = r#"fault = [
 ]"#;
 const BY_LOT: &str = r#"fault = [{ at = "7min", lasts = "8min", power_cut = "one of *in*" }]"#;
 
-/// Runs a command on the office with these further lines; gives all that it said.
+/// Runs a command on the office scenario with the lines in `more` appended, and returns all its
+/// output.
 fn ask(code: i32, command: &[&str], more: &[&str]) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("office.toml");

@@ -1,10 +1,12 @@
-//! Reproduced failures, `scenarios/kb`: each file shows the documented symptom and its cure side by side,
-//! and would notice if either were missing.
+//! Tests the reproduced failures in `scenarios/kb`. Each file shows a documented symptom and its
+//! fix side by side, and must detect the absence of either.
 //!
-//! A file passes as it stands: `scenarios.rs` sees to that. Here its `cure` is applied to the affected side
-//! and its `harm` to the other: each must make expectations fail, and not the same ones. The index
-//! `scenarios/kb/README.md` is written from the files:
-//! `WINSTORM_REFRESH_KB=1 cargo test --test suite kb::`.
+//! `scenarios.rs` checks that each file passes unmodified. Here, a file's `cure` is applied to the
+//! affected side and its `harm` to the other side; each must make expectations fail, and not the
+//! same ones.
+//!
+//! The index `scenarios/kb/README.md` is generated from the files: `WINSTORM_REFRESH_KB=1 cargo
+//! test --test suite kb::`.
 
 use crate::lab::digests::on_two_threads;
 use crate::scenarios::is_left_out;
@@ -18,7 +20,7 @@ use winstorm_scenario::{KbPlan, load_file};
 const FOLDER: &str = "scenarios/kb";
 const INDEX: &str = "scenarios/kb/README.md";
 const REFRESH: &str = "WINSTORM_REFRESH_KB";
-/// Events one run may take: each of these files is to be run in a moment.
+/// Maximum number of events per run, so that every file runs quickly.
 const EVENTS_MAX: u64 = 400_000;
 
 const HEADER: &str = "# Reproduced failures
@@ -57,7 +59,8 @@ fn kb_of(path: &Path) -> Result<KbPlan, String> {
     plan.kb.ok_or_else(|| format!("{} has no [kb] table", path.display()))
 }
 
-/// Runs a file with these overrides: the names of expectations that fail, and what is wrong otherwise.
+/// Runs a file with `overrides`. Returns the names of the failing expectations, or a description of
+/// any other problem.
 fn failing(path: &Path, overrides: &[String]) -> Result<BTreeSet<String>, String> {
     let name = path.display().to_string();
     let plan = load_file(&winstorm::plugins(), path, overrides)
@@ -70,7 +73,7 @@ fn failing(path: &Path, overrides: &[String]) -> Result<BTreeSet<String>, String
     Ok(failed.map(|e| e.name).collect())
 }
 
-/// What is wrong with a file, in words.
+/// Returns a description of each problem with a file.
 fn examine(path: &Path) -> Vec<String> {
     let name = path.display().to_string();
     let kb = match kb_of(path) {

@@ -105,7 +105,7 @@ fn a_word_leads_to_a_key_of_the_table_in_which_it_stands() {
     }
 }
 
-/// Every table below a kind.
+/// Collects every table nested in `kind`.
 fn tables(kind: &Kind, found: &mut Vec<&'static Spec>) {
     match kind {
         Kind::Table(spec) if !found.iter().any(|s| std::ptr::eq(*s, *spec)) => {
@@ -168,7 +168,7 @@ fn each_measure_is_there_once_and_found_by_its_own_name() {
     names.dedup();
     assert_eq!(names.len(), count, "two measures share a name");
     for definition in catalogue.metrics() {
-        // The only cluster of a scenario is not named: a name behind `cluster` is a group's then.
+        // A scenario's only cluster is unnamed, so a name after `cluster` is then a group's.
         let open = definition.name.split('.').filter(|word| *word == word.to_uppercase());
         let parts: Vec<&str> =
             open.map(|word| if word.ends_with('?') { "" } else { "x-1" }).collect();

@@ -1,8 +1,9 @@
-//! The server as people run it: the program itself, real datagrams and connections on loopback.
+//! End-to-end tests of the server binary, with real datagrams and connections on the loopback
+//! interface.
 //!
-//! Every test has loopback addresses of its own and ports above 1023, so that no privilege is needed and
-//! tests do not meet, not even those of another run on the same machine. Waits end when what is waited for
-//! has happened; none is judged by its length.
+//! Each test has its own loopback addresses and uses ports above 1023, so no privileges are needed
+//! and tests do not collide, even across concurrent runs. Every wait ends on a condition; no test
+//! depends on how long it takes.
 
 use crate::lab::{ONE_SERVER, plan};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit, program, wait_for};
@@ -14,10 +15,10 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_sim::net::{Capture, Frame};
 use winstorm_wire::name_service::{Opcode, Rcode, peek};
 
-/// The answer to a claim on a name that is in use.
+/// The response to a registration of a name that is in use.
 const REFUSED: (Opcode, Rcode) = (Opcode::Registration, Rcode::Active);
 
-/// What an answer says; `None` for a request.
+/// Returns the opcode and response code of a response, or `None` for a request.
 fn gist(bytes: &[u8]) -> Option<(Opcode, Rcode)> {
     let (_, flags) = peek(bytes)?;
     flags.is_response().then(|| (flags.opcode(), flags.rcode()))
@@ -206,24 +207,24 @@ fn peers_that_lie_or_stall_are_dropped_and_the_server_goes_on() {
     let folder = Folder::new();
     let server = Server::start(address(21), &folder, &[]);
     let connect = || TcpStream::connect(server.replication()).expect("a connection");
-    // A message of four gigabytes, and one too short for its header.
+    // Declare a message of four gigabytes, and one too short for its header.
     for length in [u32::MAX, 3] {
         let mut liar = connect();
         liar.write_all(&length.to_be_bytes()).expect("sent");
         liar.write_all(&[7; 64]).expect("sent");
         assert_eq!(liar.read(&mut [0; 16]).unwrap_or(0), 0, "length {length}: closed");
     }
-    // Rubbish of the right length.
+    // Send garbage of the declared length.
     let mut rubbish = connect();
     rubbish.write_all(&[0, 0, 0, 40]).expect("sent");
     rubbish.write_all(&[0xA5; 40]).expect("sent");
-    // Half a message, and then silence or the end.
+    // Send half a message, then stall or disconnect.
     let mut half = connect();
     half.write_all(&[0, 0, 0, 40, 1, 2, 3]).expect("sent");
     let mut ended = connect();
     ended.write_all(&[0, 0]).expect("sent");
     ended.shutdown(Shutdown::Both).expect("ended");
-    // More connections than one peer gets.
+    // Exceed the per-peer connection limit.
     let many: Vec<_> = (0..80).map(|_| connect()).collect();
     let client = Client::new(address(22), &server);
     assert_eq!(client.register("CALM", 0x20), Rcode::Ok);
@@ -261,14 +262,14 @@ fn two_servers_replicate() {
     let second_server = Server::start_with(b, &folders[1], &verbose);
     let client = Client::new(address(26), &first_server);
     assert_eq!(client.register("TRAVELLER", 0x20), Rcode::Ok);
-    // Partners hear of it after twenty changes, the least this version can be set to.
+    // Partners are notified after twenty changes, the minimum for this version.
     for n in 0..25 {
         assert_eq!(client.register(&format!("HOST-{n}"), 0x20), Rcode::Ok);
     }
     let elsewhere = Client::new(address(26), &second_server);
     let arrived = || elsewhere.query("TRAVELLER", 0x20) == Some(vec![client.address()]);
     wait_for("the record at the partner", arrived);
-    // Also one that only replaces another, and enters no new state.
+    // A replica that replaces another without changing state is logged too.
     let told = |line: &String| line.contains("replica stored") && line.contains("TRAVELLER");
     wait_for("a line about the replica", || second_server.log().iter().any(told));
 }
@@ -293,7 +294,7 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
     let arrived = || elsewhere.query("FILES-8", 0x20).is_some();
     wait_for("the record at the partner", arrived);
     first.stop("TERM");
-    // The same server without its database, with another name and static mappings.
+    // Restart the server without its database, under another name and with static mappings.
     let statics = folders[2].path().join("lmhosts");
     let mapping = |n: u8| format!("192.0.2.{n} FIXED-{n}\n");
     fs::write(&statics, (1..5).map(mapping).collect::<String>()).expect("written");
@@ -309,7 +310,7 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
         let known = || elsewhere.query(name, 0x20).is_some();
         wait_for("what was entered at the start, at the partner", known);
     }
-    // A server that counts from one again would register names that no partner asks for.
+    // If the server restarted its version counter at one, no partner would pull its new names.
     assert_eq!(client.register("LATER", 0x20), Rcode::Ok);
     let known = || elsewhere.query("LATER", 0x20) == Some(vec![client.address()]);
     wait_for("a later record at the partner", known);
@@ -365,14 +366,14 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
     assert_eq!(output.status.code(), Some(0), "{said}{}", String::from_utf8_lossy(&output.stderr));
     assert!(said.contains("the same answers and the same database"), "{said}");
     assert_eq!(fs::read(&again).expect("replayed"), fs::read(folder.store()).expect("recorded"));
-    // What it came to is said even if the database cannot be kept.
+    // The verdict is printed even if the database cannot be saved.
     let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
     let said = expect_exit(4, &["replay", &shown, "--store", &nowhere].map(String::from));
     assert!(said.contains("the same answers") && said.contains(&nowhere), "{said}");
     planted_changes_are_noticed(&folder, &fs::read(&recording).expect("the recording"));
 }
 
-/// Changes one byte here and there.
+/// Checks that single-byte changes throughout a recording are detected.
 fn planted_changes_are_noticed(folder: &Folder, recording: &[u8]) {
     let path = folder.path().join("changed");
     let shown = path.display().to_string();
@@ -384,7 +385,7 @@ fn planted_changes_are_noticed(folder: &Folder, recording: &[u8]) {
         let output = program(&["replay", &shown]).output().expect("it starts");
         assert!(!output.status.success(), "byte {at} of {} went unnoticed", recording.len());
     }
-    // One of another version of the program is said to be; one of another format is refused.
+    // A recording from another program version is reported as such; another format is rejected.
     let version =
         recording.windows(11).position(|it| it == br#""program":""#).expect("a header") + 11;
     for (at, said) in
@@ -394,7 +395,7 @@ fn planted_changes_are_noticed(folder: &Folder, recording: &[u8]) {
         let output = program(&["replay", &shown]).output().expect("it starts");
         assert!(String::from_utf8_lossy(&output.stderr).contains(said), "{output:?}");
     }
-    // What is cut off ends early, and that is said.
+    // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
     let output = program(&["replay", &shown]).output().expect("it starts");
     assert!(String::from_utf8_lossy(&output.stdout).contains("has no end"));
@@ -411,7 +412,7 @@ fn a_damaged_store_is_left_alone_and_can_be_salvaged() {
     }
     assert_eq!(server.stop("TERM"), Some(0));
     let mut bytes = fs::read(folder.store()).expect("the store");
-    // Somewhere in a record of the tree.
+    // Corrupt a byte within a record in the B-tree.
     let at = bytes.windows(6).position(|window| window == b"HOST-7").expect("a record") + 30;
     bytes[at] ^= 0xFF;
     fs::write(folder.store(), &bytes).expect("damaged");

@@ -1,4 +1,5 @@
-//! Servers to be started and stopped, clients that ask them, addresses nobody else has.
+//! Support for the loopback tests: servers that can be started and stopped, clients, and unique
+//! addresses.
 
 use serde_json::Value;
 use std::cell::Cell;
@@ -13,29 +14,30 @@ use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, compose};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Names and replication are served here, on addresses nobody else has.
+/// The name service port. Tests avoid collisions by using unique addresses.
 const NAME_PORT: u16 = 21_137;
 const REPLICATION_PORT: u16 = 21_042;
-/// Looks until something has happened, ten milliseconds apart: a minute on a busy machine.
+/// Maximum number of polls while waiting. At ten milliseconds each, this allows a minute on a busy
+/// machine.
 const LOOKS_MAX: u32 = 6000;
 const LOOK: Duration = Duration::from_millis(10);
-/// A client repeats a request this often, a second apart.
+/// Maximum number of times that a client sends a request, a second apart.
 const TRIES: u32 = 20;
 
-/// A loopback address of this run.
+/// Returns a loopback address that is specific to this test process.
 pub fn address(n: u8) -> Ipv4Addr {
     let run = std::process::id();
     Ipv4Addr::new(127, 20 + (run / 250 % 200) as u8, 1 + (run % 250) as u8, n)
 }
 
-/// The program.
+/// Returns a command that runs the winstorm binary.
 pub fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     command.args(arguments).stdin(Stdio::null());
     command
 }
 
-/// Runs the program to its end and returns what it said.
+/// Runs the program, asserts its exit code and returns its output.
 pub fn expect_exit(code: i32, arguments: &[String]) -> String {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let output = program(&arguments).output().expect("the program starts");
@@ -46,7 +48,7 @@ pub fn expect_exit(code: i32, arguments: &[String]) -> String {
     said
 }
 
-/// Waits until something has happened.
+/// Polls until `happened` returns `true`. Panics on timeout.
 pub fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
     for _ in 0..LOOKS_MAX {
         if happened() {
@@ -57,7 +59,7 @@ pub fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
     panic!("waited in vain for {what}");
 }
 
-/// A folder for one store.
+/// A temporary directory for one store.
 pub struct Folder {
     folder: tempfile::TempDir,
     store: PathBuf,
@@ -78,7 +80,7 @@ impl Folder {
     pub fn store(&self) -> PathBuf {
         self.store.clone()
     }
-    /// A program that does this.
+    /// Writes an executable shell script with the body `text` and returns its path.
     pub fn script(&self, text: &str) -> String {
         use std::os::unix::fs::PermissionsExt;
         let path = self.path().join("script.sh");
@@ -113,7 +115,7 @@ impl Server {
         Server::start_with(address, folder, &options)
     }
 
-    /// Starts a server and waits until it serves.
+    /// Starts a server and waits until it is serving.
     pub fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
         let mut server = Server::spawn(address, folder, &options);
@@ -121,7 +123,7 @@ impl Server {
         server
     }
 
-    /// Starts a server and does not wait.
+    /// Starts a server without waiting for it.
     pub fn spawn(address: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
         let arguments = Server::arguments(address, &folder.store(), options);
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
@@ -142,7 +144,7 @@ impl Server {
         Server { address, child, log }
     }
 
-    /// Waits until its log has these words.
+    /// Waits until the server's log contains `words`.
     pub fn says(&mut self, words: &str) {
         wait_for(words, || {
             let ended = self.child.try_wait().expect("a child").is_some();
@@ -169,7 +171,7 @@ impl Server {
         assert!(killed.success());
     }
 
-    /// Ends it with a signal; its exit code, if it had the chance to give one.
+    /// Stops the server with `signal`. Returns its exit code, or `None` if the signal killed it.
     pub fn stop(mut self, signal: &str) -> Option<i32> {
         self.signal(signal);
         let code = self.child.wait().expect("a child").code();
@@ -177,7 +179,8 @@ impl Server {
         code
     }
 
-    /// The counters it shows when asked (the log must be JSON), or an object without any.
+    /// Requests the server's counters and returns them, or an empty object. The log format must be
+    /// JSON.
     pub fn counters(&self) -> Value {
         let shown = |log: &[String]| log.iter().filter(|line| line.contains("uptime_s")).count();
         let before = shown(&self.log());
@@ -217,7 +220,7 @@ impl Client {
         Client::bound(SocketAddrV4::new(address, 0), server)
     }
 
-    /// A client that can be challenged.
+    /// Creates a client that listens on the name service port, so that it can be challenged.
     pub fn at_name_port(address: Ipv4Addr, server: &Server) -> Client {
         Client::bound(SocketAddrV4::new(address, NAME_PORT), server)
     }
@@ -236,7 +239,7 @@ impl Client {
     }
 
     pub fn send(&self, bytes: &[u8]) {
-        // A full buffer is the sender's problem.
+        // Ignore errors: a full send buffer only drops the datagram.
         let _ = self.socket.send_to(bytes, self.server);
     }
 
@@ -245,7 +248,7 @@ impl Client {
         self.id.get()
     }
 
-    /// Asks until an answer with this id comes; WACKs are waited out.
+    /// Repeats `request` until a response with this `id` arrives, waiting out any WACKs.
     fn ask<T>(&self, id: u16, request: &[u8], read: impl Fn(&NamePacket<'_>) -> T) -> T {
         let mut buffer = [0; 2048];
         for _ in 0..TRIES {
@@ -290,7 +293,7 @@ impl Client {
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
-    /// The very first datagram that a registration brings, be it a WACK.
+    /// Sends a registration and returns the first datagram received, even if it is a WACK.
     pub fn first_answer(&self, base: &str, suffix: u8) -> Vec<u8> {
         self.send(&self.claim(base, suffix, compose::registration).1);
         let mut buffer = [0; 2048];
@@ -308,7 +311,8 @@ impl Client {
         self.ask(id, &request, |packet| packet.flags.rcode())
     }
 
-    /// Registers a name that `holder` holds, who is challenged and says so, or says no.
+    /// Registers a name that `holder` has registered. The holder answers the challenge positively
+    /// if `holds` is set, and negatively otherwise.
     pub fn register_against(&self, base: &str, suffix: u8, holder: &Client, holds: bool) -> Rcode {
         let (id, request) = self.claim(base, suffix, compose::registration);
         self.send(&request);
@@ -353,7 +357,7 @@ impl Client {
         }
     }
 
-    /// The addresses of a name.
+    /// Returns the addresses that a name resolves to.
     pub fn query(&self, base: &str, suffix: u8) -> Option<Vec<Ipv4Addr>> {
         let (name, scope, id) = (name(base, suffix), ScopeId::none(), self.new_id());
         let mut request = Vec::new();
@@ -364,7 +368,7 @@ impl Client {
         })
     }
 
-    /// The names of the server's host, as `NAME<XX>`.
+    /// Returns the names of the server's host, formatted as `NAME<XX>`.
     pub fn node_status(&self) -> Vec<String> {
         let (id, mut request) = (self.new_id(), Vec::new());
         let (any, scope) = (NetbiosName::ANY, ScopeId::none());

@@ -1,5 +1,5 @@
-//! `rules_hold`: which rules it judges and when, and what they excuse. That each catches its mistake is shown
-//! in `planted.rs`.
+//! Tests `rules_hold`: which invariants it checks and when, and which exceptions they allow. The
+//! injected-bug tests show that each invariant catches its bug.
 
 use crate::lab::run;
 use winstorm_scenario::load;
@@ -13,13 +13,13 @@ fn office(story: &str, expected: &str) -> String {
     )
 }
 
-/// The rule that is broken first, and how.
+/// Returns the first violated invariant and a description of the violation.
 fn broken(story: &str, expected: &str) -> Option<String> {
     let breach = run(&office(story, expected)).first_failure()?.breach.clone()?;
     Some(format!("{}: {}", breach.rule.unwrap_or_default(), breach.what))
 }
 
-/// Two B-nodes want one name, and the first keeps quiet.
+/// Two B nodes want the same name, and the first does not defend it.
 const QUIET: &str = "
 host.first = { on = 'lan', nbt = { planted = ['no-defence'] } }
 host.second = { on = 'lan', nbt = {} }

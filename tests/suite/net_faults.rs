@@ -1,4 +1,5 @@
-//! Every fault on packets bites, and bites only what and when it should.
+//! Checks that every packet fault takes effect, and only on the intended packets at the intended
+//! time.
 
 use crate::net_support::{TwoSites, at_ms, ms};
 use winstorm_base::{Odds, SimTime};
@@ -14,7 +15,7 @@ fn wan() -> MediumConfig {
     MediumConfig::fixed(ms(20))
 }
 
-/// Runs the hundred datagrams with one rule alive from 20 to 70 ms.
+/// Sends the hundred datagrams with one rule active from 20 to 70 ms.
 fn with_rule(effect: RuleEffect) -> (TwoSites, RuleId) {
     let mut net = TwoSites::new(1, wan());
     let (begin, end) = (at_ms(20), at_ms(70));
@@ -61,7 +62,7 @@ fn loss_on_a_subnet_and_on_everything() {
     let (net, rule) = impair(RuleScope::Subnet(north()), Impairment::Loss(ALWAYS));
     assert_eq!((acted(&net, rule), net.lab.count(net.hosts[3])), (50, 50));
     let (net, rule) = impair(RuleScope::Everything, Impairment::Loss(ALWAYS));
-    // Twenty packets were already past the first subnet, but not past the link.
+    // Twenty packets had already left the first subnet but were still on the link.
     assert!(acted(&net, rule) > 50);
     assert_eq!(net.lab.count(net.hosts[3]) as u64, 100 - acted(&net, rule));
 }
@@ -169,7 +170,7 @@ fn a_link_that_goes_down_loses_what_is_on_it() {
     net.hundred();
     net.lab.run();
     let lost: Vec<u32> = (0..100).filter(|n| !net.lab.numbers(net.hosts[3]).contains(n)).collect();
-    // 20 ms on the link before it broke; then ten that find no route.
+    // The link loses the 20 ms of traffic in flight, and ten more packets find no route.
     assert_eq!(lost, (30..60).collect::<Vec<_>>());
     assert_eq!(net.forward().dropped(DropCause::MediumDown), 20);
     assert_eq!(net.dropped(DropCause::NoRoute), 10);
@@ -243,7 +244,8 @@ fn a_range_of_delays_reorders_and_jitter_does_not() {
 
 #[test]
 fn a_slow_link_queues_and_drops_the_tail() {
-    // 78 bytes on the wire take 10 ms at 62,400 bit/s; ten fit the queue, and one comes each ms.
+    // A 78-byte frame takes 10 ms at 62,400 bit/s. The queue holds ten frames, and one arrives
+    // every millisecond.
     let slow = MediumConfig { bandwidth_bits_per_s: Some(62_400), queue_bytes_max: 780, ..wan() };
     let mut net = TwoSites::new(1, slow);
     net.hundred();

@@ -1,5 +1,5 @@
-//! A world of nothing but a network: hosts that note what they hear, and a script of what they send and
-//! of what breaks when.
+//! A network-only test world: hosts that record what they receive, and a script of sends and
+//! faults.
 
 use std::cell::RefCell;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -11,12 +11,12 @@ use winstorm_sim::net::{
     NETWORK_EVENT, Network, PacketHeader, RouterConfig, RouterId, SubnetId,
 };
 
-/// What a host heard: when, who, and the first four bytes as a number.
+/// A received datagram: the time, the receiver, and the first four bytes as a number.
 pub type Heard = (SimTime, ActorId, u32);
 
 type Action = Box<dyn FnMut(&mut Network, &mut Kernel)>;
 
-/// The world.
+/// The network, the script and the datagrams received so far.
 pub struct Net {
     pub network: Network,
     pub heard: Vec<Heard>,
@@ -30,7 +30,8 @@ pub struct Lab {
     pub kernel: Kernel,
 }
 
-/// Two subnets, a router on each, a link between them; three hosts on the first, two on the second.
+/// Two subnets with a router each, joined by a link. The first subnet has three hosts and the
+/// second has two.
 pub struct TwoSites {
     pub lab: Lab,
     pub subnets: [SubnetId; 2],
@@ -117,7 +118,7 @@ impl Lab {
         self.world.network.start(&mut self.kernel);
     }
 
-    /// Does something at a time.
+    /// Schedules `action` to run at `at`.
     pub fn at(&mut self, at: SimTime, action: impl FnMut(&mut Network, &mut Kernel) + 'static) {
         let index = self.world.actions.len() as u32;
         self.world.actions.push(Some(Box::new(action)));
@@ -129,7 +130,7 @@ impl Lab {
         self.at(at, move |network, kernel| datagram(network, kernel, from, to, number, 50));
     }
 
-    /// Sends `count` numbered datagrams, one every `gap`, from `begin` on.
+    /// Sends `count` numbered datagrams, one every `gap`, starting at `begin`.
     pub fn stream(
         &mut self,
         begin: SimTime,
@@ -152,7 +153,7 @@ impl Lab {
         assert!(sum.sent + sum.duplicated <= ends + sum.duplicated, "{sum:?}");
     }
 
-    /// Numbers a host heard, in order.
+    /// Returns the numbers of the datagrams that `host` received, in order.
     pub fn numbers(&self, host: InterfaceId) -> Vec<u32> {
         let actor = self.world.network.interface(host).2;
         self.world.heard.iter().filter(|h| h.1 == actor).map(|h| h.2).collect()
@@ -181,7 +182,7 @@ impl TwoSites {
         TwoSites { lab, subnets: [north, south], routers: [r1, r2], wan, hosts }
     }
 
-    /// A hundred datagrams from north to south, one a millisecond.
+    /// Sends a hundred datagrams from north to south, one per millisecond.
     pub fn hundred(&mut self) {
         let (from, to) = (self.hosts[0], self.hosts[3]);
         self.lab.stream(SimTime::ZERO, ms(1), from, to, 100);

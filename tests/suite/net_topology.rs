@@ -1,4 +1,5 @@
-//! Routes follow what is up, broadcasts stay home, and nobody's presence or absence changes a digest.
+//! Checks that routes follow the links that are up, that broadcasts stay in their subnet, and that
+//! observers do not affect the digest.
 
 use crate::net_support::{Counter, Lab, TwoSites, at_ms, datagram, ms};
 use std::net::Ipv4Addr;
@@ -8,7 +9,7 @@ use winstorm_sim::net::{
     SubnetId, TopologyError,
 };
 
-/// Three sites in a triangle; the way round is longer than the straight one.
+/// Builds three sites in a triangle, in which the indirect route is longer than the direct one.
 fn triangle() -> (Lab, Vec<SubnetId>, Vec<LinkId>, Vec<InterfaceId>) {
     let mut lab = Lab::new(1);
     let subnets: Vec<_> = (1..4u8)
@@ -75,7 +76,7 @@ fn broadcasts_stay_in_their_subnet() {
     let mut net = TwoSites::new(1, MediumConfig::fixed(ms(20)));
     net.lab.send(at_ms(0), net.hosts[0], Ipv4Addr::BROADCAST, 1);
     net.lab.send(at_ms(1), net.hosts[1], [10, 1, 0, 255].into(), 2);
-    // Another subnet's broadcast address: the last router refuses.
+    // The last router drops a directed broadcast to another subnet.
     net.lab.send(at_ms(2), net.hosts[1], [10, 2, 0, 255].into(), 3);
     net.lab.run();
     let heard: Vec<_> = net.hosts.iter().map(|&h| net.lab.numbers(h)).collect();
@@ -217,7 +218,8 @@ fn long_payloads_cross_and_too_long_ones_are_refused() {
     assert_eq!(net.lab.numbers(net.hosts[3]), [1]);
 }
 
-/// A run with a bit of everything; its digest, and what a capture saw.
+/// Runs a mix of traffic and faults. Returns the digest, and the frames and bytes that the capture
+/// counted.
 fn busy(seed: u64, watched: bool, word: u32) -> (u64, (u64, u64)) {
     let odds = |n| Odds { numerator: 1, denominator: n };
     let wan = MediumConfig {

@@ -1,11 +1,13 @@
-//! What is not over when the run ends counts up to there: what never ended was the worst, and a limit on each
-//! time must see it. And what a fault has done stays its own, whatever other fault comes.
+//! Checks that an interval still open at the end of a run is measured up to the end, so that a
+//! limit on each duration sees the worst case. Also checks that a fault keeps its own effects,
+//! whatever other faults occur.
 
 use crate::lab::{count, figure, run, verdict};
 use winstorm_report::{Extras, Style};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
-/// Two sites without a router in common: `remote` finds the file server through WINS alone.
+/// A scenario with two sites that share no router, in which `remote` can find the file server only
+/// through WINS.
 const APART: &str = r#"
 title = "two sites"
 duration = "2h"
@@ -64,7 +66,7 @@ fn another_fault_takes_nothing_away() {
     let of_first = |result: &RunResult| -> Vec<(String, f64)> {
         let own = result.measures.iter().filter(|m| m.name.starts_with("fault.first."));
         let about = own.filter(|m| !m.name.ends_with("messages_spent"));
-        // The delays of a millisecond are the others' own.
+        // Round off the millisecond differences that the other faults cause.
         about.map(|m| (m.name.clone(), m.max.round())).collect()
     };
     let alone = apart(std::slice::from_ref(&first));

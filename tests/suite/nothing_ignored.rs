@@ -1,5 +1,5 @@
-//! Nothing is accepted and ignored: what says nothing where it stands is remarked, once, with its place. And
-//! one mistake is told once, in words that lead to what was meant.
+//! Checks that no input is silently ignored: a setting without effect causes one warning, with its
+//! location. Each error is reported once, with a message that points to the intended input.
 
 use winstorm_scenario::{Plan, explain, load};
 
@@ -61,7 +61,7 @@ fn a_key_without_what_it_is_about_is_remarked() {
         let told = notes("", &[set]);
         assert!(told.len() == 1 && told[0].contains(&format!("`{key}`")), "{set}: {told:?}");
     }
-    // With it, or where a sweep tries it, the key has its effect.
+    // The key has an effect if its prerequisite is present or a sweep varies it.
     for more in [
         "host.b = { on = \"office\", wins = { partners = [\"c\"], pull_interval = \"10min\" } }\n\
          host.c = { on = \"office\", wins = { partners = [\"b\"], push_after_changes = 30 } }\n",
@@ -98,7 +98,7 @@ fn one_mistake_has_one_message_and_hides_no_other() {
         assert!(told.ends_with("1 mistake in 1 file"), "{told}");
     }
     assert!(refused("", &["host.wins.wins=false"]).contains("the same in line 8, 9"));
-    // A goal without a deadline, after a moment that is none.
+    // A goal that has no deadline and starts at an unknown moment.
     let goal = expect("goal", "registered = { hosts = \"desk\" }\nafter = \"heal of nothing\"");
     let told = refused(&goal, &[]);
     assert!(told.contains("needs a deadline") && told.contains("heal of nothing"), "{told}");

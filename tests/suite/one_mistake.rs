@@ -1,9 +1,9 @@
-//! One root mistake brings one message, whatever refers to the thing that has it, stands on it or follows
-//! from it.
+//! Checks that one root error produces one message, regardless of what refers to or depends on the
+//! faulty item.
 
 use winstorm_scenario::load;
 
-/// Everything is referred to from everywhere.
+/// A scenario in which every item is referenced from everywhere possible.
 const EVERYTHING: &str = r#"title = "everything refers to everything"
 duration = "10h"
 subnet.office = "10.1.0.0/24"
@@ -246,7 +246,7 @@ fn read_file(name: &str) -> Result<String, String> {
     }
 }
 
-/// What is written, what instead, and how the only message begins.
+/// The test cases: the original text, its replacement, and the start of the only expected message.
 const CASES: &[(&str, &str, &str)] = &[
     (
         r#"on = ["office", "branch"], addresses = { office = "10.1.0.1" }"#,
@@ -502,7 +502,7 @@ const CASES: &[(&str, &str, &str)] = &[
         r#"eventually = "all agree""#,
         "unknown key `eventually`",
     ),
-    // Words that are like no key.
+    // Unknown keys that resemble no valid key.
     ("at = \"1h\"\n", "when = \"1h\"\n", "unknown key `when`"),
     ("link_down = \"wan\"", "zzz = \"wan\"", "unknown key `zzz`"),
     ("import_reg = {", "zzz = {", "unknown key `zzz`"),

@@ -1,11 +1,13 @@
-//! What a packet costs, by counts: it enters the world once a hop, and whom it concerns decodes it once.
+//! Tests the cost of a packet by counting: it enters the world once per hop, and each host that it
+//! concerns decodes it once.
 
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine, run};
 use winstorm_sim::net::NETWORK_EVENT;
 use winstorm_wire::name_service::DECODED;
 
-/// Events of the network, and packets decoded, while desks claim five names each and then look one up.
+/// Returns the number of network events and of decoded packets while each client registers five
+/// names and then looks one up.
 fn counts(desks: u64, nbt: &str) -> [u64; 2] {
     let text = format!(
         r#"
@@ -32,7 +34,8 @@ step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
     [events, DECODED.get() - before]
 }
 
-/// The same for ten more desks: what the other hosts say is left out.
+/// Returns the counts caused by ten additional clients, which excludes the traffic of the other
+/// hosts.
 fn of_ten_desks(nbt: &str) -> [u64; 2] {
     let (few, many) = (counts(2, nbt), counts(12, nbt));
     [many[0] - few[0], many[1] - few[1]]
@@ -47,6 +50,7 @@ fn a_packet_enters_the_world_once_a_hop_and_is_decoded_once() {
 
 #[test]
 fn a_broadcast_is_one_event_and_only_whom_it_concerns_decodes_it() {
-    // Three claims and a demand for each name concern nobody; the query and its answer one host each.
+    // The three registration requests and the overwrite demand for each name concern no host. The
+    // query and its response concern one host each.
     assert_eq!(of_ten_desks("{ node_type = \"B\" }"), [10 * (5 * 4 + 2), 10 * 2]);
 }

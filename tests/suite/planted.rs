@@ -1,6 +1,8 @@
-//! The catalogue of planted mistakes, `tests/planted.toml`: it has every switch, each mistake is found by its
-//! rule, and `why` names most of them without knowing it. `docs/planted.md` is written from it by
-//! `WINSTORM_REFRESH_RULES=1 cargo test --test suite planted::`. Seeds and seconds are in `results/planted`.
+//! Tests the catalog of injected bugs, `tests/planted.toml`: it lists every switch, each bug is
+//! caught by its invariant, and `why` identifies most bugs without knowing about them.
+//!
+//! `docs/planted.md` is generated from the catalog by `WINSTORM_REFRESH_RULES=1 cargo test --test
+//! suite injected_bugs::`. Seeds and timings are in `results/planted`.
 
 use crate::lab::digests::on_two_threads;
 use serde::Deserialize;
@@ -16,11 +18,11 @@ use winstorm_scenario::{Plan, load_file, schema};
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
 const PAGE: &str = "docs/planted.md";
-/// What stands below this line of the page is generated.
+/// The marker below which the page is generated.
 const MARK: &str =
     "<!-- From here on written by tests/suite/planted.rs, from tests/planted.toml. -->\n";
 
-/// The head of the catalogue says what the fields mean.
+/// An entry in the catalog, whose header comment explains the fields.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CatalogueEntry {
@@ -57,7 +59,7 @@ fn run_with(planted: &str, scenario: &str, seed: u64) -> (Arc<Plan>, RunResult) 
     (plan, result)
 }
 
-/// The words that any key `planted` takes, in a part of the schema.
+/// Returns the values that any `planted` key accepts within this part of the schema.
 fn switches(schema: &Value) -> BTreeSet<String> {
     let own = schema["planted"]["items"]["enum"].as_array().into_iter().flatten();
     let below = schema.as_object().into_iter().flat_map(|table| table.values());
@@ -131,7 +133,8 @@ fn files_below(path: PathBuf) -> Vec<PathBuf> {
 fn who_judges_explains_or_serves_knows_nothing_of_them() {
     let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
-    // To the switches and the catalogue. `shrink` may know that scenarios have such a key.
+    // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
+    // key.
     let ways = [".planted", ".makes(", "planted.toml"];
     let words =
         Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
@@ -166,7 +169,8 @@ fn the_page_is_current() {
     }
 }
 
-/// Whoever writes a scenario need not know the rules: one that is broken fails it, asked for or not.
+/// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
+/// not know the invariants.
 #[test]
 fn a_broken_rule_fails_a_scenario_that_does_not_ask_for_it() {
     let it = &catalogue()["late-rearm"];

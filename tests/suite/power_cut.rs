@@ -1,5 +1,5 @@
-//! A power cut at every single disk write and sync of a short registration run. After each one the database
-//! opens, holds exactly what some prefix of the commits wrote, and no version id comes twice.
+//! Cuts the power at every disk write and sync of a short registration run. After each cut, the
+//! database must open, contain exactly a prefix of the commits, and never reuse a version ID.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
@@ -32,14 +32,15 @@ fn record(n: u32, version: u64) -> NameRecord {
     }
 }
 
-/// What the database must hold after so many commits: the model.
+/// The expected contents of the database after some number of commits.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Model {
     records: Vec<NameRecord>,
     reserve: VersionId,
 }
 
-/// Commit number `i` of the script: two new names, one renewed, one deleted, now and then a reserve.
+/// Builds commit `i` of the script: two new names, one refresh, one deletion, and occasionally a
+/// version reservation.
 fn commit(i: u32, model: &mut Model, out: &mut Outbox<WinsOutput>) {
     let mut put = |record: NameRecord, model: &mut Model| {
         let bytes = out.write(|buf| record.encode(buf));
@@ -65,8 +66,8 @@ fn commit(i: u32, model: &mut Model, out: &mut Outbox<WinsOutput>) {
     model.records.sort_by_key(|record| record.name);
 }
 
-/// Runs the script until the disk stops. Returns the models after each commit begun, and how many of them
-/// were acknowledged, and when the last of these was durable.
+/// Runs the script until the disk stops. Returns the model after each started commit, the number of
+/// acknowledged commits, and the time at which the last of them became durable.
 fn run(disk: &Disk, commits: u32) -> (Vec<Model>, usize, SimTime) {
     let mut models = vec![Model::default()];
     let mut now = SimTime::ZERO;
@@ -184,13 +185,13 @@ fn a_commit_costs_disk_time_and_a_database_little_memory() {
     assert!(disk.memory() < 512 << 10, "{} bytes for 400 records", disk.memory());
 }
 
-/// A server on its disk, its clients being this test.
+/// A server with its disk, for which the test acts as the clients.
 struct Host {
     disk: Disk,
     store: WinsStore,
     server: WinsServer,
     now: SimTime,
-    /// Answers held until what they promise is durable.
+    /// Names whose responses are held until their commit is durable.
     held: Vec<NetbiosName>,
     /// Names whose registration was answered positively.
     answered: Vec<NetbiosName>,
@@ -204,7 +205,7 @@ fn configured(commit: CommitMode) -> WinsServer {
 }
 
 impl Host {
-    /// Opens the database and starts the service. `None` when the disk stops before that.
+    /// Opens the database and starts the service. Returns `None` if the disk stops first.
     fn boot(disk: &Disk, commit: CommitMode, now: SimTime) -> Option<Host> {
         let store = WinsStore::open(disk.open(FILE)).ok()?;
         let loaded = store.load().expect("a database that opens can be read");
@@ -235,7 +236,7 @@ impl Host {
         }
     }
 
-    /// Commits what was gathered; answers held for it leave when the disk is done.
+    /// Commits the pending changes, and releases the held responses once the disk has finished.
     fn commit(&mut self) -> Option<()> {
         let committed = self.store.commit().ok()?;
         self.now = self.disk.submit(self.now).unwrap_or(self.now);
@@ -262,8 +263,8 @@ impl Host {
     }
 }
 
-/// Registers names in groups of three until the disk stops. Returns the names answered, the highest
-/// version given out, and the time.
+/// Registers names in groups of three until the disk stops. Returns the acknowledged names, the
+/// highest version assigned, and the time.
 fn serve(disk: &Disk, commit: CommitMode) -> (Vec<NetbiosName>, VersionId, SimTime) {
     let Some(mut host) = Host::boot(disk, commit, SimTime::ZERO) else {
         return (Vec::new(), VersionId::ZERO, SimTime::ZERO);

@@ -1,15 +1,17 @@
-//! A power cut at every write and sync of a served database's day: registrations, releases, refreshes, a
-//! static import, replication both ways, scavenging down to deletion, checkpoints and a backup.
+//! Cuts the power at every write and sync during a served database's day: registrations, releases,
+//! refreshes, a static import, replication in both directions, scavenging through to deletion,
+//! checkpoints and a backup.
 //!
-//! After each cut the database opens; nothing that was promised is missing; no version id is used twice; the
-//! server and a partner that replicated before the cut converge; the backup is absent or complete. What a
-//! record may be afterwards is told by its history: any state it had since the last one that was promised.
+//! After each cut, the database must open, no acknowledged change may be missing, no version ID may
+//! be reused, the server must converge with a partner that replicated before the cut, and the
+//! backup must be absent or complete. A record may be in any state that it had since its last
+//! acknowledged one.
 //!
-//! The power fails once more while the database is opened again. Days with a short journal, which is filled
-//! and used again many times, and with a disk that is full, are in [`short_journal`].
+//! The power is cut again while the database is reopened. [`short_journal`] covers a short journal
+//! that is reused many times, and a full disk.
 //!
-//! The same judge is shown two planted faults, an answer that leaves before its commit and a reserve of
-//! versions that is believed durable but never written, and must find both.
+//! The same checks must detect two injected bugs: a response sent before its commit, and a version
+//! reservation that is treated as durable but never written.
 
 mod judge;
 mod short_journal;
@@ -33,24 +35,25 @@ const SUBJECT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const PARTNER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 const STATICS: &[u8] = b"10.3.0.1 FIXED-1\n10.3.0.2 FIXED-2\n10.3.0.3 FIXED-3 #DOM:LAB\n";
 
-/// What is wrong with the server under test.
+/// The bug injected into the server under test.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Planted {
     Nothing,
-    /// Answers do not wait for their commit.
+    /// Responses do not wait for their commit.
     AnswerFirst,
-    /// Reserves of versions are not written, and said to be durable.
+    /// Version reservations are reported as durable but never written.
     ReserveForgotten,
 }
 
-/// How a run is set up.
+/// The configuration of a run.
 #[derive(Copy, Clone, Debug)]
 struct Setup {
     commit: CommitMode,
-    /// With a journal, as a served database, or as one simulated file.
+    /// The options of a journaled store, as in a served database, or `None` for a single simulated
+    /// file.
     journal: Option<StoreOptions>,
     planted: Planted,
-    /// After so many commits the disk has no more room.
+    /// The number of commits after which the disk is full.
     full_after: Option<usize>,
 }
 
@@ -65,36 +68,38 @@ impl Setup {
     }
 }
 
-/// The states a name had here, oldest first, and which of them are promised.
+/// The states that a name has had on the server, oldest first, and which of them have been
+/// acknowledged.
 #[derive(Clone, Debug, Default)]
 struct History {
     states: Vec<Option<NameRecord>>,
-    /// The oldest state that may be found after a power cut.
+    /// The index of the oldest state that is acceptable after a power cut.
     promised: usize,
 }
 
-/// A positive answer that waits for its commit: the name, and its state when it was answered.
+/// A positive response waiting for its commit: the name, and the index of its state at the time of
+/// the response.
 type Held = (NetbiosName, usize);
 
 struct World {
     setup: Setup,
     disk: Disk,
     store: WinsStore,
-    /// The server on the disk and its partner, which never fails.
+    /// The server under test and its partner, which never fails.
     servers: [WinsServer; 2],
     now: SimTime,
     partner_tickets: u64,
-    /// Bytes and ends of streams on their way: to which server, what.
+    /// Stream data and closures in flight, each with its destination server.
     carried: VecDeque<(usize, Carried)>,
     ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
     accepted: u32,
     histories: BTreeMap<NetbiosName, History>,
     held: Vec<Held>,
-    /// The highest version given out.
+    /// The highest version assigned so far.
     given_out: VersionId,
     backups: usize,
     commits: usize,
-    /// A checkpoint that runs beside the next commit.
+    /// A checkpoint that runs concurrently with the next commit.
     moving: Option<StoreCheckpoint>,
 }
 
@@ -119,7 +124,7 @@ fn config(address: Ipv4Addr, commit: CommitMode) -> WinsConfig {
     let partner = Partner { pull: Some(pull), push: Some(push), ..usual };
     let profile = WinsProfile {
         commit,
-        // Only on demand: the script says when.
+        // Scavenge only when the script requests it.
         scavenge_every: Some(SimDuration::from_days(400)),
         verification_interval: SimDuration::from_days(300),
         ..WinsProfile::default()
@@ -161,7 +166,7 @@ impl World {
         Some(world)
     }
 
-    /// Loads what the store holds into the subject and starts it.
+    /// Loads the store into the server under test and starts it.
     fn start_subject(&mut self) -> Option<()> {
         let loaded = self.store.load().ok()?;
         self.submit();
@@ -252,7 +257,7 @@ impl World {
         }
     }
 
-    /// Adds the subject's records to their histories where they changed.
+    /// Appends each changed record of the server under test to its history.
     fn remember(&mut self) {
         self.given_out = self.given_out.max(self.servers[0].core().own_maximum());
         let table = &self.servers[0].core().names;
@@ -295,7 +300,7 @@ impl World {
         history.promised = history.promised.max(state);
     }
 
-    /// The partner notices broken connections.
+    /// Notifies the partner that its connections are broken.
     fn break_streams(&mut self) {
         (1..1000).for_each(|n| {
             self.input(1, WinsInput::StreamClosed { stream: StreamId(n) });
@@ -305,7 +310,7 @@ impl World {
         self.ends.clear();
     }
 
-    /// The server is killed and started again; the machine runs on.
+    /// Kills and restarts the server process, while the host keeps running.
     fn kill_and_start(&mut self) -> Option<()> {
         self.moving = None;
         self.disk.program_stopped();
@@ -314,7 +319,7 @@ impl World {
         self.start_subject()
     }
 
-    /// Commits what was gathered: from then on all of it is promised in either mode.
+    /// Commits the pending changes, after which they must survive in either commit mode.
     fn commit(&mut self) -> Option<()> {
         let committed = self.store.commit().ok()?;
         self.submit();
@@ -329,7 +334,7 @@ impl World {
         if self.setup.full_after == Some(self.commits) {
             self.disk.set_full(true);
         }
-        // As the served database's thread does it.
+        // Mirror the behavior of the served database's thread.
         if let Some(checkpoint) = self.moving.take() {
             checkpoint.run().ok()?;
             self.store.end_checkpoint(checkpoint);
@@ -350,7 +355,7 @@ impl World {
         Some(())
     }
 
-    /// Brings everything under way to its end, with a commit after every `each` deliveries.
+    /// Delivers everything in flight, committing after every `each` deliveries.
     fn settle(&mut self, each: usize) -> Option<()> {
         for round in 0.. {
             let Some((server, what)) = self.carried.pop_front() else { break };
@@ -415,7 +420,7 @@ impl World {
         self.settle(1)
     }
 
-    /// Copies the database under another name, then gives the copy its own.
+    /// Copies the database to a temporary file, then renames the copy.
     fn back_up(&mut self) -> Option<()> {
         self.disk.remove_file("backup.part");
         let part: DiskFile = self.disk.open("backup.part");
@@ -427,7 +432,7 @@ impl World {
         Some(())
     }
 
-    /// The day. `None` when the disk stopped.
+    /// Runs the day's script. Returns `None` if the disk stopped.
     fn day(&mut self) -> Option<()> {
         let text = STATICS.to_vec();
         self.input(0, WinsInput::Operator(OperatorAction::ImportLmhosts { text }));
@@ -449,7 +454,7 @@ impl World {
         self.settle(3)?;
         self.back_up()?;
         if self.setup.journal.is_some() {
-            // Twice: what the first start left has no changes in it.
+            // Restart twice, so that the second start finds no changes left by the first.
             self.kill_and_start()?;
             self.kill_and_start()?;
         }
@@ -457,7 +462,7 @@ impl World {
         (5..8).for_each(|n| self.register(1, n));
         self.pull(0);
         self.settle(1)?;
-        // Moves an address: a new version.
+        // Change an address, which assigns a new version.
         self.request(0, Opcode::Release, "PC-0-3", Ipv4Addr::new(10, 2, 0, 4));
         self.request(0, Opcode::Registration, "PC-0-3", Ipv4Addr::new(10, 2, 9, 9));
         self.commit()?;
@@ -477,7 +482,7 @@ fn chance(address: Ipv4Addr) -> winstorm_base::Stream {
     Streams::new(1).stream(&format!("host/{address}/wins"))
 }
 
-/// What a run left: enough to go on with after the cut.
+/// The state needed to continue a run after the power cut.
 struct Left {
     histories: BTreeMap<NetbiosName, History>,
     given_out: VersionId,
@@ -488,7 +493,8 @@ struct Left {
     commits: usize,
 }
 
-/// Runs the day until it ends or the disk stops; the server then closes its database as well as it can.
+/// Runs the day until it ends or the disk stops, then closes the database as far as possible. The
+/// `bool` is `true` if the day was completed.
 fn run(setup: Setup, disk: &Disk) -> Option<(Left, bool)> {
     let mut world = World::new(setup, disk)?;
     let whole = world.day().is_some();

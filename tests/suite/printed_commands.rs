@@ -1,4 +1,4 @@
-//! Commands that the program prints work as they are printed: each is pasted into a shell here.
+//! Checks that the commands the program prints work verbatim, by pasting each into a shell.
 
 #![cfg(unix)]
 
@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// Two settings, one of which fails on every seed.
+/// A scenario with two settings, one of which fails for every seed.
 const SCENARIO: &str = r#"title = "a small office"
 duration = "3min"
 subnet.office = "10.0.0.0/24"
@@ -23,7 +23,7 @@ measure = { name = "lookup.count", at_least = 1 }
 "much wanted"."expect.1.measure.at_least" = 1000
 "#;
 
-/// A folder in which the names are what shells trip over.
+/// Creates a directory whose names contain shell metacharacters.
 fn office() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let place = folder.path().join("it's $HOME");
@@ -32,7 +32,7 @@ fn office() -> (tempfile::TempDir, PathBuf) {
     (folder, place)
 }
 
-/// Runs a line as somebody who stands in `place` would.
+/// Runs `line` in a shell whose working directory is `place`.
 #[allow(clippy::disallowed_methods)] // the shell finds its own programs where they are
 fn paste(place: &Path, line: &str) -> Output {
     let program = Path::new(env!("CARGO_BIN_EXE_winstorm")).parent().expect("a folder");
@@ -45,7 +45,8 @@ fn said(output: &Output) -> String {
     texts.concat()
 }
 
-/// The commands in a text: from the program's name to the end of the line, or to the backtick.
+/// Extracts the commands from `text`. Each runs from the program's name to a backtick or the end of
+/// the line.
 fn commands(text: &str) -> Vec<String> {
     let command = |line: &str| {
         let rest = &line[line.find("winstorm ")?..];
@@ -88,7 +89,8 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     for part in [1, 3] {
         paste(&place, &format!("{sweep} --shard {part}/3 --out 'k {part}'"));
     }
-    // One rule, however many are missing: what is not there might have failed.
+    // The behavior is the same however many parts are missing, because any missing run might have
+    // failed.
     for parts in ["'k 1'", "'k 1' 'k 3'"] {
         let put = paste(&place, &format!("winstorm chart {parts} --out together"));
         let said = said(&put);
@@ -114,7 +116,7 @@ fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
         let line = format!("winstorm sweep './-my office.toml' --seeds {seeds} --out '{out}'");
         paste(&place, &line)
     };
-    // What a killed one leaves: rows without tables. Here are those of a finished one.
+    // A killed sweep leaves rows without tables. Emulate that with the rows of a finished sweep.
     sweep("1..2", "cut off");
     let summary = fs::read(place.join("cut off/summary.json")).expect("a summary");
     let mut header: Value = serde_json::from_slice(&summary).expect("JSON");

@@ -1,10 +1,14 @@
-//! What README.md shows is what its commands print, and the scenario that it explains is the shipped one.
+//! Checks that README.md shows what its commands print, and that the scenario it explains is the
+//! shipped one.
 //!
-//! A block below `<!-- printed: FILE; SECTIONS -->` is what `winstorm run FILE` prints: the first lines and
-//! the named sections, without the time that the run took on some machine. A block below
-//! `<!-- file: FILE -->` is that file. Below `<!-- swept: NAME; SECTION; MEASURES -->` is a section of what
-//! the sweep into `out/NAME` prints: `results/sweeps.sh` keeps that, since it takes minutes. All are written
-//! anew by `WINSTORM_REFRESH_README=1 cargo test readme`, and so is the chart of the first run.
+//! - A block below `<!-- printed: FILE; SECTIONS -->` is the output of `winstorm run FILE`: the
+//!   first lines and the named sections, without the elapsed time.
+//! - A block below `<!-- file: FILE -->` is that file.
+//! - A block below `<!-- swept: NAME; SECTION; MEASURES -->` is a section of the output of the
+//!   sweep into `out/NAME`. `results/sweeps.sh` saves that output, because the sweep takes minutes.
+//!
+//! `WINSTORM_REFRESH_README=1 cargo test readme` regenerates all blocks and the chart of the first
+//! run.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,10 +19,10 @@ use winstorm_scenario::{load_file, load_sweep};
 
 const README: &str = "README.md";
 const REFRESH: &str = "WINSTORM_REFRESH_README";
-/// What a block of commands begins its lines with.
+/// The prefixes with which lines in a command block may begin.
 const COMMANDS: [&str; 4] = ["cargo ", "winstorm ", "sudo ", "    "];
 
-/// What the program prints for a scenario: the verdict, then the sections with these headings.
+/// Returns the program's output for a scenario: the verdict and the given sections.
 fn printed(file: &str, sections: &[&str]) -> String {
     let plan = load_file(&winstorm::plugins(), Path::new(file), &[])
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
@@ -33,7 +37,7 @@ fn printed(file: &str, sections: &[&str]) -> String {
     format!("{head}\n...\n{}\n", parts.join("\n"))
 }
 
-/// Charts of the run that the page shows are those that it draws now.
+/// Checks that the charts shown in the README match the ones that the run produces now.
 fn check_images(scenario: &str, result: &RunResult) {
     let readme = std::fs::read_to_string(README).expect("the front page");
     for chart in charts(result) {
@@ -49,8 +53,8 @@ fn check_images(scenario: &str, result: &RunResult) {
     }
 }
 
-/// The section of a kept sweep whose heading begins like this; of its groups of rows those with these names,
-/// if there are any.
+/// Returns the section of a saved sweep whose heading starts with `section`, restricted to `groups`
+/// unless that is empty.
 fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     let file = format!("results/{name}/printed.txt");
     let kept = std::fs::read_to_string(&file).expect(&file);
@@ -79,7 +83,7 @@ fn swept(name: &str, section: &str, groups: &[&str]) -> String {
     shown
 }
 
-/// What the page's `import` and the sweep below it print of one plan.
+/// Returns what the README's `import` and the following sweep print for one plan.
 fn imported(plan: &str) -> String {
     let (readme, folder) = (std::fs::read_to_string(README).unwrap(), tempfile::tempdir().unwrap());
     let commands = readme.lines().skip_while(|line| !line.starts_with("winstorm import")).take(2);
@@ -99,7 +103,7 @@ fn imported(plan: &str) -> String {
     format!("{}\n", part.unwrap_or_else(|| panic!("{output:?}")))
 }
 
-/// The right content of a block below this marker.
+/// Returns the expected contents of the block below `marker`.
 fn right(marker: &str) -> String {
     if let Some(file) = marker.strip_prefix("file: ") {
         return std::fs::read_to_string(file).expect(file);

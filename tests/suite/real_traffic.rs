@@ -1,8 +1,9 @@
-//! Captures of real networks: every packet of UDP 137 and 138 and every message of TCP 42 decodes and encodes
-//! to the same bytes, and tshark finds the same packets and reads the same in them.
+//! Tests with captures of real networks. Every packet on UDP 137 and 138 and every message on TCP
+//! 42 must round-trip, and tshark must find the same packets with the same values.
 //!
-//! The captures are other people's and not in this repository. `WINSTORM_CAPTURES=FOLDER` names a folder of
-//! `.pcap` and `.pcapng` files; without it the tests that need them say so and pass.
+//! The captures belong to third parties and are not in this repository. Set
+//! `WINSTORM_CAPTURES=FOLDER` to a directory of `.pcap` and `.pcapng` files; without it, the tests
+//! that need them print a notice and pass.
 
 mod habits;
 mod meaning;
@@ -21,18 +22,19 @@ use winstorm_netbios::wire::replication::FrameReader;
 use winstorm_wire::{Captured, name_service};
 
 const FOLDER: &str = "WINSTORM_CAPTURES";
-/// The packets that are ours to read, as tshark finds them.
+/// The tshark filter for the packets that winstorm decodes.
 const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && !icmp";
 
-/// How often something was remarked, by port.
+/// The number of occurrences of each note, by port.
 type Remarks = BTreeMap<(u16, String), usize>;
 
-/// Past the harness, which would hide it because the test passes.
+/// Prints a skip notice directly to standard error, because the harness hides the output of passing
+/// tests.
 fn say_skipped(what: &str) {
     let _ = std::io::stderr().write_all(format!("SKIPPED: {what}\n").as_bytes());
 }
 
-/// The files of the folder; none if no folder is named.
+/// Returns the capture files, or none if no directory is configured.
 fn captures() -> Vec<PathBuf> {
     let Some(folder) = std::env::var_os(FOLDER) else {
         say_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
@@ -52,7 +54,7 @@ fn packets_of(path: &Path) -> Vec<Captured<'static>> {
     all
 }
 
-/// Reads a capture with our decoders and holds that against tshark. Gives what is wrong.
+/// Decodes a capture and compares the result with tshark's. Returns the problems found.
 fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
     let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
     let mut streams: BTreeMap<_, (TcpFlow, FrameReader)> = BTreeMap::new();
@@ -97,7 +99,7 @@ fn read_messages(frames: &mut FrameReader, meaning: &mut Meaning) -> Read {
     Ok(())
 }
 
-/// Where tshark finds other packets than we do, or other values in them.
+/// Returns the differences between tshark's packets and values and `ours`.
 fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
     if !tshark_is_there() {
         say_skipped("tshark is not installed, no second opinion was heard");
@@ -132,7 +134,8 @@ fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
     wrong
 }
 
-/// A value of tshark's: a number in decimal, a name without what its suffix is for.
+/// Normalizes a tshark value: numbers become decimal, and names lose the description of their
+/// suffix.
 fn plain(value: &str) -> String {
     match value.strip_prefix("0x").and_then(|digits| u64::from_str_radix(digits, 16).ok()) {
         Some(number) => number.to_string(),

@@ -1,5 +1,5 @@
-//! Registry files that people have: read in whatever they are written, counting for every kind of host, told
-//! where they have no effect, and written again after a run.
+//! Tests users' registry files: they are read in any encoding, apply to every kind of host, cause
+//! warnings where they have no effect, and can be exported after a run.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,8 @@ use winstorm_scenario::{HostRef, Plan, load_file};
 
 const PARAMETERS: &str = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins\Parameters";
 
-/// One WINS server with this registry file, its first quarter of an hour, and what else a test needs.
+/// Returns a 15-minute scenario with one WINS server that uses the file `registry`, with `more`
+/// appended.
 fn server(registry: &str, more: &str) -> String {
     format!(
         r#"
@@ -31,7 +32,7 @@ registry = "{registry}"
     )
 }
 
-/// An expectation that a value is there from the first minute on.
+/// Returns an expectation that a value is present from the first minute on.
 fn expect(host: &str, key: &str, value: &str, data: &str) -> String {
     let value = format!("on = '{host}', key = '{key}', value = '{value}', data = {data}");
     format!(
@@ -62,7 +63,7 @@ impl Folder {
             .to_string()
     }
 
-    /// Runs it and wants every expectation to hold.
+    /// Runs the scenario and asserts that every expectation holds.
     fn holds(&self) {
         let result =
             winstorm_explore::run("case", &self.plan(), RunOptions::default()).expect("a world");
@@ -132,7 +133,7 @@ fn what_a_file_sets_counts_at_a_wins_server() {
 #[test]
 fn a_server_without_settings_of_its_own_follows_its_registry_too() {
     let key = "SYSTEM\\ControlSet001\\Services\\Wins\\Parameters";
-    // As Samba's `net registry export` writes it.
+    // Use the format that Samba's `net registry export` writes.
     let text = format!(
         "Windows Registry Editor Version 5.00\n\n[HKLM\\SYSTEM]\n\n[HKLM\\{key}]\n\
          \"RefreshInterval\"=dword:00000960\n;Local Variables:\n;coding: UTF-8\n;End:\n"
@@ -167,14 +168,14 @@ fn values_that_cannot_be_used_are_told_in_their_line() {
             "a.reg:9: keys below HKEY_CURRENT_USER are passed over: it belongs to no machine",
         ]
     );
-    // The limits are those of the scenario's own keys.
+    // Values in the file have the same limits as the scenario's own keys.
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000001\n");
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
     let mistakes = folder.mistakes();
     assert!(
         mistakes.contains("`RefreshInterval` is 1s, below its minimum of 40min\n  a.reg:3:1\n")
     );
-    // A key of the scenario goes before the file, and that is said.
+    // A scenario key takes precedence over the file, and this is reported.
     let more = "renewal_interval = '2h'";
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000960\n");
     let folder = Folder::new(&server("a.reg", more), &[("a.reg", text.as_bytes())]);
@@ -291,7 +292,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     registry.apply(&exported(&out.join("registry/wins.reg")));
     assert_eq!(registry.get(&wins_key(), "Odd").map(|value| value.data()), Some(vec![1]));
     assert!(registry.get(&wins_key(), "RefreshInterval").is_some());
-    // Its own reader takes it as the registry of a host, and gives it back as it was.
+    // The exported file can be loaded as a host's registry and is exported again unchanged.
     fs::copy(out.join("registry/wins.reg"), folder.0.path().join("a.reg")).expect("a copy");
     assert_eq!(run(&["--registry", "app"]).0, Some(0));
     let mut again = Registry::new();
@@ -300,7 +301,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
     let (code, said) = run(&["--registry", "desk"]);
     assert_eq!(code, Some(2));
     assert!(said.contains("--registry desk: nothing is installed there"), "{said}");
-    // The notes are part of what programs read.
+    // The notes are included in the machine-readable output.
     let summary = fs::read_to_string(out.join("summary.json")).expect("a summary");
     let summary: serde_json::Value = serde_json::from_str(&summary).expect("JSON");
     assert_eq!(summary["notes"][0]["file"], "a.reg");
@@ -337,7 +338,8 @@ fn what_a_step_writes_is_held_against_the_same_limits() {
     );
 }
 
-/// What nobody reads is said where it is written, by a file as by a step, and where it would count.
+/// A value that no service reads is reported where a file or a step writes it, together with the
+/// location where it would take effect.
 #[test]
 fn names_that_no_service_reads_are_told_wherever_they_stand() {
     let root = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins";
@@ -396,7 +398,8 @@ fn names_that_no_service_reads_are_told_wherever_they_stand() {
     assert!(hints.contains("did you mean `Parameters`?"), "{hints}");
 }
 
-/// A desk that asks nobody is given a server by its administrator, and asks it from the next boot on.
+/// An administrator configures a WINS server on a client that has none, and the client uses it from
+/// the next boot.
 #[test]
 fn what_a_step_sets_counts_at_a_client_from_its_next_boot() {
     let more = r#"
@@ -424,8 +427,8 @@ within = "4min"
     Folder::new(&server("a.reg", more), &[("a.reg", b"REGEDIT4\n")]).holds();
 }
 
-/// A client that waited 10 s for its server waits as usual again, and a server whose names lived for
-/// 40 minutes gives them six days again.
+/// Deleting the values restores the defaults: the client's 10 s timeout returns to normal, and the
+/// server's 40-minute renewal interval returns to six days.
 #[test]
 fn what_a_step_deletes_no_longer_counts_from_the_next_boot() {
     let services = r"System\CurrentControlSet\Services";

@@ -1,4 +1,5 @@
-//! The files of `scenarios/regressions` pass; with a planted mistake they fail as their comment says.
+//! Checks that the files in `scenarios/regressions` pass, and that with an injected bug they fail
+//! as their comments state.
 
 use crate::lab::REGRESSIONS;
 use std::path::Path;
@@ -7,7 +8,7 @@ use winstorm_explore::{Fingerprint, RunOptions, run};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, load, load_file};
 
-/// The fingerprint of the first failure; `None` if everything holds.
+/// Returns the fingerprint of the first failure, or `None` if the run passes.
 pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
     let options = RunOptions { seed: Some(seed), ..RunOptions::default() };
     let result = run("", plan, options).expect("the plan makes a world");
@@ -15,7 +16,7 @@ pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
     result.first_failure().map(|failure| Fingerprint::of(plan, &result, failure).to_string())
 }
 
-/// The text with nothing in its lists of planted mistakes.
+/// Returns `text` with its lists of injected bugs emptied.
 fn weeded(text: &str) -> String {
     let mut parts = text.split("planted = [");
     let first = parts.next().unwrap_or_default().to_string();

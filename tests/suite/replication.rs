@@ -1,4 +1,4 @@
-//! Two and more WINS servers joined by lossless streams in memory: what one learns, the others learn.
+//! Tests replication among two or more WINS servers connected by lossless in-memory streams.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ const DELAY: SimDuration = SimDuration::from_millis(10);
 const START_APART: SimDuration = SimDuration::from_secs(7);
 const INTERVAL: SimDuration = SimDuration::from_mins(30);
 
-/// Something on its way to a server.
+/// A message in flight to a server.
 #[derive(Clone, Debug)]
 enum Carried {
     Opened(StreamId, Ipv4Addr),
@@ -27,16 +27,17 @@ enum Carried {
     Datagram(SocketAddrV4, Vec<u8>),
 }
 
-/// Servers, wires of a fixed delay, and clients that answer challenges for the names they hold.
+/// A network of servers with fixed delays, and clients that answer challenges for the names they
+/// hold.
 struct Lan {
     now: SimTime,
     servers: Vec<WinsServer>,
     down: Vec<bool>,
     durable: Vec<u64>,
-    /// By due time and order of sending.
+    /// Messages in flight, keyed by due time and send order.
     carried: BTreeMap<(SimTime, u64), (usize, Carried)>,
     sent: u64,
-    /// Either end of a stream: (server, id) to (server, id).
+    /// Maps each end of a stream to its other end, both as (server, stream ID).
     ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
     accepted: u32,
     /// Addresses at which each name is held.
@@ -53,7 +54,7 @@ fn name(text: &str) -> NetbiosName {
 }
 
 impl Lan {
-    /// Servers whose partners are the pairs, both ways.
+    /// Creates `count` servers. The servers in each of `pairs` are partners in both directions.
     fn new(count: usize, pairs: &[(usize, usize)], profile: &WinsProfile) -> Lan {
         Lan::with(count, pairs, profile, |_| {})
     }
@@ -91,7 +92,8 @@ impl Lan {
             let chance = Streams::new(1).stream(&format!("host/{server}/wins"));
             lan.servers.push(WinsServer::new(config, chance));
         }
-        // Services never start at the same instant; pulls in lockstep would exchange lists for ever.
+        // Stagger the starts, as in reality: servers that pull in lockstep would exchange lists
+        // forever.
         for server in 0..count {
             lan.input(server, WinsInput::Start);
             lan.run_for(START_APART);
@@ -139,7 +141,8 @@ impl Lan {
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     if let Some(&(peer, end)) = self.ends.get(&(server, stream)) {
-                        // Cut anywhere: the receiver must join the pieces.
+                        // Split at arbitrary points, so that the receiver must reassemble the
+                        // message.
                         for piece in out.bytes(bytes).chunks(1000) {
                             self.send(peer, Carried::Data(end, piece.to_vec()));
                         }
@@ -161,7 +164,7 @@ impl Lan {
         }
     }
 
-    /// A datagram of a server: holders of a name answer queries about it.
+    /// Handles a datagram from a server. The holders of a name answer queries for it.
     fn client(&mut self, server: usize, to: SocketAddrV4, bytes: &[u8]) {
         let Ok(packet) = NamePacket::decode(bytes) else { return };
         let Some(question) = packet.question.filter(|_| !packet.flags.is_response()) else {
@@ -279,7 +282,7 @@ impl Lan {
         self.servers[server].core().names.get(&name, &ScopeId::none()).map(|it| it.into_owned())
     }
 
-    /// Addresses of an active record, sorted.
+    /// Returns the sorted addresses of a name's active record.
     fn holds(&self, server: usize, name: NetbiosName) -> Vec<Ipv4Addr> {
         let record = self.record(server, name).filter(|r| r.state == RecordState::Active);
         let mut held: Vec<_> = record.map_or(Vec::new(), |record| record.addresses().collect());
@@ -406,7 +409,7 @@ fn a_name_claimed_twice_stays_with_the_living_holder() {
     lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("TWICE"), 1);
     lan.register(1, name("TWICE"), 2);
-    // The second registration replaced the first holder in the harness: only host 2 answers.
+    // The second registration replaced the first holder in the harness, so only host 2 answers.
     lan.run_for(INTERVAL * 3);
     assert_eq!(lan.holds(0, name("TWICE")), [client(2)]);
     assert_eq!(lan.holds(1, name("TWICE")), [client(2)]);
@@ -432,8 +435,9 @@ fn domain_controllers_of_all_sites_are_joined() {
     assert_eq!(lan.maxima(0), versions, "no ping-pong of ownership");
 }
 
-/// Three servers in a chain, a controller at the middle one, later another at the first: what the third
-/// lists, and how often the middle one's version moved in the hours after.
+/// Registers a controller at the middle of a chain of three servers, and later another at the
+/// first. Returns the third server's list, and how often the middle server's version changed in the
+/// following hours.
 fn chain_of_controllers(profile: &WinsProfile) -> (Vec<Ipv4Addr>, u64) {
     let controllers = NetbiosName::new("DOM", Suffix::DOMAIN_CONTROLLERS).unwrap();
     let mut lan = Lan::new(3, &[(0, 1), (1, 2)], profile);
@@ -510,12 +514,14 @@ fn an_emptied_server_gets_its_own_records_back_and_counts_on() {
     assert!(lan.record(0, name("NEW")).unwrap().version > version, "no version is used twice");
 }
 
-/// After random work on three servers and then quiet, maps agree, and so do active records.
+/// After random operations on three servers and a quiet period, the owner-version maps and the
+/// active records agree.
 #[test]
 fn databases_converge() {
     for seed in 0..40 {
         let mut chance = Streams::new(seed).stream("work");
-        // A controller that leaves raises no version, so nobody promises that lists agree then.
+        // A departing controller does not raise the version, so the lists are not guaranteed to
+        // agree in that case.
         let leavers = seed % 4 < 2;
         let profile = if seed % 2 == 0 { w2k() } else { nt40() };
         let mut lan = Lan::new(3, &[(0, 1), (1, 2), (0, 2)], &profile);
@@ -525,7 +531,7 @@ fn databases_converge() {
             work(&mut lan, controllers, leavers, &mut chance);
             lan.run_for(chance.duration(SimDuration::from_secs(1), INTERVAL));
         }
-        // Nothing is released now: a released record is invisible, so every name is claimed once more.
+        // Register every name once more, because a released record is invisible to partners.
         for n in 0..6 {
             let server = chance.below(3) as usize;
             lan.register(server, name(&format!("N{n}")), n);

@@ -1,4 +1,4 @@
-//! The report of a made-up failover run: texts as people see them, pictures and tables as programs read them.
+//! Tests the report of a synthetic failover run: its text, charts and tables.
 
 mod sample;
 
@@ -49,7 +49,7 @@ fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_char
     for width in [60, 80, 100] {
         let style = Style { colour: false, width };
         let text = winstorm_report::text(&sample::failover(), &Extras::default(), style);
-        // A command that is broken cannot be pasted.
+        // Commands are exempt, because a wrapped command cannot be pasted.
         for line in text.lines().filter(|line| !line.starts_with("again")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
             assert!(!line.chars().any(char::is_control), "{line:?}");
@@ -103,7 +103,8 @@ fn the_json_has_the_keys_that_were_promised() {
     assert_eq!(keys.len(), 11, "{keys:?}");
 }
 
-/// Every tag closed in order, every bare `&` an entity: enough to catch what escaping can get wrong.
+/// Asserts that tags are properly nested and that every `&` starts an entity, which is enough to
+/// catch escaping bugs.
 fn well_formed(svg: &str) {
     let mut open: Vec<&str> = Vec::new();
     let mut rest = svg;
@@ -279,7 +280,7 @@ fn a_read_only_folder_is_an_error_and_gets_no_file() {
     assert!(names_in(dir.path()).is_empty());
 }
 
-/// A file system of 64 KB, unmounted when dropped; `None` where this user may not mount one.
+/// A 64 KB file system that is unmounted on drop. Creating it fails if the user may not mount one.
 #[cfg(target_os = "linux")]
 struct Small(tempfile::TempDir);
 

@@ -1,4 +1,5 @@
-//! What large runs rest on, at a small size: a second thread changes nothing, and overload is said in words.
+//! Small-scale tests of what large runs rely on: a second thread changes no result, and overload is
+//! reported.
 
 use crate::lab;
 use std::path::Path;
@@ -21,7 +22,8 @@ fn summary(result: &RunResult) -> String {
 
 #[test]
 fn a_second_thread_changes_no_digest_verdict_figure_or_line() {
-    // Watchers that nobody asks, that a condition asks all the time, and that have words for the timeline.
+    // Cover collectors that are never queried, that a condition queries constantly, and that write
+    // to the timeline.
     for (file, overrides) in [
         (lab::MILLION, &[SMALL][..]),
         ("scenarios/storms/power-return.toml", &[SMALL]),
@@ -30,7 +32,7 @@ fn a_second_thread_changes_no_digest_verdict_figure_or_line() {
     ] {
         let [one, two] = [false, true].map(|is_alone| result(file, overrides, is_alone));
         assert_eq!(one.verdict(), Verdict::Pass, "{}", summary(&one));
-        // By their text, in which the gaps of charts are equal.
+        // Compare the `Debug` text, in which gaps in charts compare equal.
         assert!(format!("{one:?}") == format!("{two:?}"), "{file}");
     }
 }
@@ -38,7 +40,7 @@ fn a_second_thread_changes_no_digest_verdict_figure_or_line() {
 #[test]
 fn the_summary_says_that_servers_are_overloaded() {
     let remarks = |design| {
-        // A queue that is shorter by as much as the storm is.
+        // Scale the queue down by the same factor as the storm.
         let queue = "host.wins-2.wins.registration_queue_max=25";
         let boot = "host.pc2-{1..125000}.boot_takes=30s";
         summary(&result(
@@ -48,7 +50,7 @@ fn the_summary_says_that_servers_are_overloaded() {
         ))
     };
     assert!(!remarks("vary.servers=of-today").contains("remarks"));
-    // In its full size it is burst handling that keeps the queues short.
+    // At full size, burst handling keeps the queues short.
     let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).remarks.concat();
     assert!(
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),

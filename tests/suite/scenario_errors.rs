@@ -1,12 +1,12 @@
-//! What people read when a scenario file is wrong: the exact text for every kind of mistake.
+//! Checks the exact diagnostic for every kind of error in a scenario file.
 //!
-//! The texts are part of the program: each says where the mistake is, what it is, and what to write
-//! instead. Tools may read `file:line:column` from the second line.
+//! The texts are part of the program's interface: each states where the error is, what it is, and
+//! what to write instead. Tools may parse `file:line:column` from the second line.
 
 use proptest::prelude::*;
 use winstorm_scenario::{load, load_file};
 
-/// Files that are damaged at random.
+/// The shipped scenarios to which random damage is applied.
 const SHIPPED: [&str; 5] = [
     "basics/two-hosts",
     "basics/roaming",
@@ -15,7 +15,7 @@ const SHIPPED: [&str; 5] = [
     "wins/static-mappings",
 ];
 
-/// A sound scenario that the cases add something to.
+/// A valid scenario that the test cases extend.
 const BASE: &str = r#"title = "a small office"
 duration = "10h"
 subnet.office = "10.1.0.0/24"
@@ -35,7 +35,7 @@ fn read_file(name: &str) -> Result<String, String> {
     }
 }
 
-/// Loads a text and compares its mistakes with those expected.
+/// Loads `text` and compares its diagnostics with `expected`.
 #[track_caller]
 fn expect(text: &str, overrides: &[&str], expected: &str) {
     let overrides: Vec<String> = overrides.iter().map(|o| (*o).to_string()).collect();
@@ -46,7 +46,7 @@ fn expect(text: &str, overrides: &[&str], expected: &str) {
     assert!(found.trim() == expected.trim(), "found:\n{found}\nexpected:\n{expected}");
 }
 
-/// The same for something added to the sound scenario.
+/// Appends `added` to the valid scenario and compares the diagnostics with `expected`.
 #[track_caller]
 fn expect_added(added: &str, expected: &str) {
     expect(&format!("{BASE}{added}"), &[], expected);
@@ -1395,7 +1395,7 @@ error: bad value `nt4` for `profile`
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Damaged files are either still scenarios or have mistakes that can be shown; nothing panics.
+    /// A damaged file either still loads or yields printable diagnostics, and never causes a panic.
     #[test]
     fn damaged_files_never_panic(
         which in any::<prop::sample::Index>(),

@@ -1,4 +1,5 @@
-//! Every shipped scenario loads without a mistake, tells a story, and expects something.
+//! Checks that every shipped scenario loads without errors, has a description, and has an
+//! expectation.
 
 use crate::lab::{REFUSED, shipped_scenarios};
 use std::collections::BTreeSet;
@@ -12,7 +13,7 @@ fn every_shipped_scenario_loads() {
     let readme = std::fs::read_to_string("scenarios/README.md").expect("the index");
     for path in files {
         let link = path.strip_prefix("scenarios").expect("below scenarios").display().to_string();
-        // Reproduced failures have an index of their own, which `kb.rs` keeps.
+        // Reproduced failures have their own index, which `kb.rs` maintains.
         let listed = readme.contains(&link) || link.starts_with("kb/");
         assert!(listed, "scenarios/README.md does not list {link}");
         if path == Path::new(REFUSED) {
@@ -41,7 +42,7 @@ fn an_nt40_cluster_refuses_wins_with_the_reason_and_the_advice() {
     }
 }
 
-/// The articles in quotes of this text.
+/// Returns the quoted article numbers in `text`.
 fn quoted_articles(text: &str) -> BTreeSet<&str> {
     let is_article = |word: &&str| {
         let digits = word.strip_prefix('Q').unwrap_or_default();
@@ -50,7 +51,7 @@ fn quoted_articles(text: &str) -> BTreeSet<&str> {
     text.split('"').filter(is_article).collect()
 }
 
-/// A breach that is excused by an article no rule ever names would be excused by nothing.
+/// An exemption would have no effect if it cited an article that no invariant ever reports.
 #[test]
 fn breaches_are_excused_by_articles_that_rules_name() {
     let read = |path: &Path| std::fs::read_to_string(path).expect("a file of text");

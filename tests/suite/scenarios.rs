@@ -1,8 +1,10 @@
-//! Every shipped scenario runs to its end, every expectation of it holds, and it runs on every build the
-//! way that `tests/digests.txt` says; the quick ones also the same way twice, as all do in `.ci/run`. Of
-//! those that name a small size of themselves an unoptimised build runs only that, of long ones none.
+//! Checks that every shipped scenario runs to completion, passes all expectations, and reproduces
+//! `tests/digests.txt` in every build.
 //!
-//! Two threads share the scenarios. What fails is listed with its reason, all of it, at the end.
+//! Fast scenarios are also run twice and compared, as all are in `.ci/run`. An unoptimized build
+//! runs only the small size of scenarios that define one, and skips long scenarios.
+//!
+//! Two threads share the scenarios. All failures are listed at the end with their reasons.
 
 use crate::lab;
 use crate::lab::digests::{Outcome, Run, compare, events_of, on_two_threads, refreshes};
@@ -13,25 +15,26 @@ use winstorm_explore::{RunOptions, run};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SMALL, load_file};
 
-/// Scenarios with more events run a second time only in an optimized build.
+/// Scenarios with more events than this are run twice only in optimized builds.
 const EVENTS_TWICE_MAX: u64 = 2_000;
 
-/// What a line of `tests/digests.txt` about a whole run says instead of a time.
+/// The value in the time column of `tests/digests.txt` for a complete run.
 const END: &str = "end";
 
-/// What a line about a whole run of a scenario's small size says.
+/// The value in the time column for a complete run at a scenario's small size.
 const SMALL_END: &str = "small";
 
-/// Scenarios with more events are left to optimised builds, as in `.ci/run`, which need a tenth of the time.
+/// Scenarios with more events than this run only in optimized builds such as that of `.ci/run`,
+/// which are ten times faster.
 const EVENTS_MAX: u64 = 50_000;
 
-/// Whether this build leaves a scenario to optimised ones.
+/// Returns `true` if this build skips the scenario and leaves it to optimized builds.
 pub fn is_left_out(path: &Path) -> bool {
     !in_full_size() && events_of(&path.display().to_string()).is_some_and(|n| n > EVENTS_MAX)
 }
 
-/// Whether scenarios run in their full size even if they name a small one: when the build is fast, and when
-/// the digests are written anew.
+/// Returns `true` if scenarios run at full size even if they define a small one: in optimized
+/// builds, and when refreshing the digests.
 fn in_full_size() -> bool {
     !cfg!(debug_assertions) || refreshes()
 }
@@ -40,16 +43,17 @@ fn once(name: &str, plan: &Arc<Plan>) -> RunResult {
     run(name, plan, RunOptions::default()).expect("a plan without mistakes makes a world")
 }
 
-/// The sizes in which a scenario is run here, each as what its line of `tests/digests.txt` says.
+/// Returns the sizes at which this build runs a scenario, as they are labeled in
+/// `tests/digests.txt`.
 fn sizes(path: &Path) -> Vec<(PathBuf, &'static str)> {
-    // One that does not load is complained about when it is run.
+    // A load failure is reported later, when the scenario is run.
     let has_small = load_file(&winstorm::plugins(), path, &[]).is_ok_and(|plan| plan.has_small);
     let whole = (in_full_size() || !has_small && !is_left_out(path)).then_some(END);
     let small = has_small.then_some(SMALL_END);
     whole.into_iter().chain(small).map(|size| (path.to_owned(), size)).collect()
 }
 
-/// What is wrong with a scenario, in words, how its run came out, and which measures it recorded.
+/// Runs a scenario. Returns its problems, the outcome of the run, and the metrics that it recorded.
 fn examine(
     (path, size): &(PathBuf, &str),
 ) -> (Vec<String>, Option<(Run, Outcome)>, BTreeSet<&'static str>) {
@@ -108,7 +112,7 @@ fn every_shipped_scenario_holds_and_is_reproducible() {
             plugins.catalogue().metrics().filter(|definition| !recorded.contains(definition.name));
         wrong.extend(listed.map(|definition| format!("no scenario records {}", definition.name)));
     }
-    // Whole runs that this build leaves to others have lines too.
+    // The file also has lines for full-size runs that this build skips.
     let is_run = |name: &str| runs.iter().any(|run| run.1 == END && run.0 == Path::new(name));
     let is_left = |name: &str| !is_run(name) && files.iter().any(|path| path == Path::new(name));
     wrong.extend(compare(&outcomes, |(name, until, _)| {

@@ -1,4 +1,5 @@
-//! Hosts with several adapters: what they register, who hears them, and which of their addresses clients use.
+//! Tests multihomed hosts: what they register, which hosts reach them, and which of their addresses
+//! clients use.
 
 use crate::lab;
 use crate::lab::{figure, holds, plan, run};
@@ -44,7 +45,8 @@ answer = { hosts = "far", name = "FILES#20", contains = ["10.1.0.11", "10.2.0.11
     assert!(holds(&result, "both find it") && holds(&result, "with all its addresses"));
 }
 
-/// Clients behind a third router, from which one line leads to each card of the file server.
+/// A scenario with clients behind a third router, which has a separate link to each adapter of the
+/// file server.
 const LINES: &str = r#"
 title = "a line to each card"
 duration = "2h"
@@ -84,8 +86,8 @@ fn a_client_uses_an_address_that_answers_if_its_version_tries_them() {
 
 #[test]
 fn a_host_asks_through_the_adapter_that_leads_to_its_server() {
-    // The first card's line is down from the beginning: the server hears of its address and finds nobody
-    // there.
+    // The first adapter's link is down from the start, so the server learns that address but cannot
+    // reach it.
     let text = LINES.replace("PROFILE", "nt40").replace("at = \"1h\"", "at = \"0s\"");
     let known = "[[expect]]\ngoal = \"known\"\nwithin = \"5min\"\nserver_knows = { server = \"wins\", \
                  name = \"FILES#20\", addresses = [\"10.2.0.10\"] }\n";
@@ -124,8 +126,8 @@ fn a_subnet_has_one_master_browser() {
     }
 }
 
-/// Clients on subnet 10.1, whose file server has another card on a subnet that looks like theirs to a version
-/// that leaves the mask out, and no line leads there.
+/// A scenario with clients on subnet 10.1. Their file server has a second adapter on an unreachable
+/// subnet, which looks local to versions that ignore the mask.
 const LOOKALIKE: &str = r#"
 title = "a subnet that looks like another"
 duration = "2h"
@@ -153,7 +155,8 @@ fn old_clients_take_an_address_of_another_subnet_for_a_near_one() {
     }
 }
 
-/// A WINS server with two cards, and a client that was told the address of the second.
+/// A scenario with a two-adapter WINS server, and a client configured with the second adapter's
+/// address.
 const TWO_DOORS: &str = r#"
 title = "a WINS server with two cards"
 duration = "1h"
@@ -179,7 +182,8 @@ server_knows = { server = "wins", name = "DESK#20" }
 fn a_wins_server_serves_on_the_adapters_that_its_version_binds() {
     let versions = [
         ("nt351-sp3", false, false, "serves at 10.1.0."),
-        // It hears the client, which takes no answer from the other address.
+        // The server receives the request, but the client rejects a response from the other
+        // address.
         ("nt351-sp4", true, false, "even to those who ask 10.2.0.9"),
         ("nt351-sp5", true, true, "but replicates from"),
         ("nt40", true, true, "but replicates from"),

@@ -1,5 +1,6 @@
-//! Sweeps that plain processes share: whoever is killed, comes late or asks for other seeds, the folder ends
-//! with the bytes of one process; and what does not belong into it is refused.
+//! Tests sweeps shared between independent processes. Even if processes are killed, start late or
+//! request other seeds, the directory must end up byte-identical to a single process's result.
+//! Foreign contents must be rejected.
 
 use crate::sweep::{contents, expect_code, folder, stderr, stdout, text, winstorm};
 use std::collections::BTreeSet;
@@ -10,7 +11,8 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 use winstorm_base::hash_bytes;
 
-/// So small that a thousand runs take seconds without optimisation; and it fails on some seeds.
+/// A scenario that fails for some seeds, and is so small that a thousand unoptimized runs take
+/// seconds.
 const TINY: &str = r#"title = "a short outage"
 duration = "40s"
 subnet.office = "10.0.0.0/24"
@@ -24,10 +26,10 @@ crash = "files"
 always = "the desk finds the file server at once"
 lookup_time = { at_most = "1s" }
 "#;
-/// Drawing takes longer than all the runs.
+/// Limits the charts, because drawing them takes longer than all the runs.
 const FEW_CHARTS: [&str; 2] = ["--measure", "lookup.count"];
 
-/// A scenario, and a place for its sweeps.
+/// A scenario and a directory for its sweeps.
 struct Place {
     root: tempfile::TempDir,
     file: PathBuf,
@@ -63,7 +65,7 @@ impl Place {
         expect_code(code, &[&["chart", text(&self.shared)][..], &FEW_CHARTS].concat())
     }
 
-    /// The names among the blocks that end so.
+    /// Returns the names of the block files that end with `end`.
     fn named(&self, end: &str) -> BTreeSet<String> {
         let entries = fs::read_dir(self.shared.join("blocks")).into_iter().flatten().flatten();
         let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
@@ -74,7 +76,7 @@ impl Place {
         self.shared.join("blocks").join(name)
     }
 
-    /// The runs in the blocks that are done, as combination and seed.
+    /// Returns the combination and seed of each run in the completed blocks.
     fn done(&self) -> BTreeSet<(u64, u64)> {
         let runs = |name: &String| {
             let number = |nth| name.split(['_', '-', '.']).nth(nth).and_then(|n| n.parse().ok());
@@ -84,7 +86,8 @@ impl Place {
         self.named(".jsonl").iter().flat_map(runs).collect()
     }
 
-    /// The results are those of one process, and nothing is left over. Returns the exit code of that one.
+    /// Asserts that the results equal those of a single process and that no temporary files remain.
+    /// Returns that process's exit code.
     fn assert_is_whole(&self, seeds: &str) -> i32 {
         let one = self.root.path().join("one");
         let sweep = ["sweep", text(&self.file), "--seeds", seeds, "--out", text(&one)];
@@ -110,7 +113,7 @@ fn ends_with(code: i32, child: Child) -> Output {
     output
 }
 
-/// How many runs a process says that it made.
+/// Returns the number of runs that a process reports having made.
 fn made(output: &Output) -> usize {
     let said = stderr(output);
     let numbers = said.split("this process made ").skip(1).filter_map(|it| it.split(' ').next());
@@ -130,7 +133,7 @@ fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
     let place = Place::new();
     let mut processes = Vec::from_iter((0..4).map(|_| place.start("1..1000")));
     let (mut kills, mut kept) = (0, BTreeSet::new());
-    // By the work that is done and not by the time, so that a fast machine sees as many kills.
+    // Bound the loop by progress instead of time, so that a fast machine sees as many kills.
     while kept.len() < 900 {
         let chance = hash_bytes(&[kills]) as usize;
         wait_until("more runs", || place.done().len() > kept.len() + chance % 40);
@@ -165,7 +168,8 @@ fn processes_divide_the_work_and_one_of_them_merges() {
     let place = Place::new();
     let processes = Vec::from_iter((0..4).map(|_| place.start("1..300")));
     let ended = Vec::from_iter(processes.into_iter().map(|process| ends_with(0, process)));
-    // The last blocks are done twice, and one that ends between somebody's look and claim.
+    // The last blocks run twice, as does a block that completes between another process's check and
+    // its claim.
     let runs: usize = ended.iter().map(made).sum();
     assert!((300..400).contains(&runs), "{runs} runs");
     place.assert_is_whole("1..300");
@@ -178,7 +182,7 @@ fn processes_divide_the_work_and_one_of_them_merges() {
 #[test]
 fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
     let place = Place::new();
-    // Lines over time are kept of the first hundred seeds, and which those are changes.
+    // Time series are kept for the first hundred seeds, and that set changes here.
     assert_eq!(made(&place.share(0, "91..130")), 40);
     assert_eq!(made(&place.share(0, "3..101")), 88);
     assert_eq!(made(&place.share(0, "50..60")), 0);
@@ -204,7 +208,7 @@ fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
     words[1] = text(&copy);
     assert_eq!(made(&expect_code(0, &words)), 10);
     assert_eq!(place.assert_is_whole("1..9"), 1);
-    // It is read like any other folder, and `chart` puts nothing anywhere else.
+    // The shared directory is read like any other, and `chart` writes nothing outside it.
     let chart = winstorm(&["chart", "shared"]).args(FEW_CHARTS).current_dir(&place.root).output();
     assert_eq!(chart.expect("it starts").status.code(), Some(1));
     assert!(!place.root.path().join("comparison").exists());
@@ -242,7 +246,7 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
     let set = [&one.words("1..2")[..], &["--set", "duration=41s"]].concat();
     assert!(stderr(&expect_code(2, &set)).contains(&digests[0]));
     assert!(contents(&one.shared) == before, "nothing was touched");
-    // Nor does a block pass that somebody has copied over.
+    // A block copied from the other sweep is rejected too.
     let block = other.named(".jsonl").pop_first().expect("a block");
     fs::copy(other.block(&block), one.block(&block)).expect("copied");
     assert!(stderr(&one.chart(2)).contains("is no block of this sweep"));
@@ -337,14 +341,15 @@ fn another_version_is_refused() {
 #[test]
 fn what_killed_processes_left_stalls_nobody_whatever_their_clocks_said() {
     let place = Place::new();
-    // Killed while it began the sweep, and while it wrote the first results.
+    // Leftovers of processes killed while starting the sweep and while writing the first results.
     for left in [".blocks-0123/sweep.json", "charts/.lookup-count.svg.1.part", ".writer.1.lock"] {
         let path = place.shared.join(left);
         fs::create_dir_all(path.parent().expect("a folder")).expect("made");
         fs::write(path, "half").expect("written");
     }
     place.share(0, "1..2");
-    // Killed at blocks, on machines that are years ahead and behind.
+    // Leftovers of processes killed during blocks, on machines whose clocks are years ahead or
+    // behind.
     let left = ["1_3-3.1.claim", "1_3-3.2.claim", "1_4-5.1.claim", "1_6-6.0123.part"];
     for (name, years) in left.into_iter().zip([200, 0, 200, 1]) {
         let time = std::time::UNIX_EPOCH + Duration::from_secs(years * 365 * 86_400);
@@ -462,8 +467,8 @@ fn sigterm_keeps_even_the_runs_of_the_block_under_way() {
     assert!(stdout(&place.chart(1)).contains("of 1,000,000 runs are missing"));
 }
 
-/// Runs a script as the root of namespaces of its own, where `"$@"` is the sweep. `None` if the system has
-/// none to give.
+/// Runs `script` as root in new namespaces, with the sweep command as `"$@"`. Returns `None` if
+/// namespaces are unavailable.
 #[cfg(target_os = "linux")]
 fn in_namespaces(place: &Place, seeds: &str, script: &str) -> Option<Child> {
     let unshare = || {

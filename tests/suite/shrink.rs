@@ -1,5 +1,5 @@
-//! `winstorm shrink` as its users run it: what comes out is small, fails the same way with any seed, and for
-//! the same reason; what cannot be shrunk is said.
+//! End-to-end tests of `winstorm shrink`. The result must be small and must fail in the same way,
+//! for the same reason, with any seed. Anything that cannot be shrunk must be reported.
 
 use crate::regressions::failure_of;
 use std::path::PathBuf;
@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_explore::{RunOptions, ShrinkOptions, TriedChange, run, shrink};
 use winstorm_scenario::{Plan, load_file};
 
-/// Desks find a file server by broadcast; the rest has nothing to do with that.
+/// A scenario in which clients find a file server by broadcast, along with unrelated clutter.
 const OFFICE: &str = r#"
 title = "an office"
 duration = "40min"
@@ -33,7 +33,7 @@ each_of = [
 ]
 "#;
 
-/// A folder with a scenario, `big.toml`.
+/// A temporary directory that contains the scenario `big.toml`.
 struct Workshop(tempfile::TempDir);
 
 impl Workshop {
@@ -62,7 +62,7 @@ impl Workshop {
         )
     }
 
-    /// What the command says, which must end with this code.
+    /// Runs the command, asserts its exit code and returns its output.
     fn says(&self, code: i32, options: &str) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
         command
@@ -75,7 +75,7 @@ impl Workshop {
         said
     }
 
-    /// What it says when no budget presses it, the small scenario, and its plan.
+    /// Shrinks with an ample budget. Returns the output, the shrunk scenario and its plan.
     fn shrunk(&self, options: &str) -> (String, String, Arc<Plan>) {
         let said = self.says(0, &format!("--budget 1h --out to/small.toml {options}"));
         let (text, plan) = (self.read("to/small.toml"), self.plan("to/small.toml"));
@@ -201,7 +201,8 @@ fn a_planted_mistake_of_a_swarm_needs_two_hosts() {
     assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
 }
 
-/// A desk asks one server for a file server that only the other was told of.
+/// A scenario in which a client queries one server for a file server that is known only to the
+/// other.
 const TWO_SERVERS: &str = r#"
 title = "two servers"
 duration = "45min"
@@ -225,7 +226,7 @@ fn one_server_stands_in_for_two_but_none_would_be_trivial() {
 
 #[test]
 fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
-    // It is back in time only because it boots so fast.
+    // The host returns in time only because it boots so quickly.
     let shop = Workshop::with(
         "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files = { on = 'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\n\
@@ -243,7 +244,7 @@ fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
 
 #[test]
 fn another_failure_does_not_count() {
-    // Without the laptop the same expectation fails, at the desk.
+    // Without the laptop, the same expectation fails at the other client.
     let shop = Workshop::with(
         "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files.on = 'a', desk.on = 'a', laptop.on = 'a' }\n\

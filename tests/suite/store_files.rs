@@ -1,4 +1,4 @@
-//! The database's files on a real disk: locks, journals, backups, restores, salvage.
+//! Tests the database files on a real disk: locks, journals, backups, restores and salvage.
 
 use std::fs;
 use std::net::Ipv4Addr;
@@ -65,7 +65,7 @@ fn count(store: &WinsStore) -> usize {
     store.load().unwrap().records.len()
 }
 
-/// A database of 500 records, closed, with a backup of its first 300.
+/// Creates a closed database of 500 records and a backup of its first 300. Returns both paths.
 fn made(folder: &Path) -> (PathBuf, PathBuf) {
     let (path, backup) = (folder.join("wins.db"), folder.join("wins.bak"));
     let mut store = open(&path).unwrap();
@@ -106,7 +106,7 @@ fn after_an_orderly_stop_the_file_is_complete_and_after_a_kill_the_journal_is_re
     let path = folder.path().join("wins.db");
     let mut store = open(&path).unwrap();
     fill(&mut store, 0..20);
-    // Dropped without `close`, as by a kill: the journal stays.
+    // Drop without `close` to emulate a kill, which leaves the journal behind.
     drop(store);
     let mut store = open(&path).unwrap();
     assert_eq!(count(&store), 20);
@@ -139,7 +139,7 @@ fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
     let (records, kept) = restore(&path, &backup, &options()).unwrap();
     let store = open(&path).unwrap();
     assert_eq!(count(&store) as u64, records);
-    // The 300 of the backup, and of the others what stands in whole pages.
+    // Expect the backup's 300 records, plus those of the rest that are in intact pages.
     let names: Vec<_> = store.load().unwrap().records.iter().map(|record| record.name).collect();
     assert!((0..300).all(|n| names.contains(&record(n).name)) && records > 300, "{records}");
     assert_eq!(kept, folder.path().join("wins.db.damaged"));
@@ -155,7 +155,7 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     let (path, backup) = made(folder.path());
     let mut store = open(&path).unwrap();
     fill(&mut store, 500..600);
-    // As by a kill: the last hundred stand in the journal only, and the backup knows nothing of them.
+    // Emulate a kill: the last hundred records are only in the journal, and not in the backup.
     drop(store);
     damage(&path);
     let journal = fs::read(journal_path(&path)).unwrap();
@@ -165,11 +165,11 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
     let names: Vec<_> = store.load().unwrap().records.iter().map(|record| record.name).collect();
     assert!((0..300).chain(500..600).all(|n| names.contains(&record(n).name)));
     store.close().unwrap();
-    // A second accident does not take the evidence of the first.
+    // A second restore does not overwrite the damaged file kept by the first.
     damage(&path);
     let (_, second) = restore(&path, &backup, &options()).unwrap();
     assert!(second != kept && kept.exists() && second.exists());
-    // A backup that is none leaves everything as it is.
+    // An invalid backup leaves everything unchanged.
     let bytes = damage(&path);
     fs::write(
         &backup,

@@ -1,5 +1,5 @@
-//! The two stores of a simulated WINS server under the same changes and the same cuts: the name table with
-//! its undo log must do what `redb` does.
+//! Differential test of a simulated WINS server's two stores. Under the same changes and power
+//! cuts, the name table with its undo log must behave like `redb`.
 
 use crate::lab;
 use std::net::Ipv4Addr;
@@ -11,7 +11,7 @@ use winstorm_wire::ScopeId;
 
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
-/// A server with its store on its disk.
+/// A server with its store and disk.
 struct StoreBench {
     disk: Disk,
     store: SimulatedStore,
@@ -53,7 +53,7 @@ impl StoreBench {
         }
     }
 
-    /// When the disk will be done with it.
+    /// Commits and returns the time at which the disk finishes.
     fn commit(&mut self, now: SimTime) -> SimTime {
         self.store.commit().expect("it is written");
         self.disk.submit(now).unwrap_or(now)
@@ -83,7 +83,7 @@ fn put(name: &str, version: u64, addresses: u64) -> PutRecord {
     }
 }
 
-/// Changes of every kind, the same for both.
+/// Applies the same random changes of every kind to both stores.
 fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
     for _ in 0..=chance.below(20) {
         let version = chance.between(1, 1 << 20);
@@ -97,7 +97,7 @@ fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
             let action = match kind {
                 0 => OperatorAction::DeleteOwner { owner: OTHER },
                 1..10 => OperatorAction::DeleteRecord { name, scope },
-                // Far above the counter, this makes it reserve again.
+                // A version far above the counter forces a new reservation.
                 10..13 => OperatorAction::PutRecord(PutRecord { owner: None, ..record.clone() }),
                 _ => OperatorAction::PutRecord(record.clone()),
             };
@@ -112,7 +112,8 @@ fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
 
 #[test]
 fn the_same_comes_back_from_both_after_the_same_cuts() {
-    // Cuts after which both were compared, cuts in a commit, and how many of those counted in each store.
+    // Count the cuts compared, the cuts during a commit, and how many of those commits took effect
+    // in each store.
     let (mut compared, mut interrupted, mut counted) = (0, 0, [0, 0]);
     for seed in 0..150 {
         let chance = &mut Streams::new(seed).stream("cuts");
@@ -124,7 +125,8 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
                 now = both.each_mut().map(|it| it.commit(now)).into_iter().max().expect("two");
                 both.iter_mut().for_each(|it| it.store.durable());
             }
-            // Durable, then perhaps on its way, then never committed.
+            // Make changes that become durable, then some that may be in flight, then some that are
+            // never committed.
             let mut possible = vec![both[0].records()];
             let mut cut_at = [now; 2];
             if chance.below(2) == 0 {
@@ -158,7 +160,8 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
             if let [before, after] = &possible[..] {
                 interrupted += 1;
                 (0..2).for_each(|n| counted[n] += places[n].unwrap_or(0));
-                // Chance has taken them apart, or may have where no record shows it.
+                // Stop if the stores have randomly diverged, or may have diverged without any
+                // record showing it.
                 if places[0] != places[1] || before == after {
                     break;
                 }
@@ -205,7 +208,7 @@ fn commits_and_starts_take_about_as_long_in_both() {
     assert!(both[0].disk.memory() * 20 < both[1].disk.memory());
 }
 
-/// A figure of a scenario with the table and with the file.
+/// Returns a metric of one scenario with the table store and with the `redb` store.
 fn with_both((desks, boot): (u32, &str), more: &str, measure: &str) -> [f64; 2] {
     ["table", "redb"].map(|store| {
         let result = lab::run(&format!(
@@ -226,7 +229,7 @@ host."pc-{{1..{desks}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"
 #[test]
 fn a_storm_is_committed_about_as_often_in_both() {
     let [table, file] = with_both((300, "1min"), "", "server.wins.commits");
-    // Names that come in their order touch fewer pages than the table is charged for.
+    // Names that arrive in sorted order touch fewer pages than the table is charged for.
     assert!((0.7..1.1).contains(&(table / file)), "{table} and {file}");
 }
 
@@ -236,7 +239,7 @@ fn a_server_needs_room_to_start() {
         r#"step = [{ at = "4min", stop_wins = "wins" }, { at = "5min", start_wins = "wins" }]"#;
     let failures = |more: &str| with_both((40, "1min..10min"), more, "events.4224");
     assert_eq!(failures(restart), [0.0; 2]);
-    // Whether `redb` does depends on the room that it happens to have kept.
+    // Whether `redb` needs space depends on how much it happens to have preallocated.
     assert_eq!(
         failures(&format!("{restart}\nfault = [{{ at = '3min', full_disk = 'wins' }}]"))[0],
         1.0

@@ -1,6 +1,9 @@
-//! The stories in `docs/stories` show what their commands print: a block that begins with `$ winstorm` has
-//! the standard output of that command, of a sweep its failures. They take hundreds of runs, so a release
-//! build looks: `WINSTORM_REFRESH_STORIES=1 cargo test --release --test suite stories::` writes them anew.
+//! Checks that the walkthroughs in `docs/stories` show what their commands print. A block that
+//! begins with `$ winstorm` contains that command's standard output, or the failures in the case of
+//! a sweep.
+//!
+//! The commands take hundreds of runs, so only release builds check them.
+//! `WINSTORM_REFRESH_STORIES=1 cargo test --release --test suite stories::` regenerates the blocks.
 
 use crate::tidy::files;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! Swarms: families, budgets, healing; and sweeps that end by a budget and say what they reached.
+//! Tests swarms (fault families, budgets and healing), and sweeps that stop at a budget and report
+//! their coverage.
 
 use crate::cli::{expect_code, stderr, stdout};
 use crate::lab::{figure, run_seed};
@@ -33,7 +34,8 @@ heal_at = "20min"
 
 const ONE_AT_A_TIME: &str = "odds = \"100%\"\nbudget = [{ hosts = \"wins-*\", at_once = 1 }]\n";
 
-/// The same without the slow disk, which would be a fault of a server all the time.
+/// Returns the `pair` scenario without the slow disk, which would count as a permanent server
+/// fault.
 fn cuts(swarm: &str) -> String {
     pair(swarm).lines().filter(|line| !line.contains("slow_disk")).collect::<Vec<_>>().join("\n")
 }
@@ -124,7 +126,7 @@ fn what_a_swarm_cannot_mean_is_refused() {
     }
 }
 
-/// Sweeps a text; gives what was said, the summary and the page.
+/// Sweeps a scenario text. Returns the output, the summary and the page.
 fn sweep(text: &str, options: &[&str]) -> (String, Value, String) {
     let folder = tempfile::tempdir().expect("a folder");
     let [file, out] =

@@ -1,5 +1,5 @@
-//! Sweeps as a person runs them: the same bytes whatever the threads and parts, failures that are named and
-//! can be repeated, tables and charts that hold what they should, and mistakes that are pointed at.
+//! End-to-end tests of sweeps: identical bytes for any threads and parts, reproducible failures,
+//! correct tables and charts, and precise error messages.
 
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use winstorm_report::{Extras, Style, read_sweep, sweep_text};
 
-/// A desk looks a file server up while its WINS server is down for a while: on some seeds too late to be
-/// answered as often as expected.
+/// A scenario in which a client looks up a file server while its WINS server is temporarily down.
+/// For some seeds, fewer lookups succeed than expected.
 const OUTAGE: &str = r#"# A small network whose WINS server crashes for a while.
 title = "a small outage"
 duration = "10min"
@@ -63,7 +63,7 @@ pub fn text(path: &Path) -> &str {
     path.to_str().expect("a path in UTF-8")
 }
 
-/// A folder with the scenario in it.
+/// Creates a temporary directory that contains the scenario.
 pub fn folder() -> (tempfile::TempDir, PathBuf) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("outage.toml");
@@ -71,7 +71,7 @@ pub fn folder() -> (tempfile::TempDir, PathBuf) {
     (folder, path)
 }
 
-/// Name and bytes of every file below a folder, in order.
+/// Returns the name and contents of every file under `folder`, sorted.
 pub fn contents(folder: &Path) -> Vec<(String, Vec<u8>)> {
     fn walk(root: &Path, folder: &Path, found: &mut Vec<(String, Vec<u8>)>) {
         for entry in fs::read_dir(folder).expect("a folder") {
@@ -99,7 +99,7 @@ fn assert_same_files(a: &Path, b: &Path) {
     }
 }
 
-/// The rows of a CSV file without quotes in the columns that are asked for.
+/// Returns one column of a CSV file. The column must not contain quotes.
 fn column(csv: &str, name: &str) -> Vec<String> {
     let mut lines = csv.lines();
     let head: Vec<&str> = lines.next().expect("a head").split(',').collect();
@@ -113,7 +113,7 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     let (folder, path) = folder();
     let out = |name: &str| folder.path().join(name);
     let sweep = |name: &str, more: &[&str]| {
-        // The seed that fails is in one of the parts only.
+        // The failing seed is in only one of the parts.
         let code = if name == "2-3" || name == "1-3" { 0 } else { 1 };
         let dir = out(name);
         let mut all = vec!["sweep", text(&path), "--seeds", "1..9", "--out", text(&dir)];
@@ -138,7 +138,8 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
     all.extend(parts.iter().map(|p| text(p)));
     expect_code(1, &all);
     assert_same_files(&one, &merged);
-    // A part twice is that part, and what the whole lacks is said with the commands that make it.
+    // A duplicated part counts once, and the missing runs are reported with the commands that
+    // produce them.
     let merge = ["chart", text(&parts[0]), text(&parts[0]), "--out", text(&merged)];
     let output = expect_code(5, &merge);
     assert!(stdout(&output).contains("not complete: 12 of 18 runs are missing"), "{output:?}");
@@ -211,7 +212,7 @@ fn a_failing_seed_is_named_and_can_be_repeated() {
     let (seeds, digests) = (column(&runs, "seed"), column(&runs, "digest"));
     let row = seeds.iter().position(|s| *s == seed.to_string()).expect("its row");
     assert_eq!(run["digest"], digests[row].as_str(), "the very same history");
-    // Every failed run is in the table of failures, and only those.
+    // The table of failures contains exactly the failed runs.
     let verdicts = column(&runs, "verdict");
     let failed: BTreeSet<&String> =
         seeds.iter().zip(&verdicts).filter(|(_, v)| *v == "fail").map(|(s, _)| s).collect();
@@ -359,7 +360,7 @@ fn folders_of_sweeps_and_runs_are_compared() {
         serde_json::from_slice(&fs::read(both.join("summary.json")).expect("it is there"))
             .expect("JSON");
     assert_eq!(summary["results"][2]["runs"], 1);
-    // What was compared can be compared again.
+    // The output of a comparison is itself valid input.
     expect_code(0, &["chart", text(&both), "--out", text(&out("again"))]);
     assert_same_files(&both, &out("again"));
     let said = stderr(&expect_code(2, &["chart", text(folder.path()), "--out", text(&both)]));
@@ -421,7 +422,7 @@ fn mistakes_in_usage_are_pointed_at_and_nothing_runs() {
     expect_code(2, &["sweep", file, "--seeds", "1..2", "--shard", "1/2"]);
     expect_code(2, &["sweep", file, "--out", text(&out)]);
     expect_code(2, &["sweep", "Cargo.toml", "--seeds", "1", "--out", text(&out)]);
-    // A file in the way of the folder is found before the runs, too.
+    // A file that blocks the output directory is also detected before the runs.
     let taken = folder.path().join("outage.toml/out");
     expect_code(2, &["sweep", file, "--seeds", "1", "--out", text(&taken)]);
 }
@@ -445,7 +446,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
         name.to_string_lossy().starts_with("outage-messages-spent")
     });
     assert!(drawn.count() >= 2);
-    // What nobody measures is refused wherever it can be asked for.
+    // An unknown metric is rejected wherever it can be requested.
     for name in ["lookup.tiem", "lookup.tiem*"] {
         let said = stderr(&expect_code(2, &["chart", text(&out), "--measure", name]));
         assert!(said.contains("nothing is measured under that name"), "{name}: {said}");
@@ -456,7 +457,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
     let extras = Extras { files: files.map(PathBuf::from).to_vec(), ..Extras::default() };
     for width in [60, 80, 100] {
         let said = sweep_text(&swept, &extras, Style { colour: false, width });
-        // A command stays whole, so that it can be pasted.
+        // Commands are not wrapped, so that they can be pasted.
         let mut lines = said.lines().filter(|line| !line.contains("  winstorm "));
         let long = lines.find(|line| line.chars().count() > width);
         assert_eq!(long, None, "wider than {width}:\n{said}");
@@ -503,7 +504,7 @@ fn ctrl_c_keeps_the_runs_that_are_done() {
     assert!(page.contains("runs are missing"), "and the page says that it is not all");
 }
 
-/// A sweep that gets a signal once it has written some rows into the file `rows`.
+/// Runs a sweep and sends it `signal` once it has written some rows to the file `rows`.
 #[cfg(unix)]
 fn killed(path: &Path, out: &Path, signal: &str, rows: &str) -> Output {
     let child = winstorm(&["sweep", text(path), "--seeds", "1..200", "--out", text(out)])
@@ -529,7 +530,7 @@ fn the_same_command_goes_on_where_a_killed_sweep_was() {
     let out = |name: &str| folder.path().join(name);
     let (cut, whole) = (out("cut"), out("whole"));
     killed(&path, &cut, "-KILL", "unfinished-1.jsonl");
-    // A power cut may take half of the last row.
+    // A power cut may truncate the last row.
     assert!(
         stderr(&expect_code(2, &["chart", text(&cut)])).contains("finish it with `winstorm sweep")
     );

@@ -1,5 +1,7 @@
-//! The long tables of runs and sweeps, read back. What DuckDB and polars make of them, `tests/tables/read.py`
-//! tries; that threads, parts and interruptions change no byte of them, `sweep.rs`.
+//! Reads back the long-format tables of runs and sweeps.
+//!
+//! `tests/tables/read.py` tests them with DuckDB and polars. `sweep.rs` checks that threads, parts
+//! and interruptions do not change their bytes.
 
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::{Field, Row, RowAccessor};
@@ -17,7 +19,7 @@ const DURATION: SimDuration = SimDuration::from_secs(240);
 
 type Files = Vec<(String, Vec<u8>)>;
 
-/// A run whose look-ups took so many milliseconds. It fails if there was one only.
+/// Returns a run whose lookups took `times` milliseconds. The run fails if it has only one lookup.
 fn result(seed: u64, times: &[u64]) -> RunResult {
     let times = Distribution::from_iter(times.iter().map(|&ms| SimDuration::from_millis(ms)));
     let time = TIME.of(&[], &times).expect("values");
@@ -42,7 +44,7 @@ fn finished(result: RunResult) -> Finished {
     Finished::Result(Box::new(result), lines)
 }
 
-/// A sweep without runs over these values of `x`.
+/// Returns an empty sweep over the given values of `x`.
 fn over(values: &[&str]) -> Sweep {
     let combination = |value: &&str| Combination {
         scenario: "a.toml".into(),
@@ -65,7 +67,8 @@ fn over(values: &[&str]) -> Sweep {
     )
 }
 
-/// Its runs pass, fail, and end in a panic; and the rows that it wrote as they came.
+/// Returns a sweep with a passing, a failing and a panicking run, and the rows written as they
+/// finished.
 fn three_runs() -> (Sweep, String) {
     let (mut sweep, mut writer) = (over(&["1s"]), RowWriter::default());
     let mut rows = RowWriter::head(&sweep);
@@ -93,7 +96,7 @@ fn cell<'a>(row: &'a Row, column: &str) -> &'a Field {
     row.get_column_iter().find(|(name, _)| *name == column).expect(column).1
 }
 
-/// These columns of each row, as text.
+/// Formats the given columns of each row as text.
 fn shown(rows: &[Row], columns: &[&str]) -> Vec<String> {
     let text = |field: &Field| match field {
         Field::Str(text) => text.clone(),

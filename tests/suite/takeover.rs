@@ -1,4 +1,4 @@
-//! `serve wins` as the replacement of another server: `--take-over` and `--metrics`.
+//! Tests `serve wins` as the replacement for another server: `--take-over` and `--metrics`.
 
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit, wait_for};
 use serde_json::Value;
@@ -9,7 +9,7 @@ use winstorm_netbios::wins::WinsStore;
 use winstorm_serve::{StoreFile, time_of_day};
 use winstorm_wire::name_service::Rcode;
 
-/// Where connections come from that choose no address.
+/// The source address of connections that do not bind to one.
 const HERE: &str = "127.0.0.1";
 
 fn pull(server: &Server, more: &[&str]) -> Value {
@@ -45,7 +45,7 @@ fn in_the_old_place_records_keep_owner_and_version_and_the_partner_goes_on() {
     let partner = Server::start(address(182), &second, &["--partner", &a, "--pull-interval", "1s"]);
     let (vault, early) = (record(&old, "VAULT"), register(&old, "EARLY"));
 
-    // Cut off once while it copied, and once while it waited.
+    // Interrupt the takeover once while it copies and once while it waits.
     fs::write(third.path().join("wins.db.pulling"), "half a copy").expect("written");
     let options = [&partners[..], &["--take-over", &a, "--renewal", "1h"]].concat();
     let mut waiting = Server::spawn(address(181), &third, &options);

@@ -1,5 +1,5 @@
-//! A run says what it knows: whom a fault hit, what operators did and what came of it, how many packets were
-//! stopped, and on which day.
+//! Checks that a run reports what it knows: which host a fault hit, what operators did and with
+//! what result, how many packets were dropped, and on which day.
 
 use crate::lab;
 use crate::lab::{ONE_SERVER, SITES, run, run_seed};
@@ -10,7 +10,7 @@ use winstorm_report::{Extras, Style};
 use winstorm_scenario::load_file;
 use winstorm_scenario::metrics::{By, RunResult};
 
-/// Everything that people and programs read of a result, by name.
+/// Returns every output format of a result, with its name.
 fn shown(result: &RunResult) -> [(&'static str, String); 4] {
     [
         (
@@ -61,7 +61,7 @@ fn a_fault_says_how_many_packets_it_stopped_and_none_is_remarked_on() {
     let packets = bites.faults[0].packets.expect("counted");
     assert_eq!(packets.how, "stopped");
     assert!(packets.count > 30, "three desks ask for half an hour: {packets:?}");
-    // Desks of one site have nothing to say to each other.
+    // The two clients exchange no packets.
     let idle = fault("desk-n1", "desk-s1");
     assert_eq!(idle.faults[0].packets.expect("counted").count, 0);
     for (place, text) in &shown(&idle)[..3] {
@@ -70,7 +70,8 @@ fn a_fault_says_how_many_packets_it_stopped_and_none_is_remarked_on() {
     assert!(shown(&idle)[3].1.contains(r#""packets":{"how":"stopped","count":0}"#));
 }
 
-/// Three sites in a row of stars: the desks of two ask the servers of the first over a line each.
+/// A scenario with three sites in a star. The clients at two branches reach the servers at the head
+/// office over one link each.
 const STAR: &str = r#"
 title = "a line to each branch"
 duration = "3h"
@@ -95,7 +96,8 @@ from = "10min"
 cache = false
 "#;
 
-/// How many packets each of these faults stopped: from minute, for minutes, what.
+/// Returns the number of packets that each fault dropped. A fault is its start minute, its duration
+/// in minutes, and its definition.
 fn stopped<const N: usize>(faults: [(u32, u32, &str); N]) -> [u64; N] {
     let fault = |(at, lasts, what): (u32, u32, &str)| {
         format!("[[fault]]\nat = \"{at}min\"\nlasts = \"{lasts}min\"\n{what}\n")
@@ -113,11 +115,11 @@ fn faults_that_overlap_each_say_what_they_stopped() {
     let [alone_west] = stopped([(90, 60, west)]);
     assert!(alone_east > 30 && alone_west > 2 * alone_east, "{alone_east} and {alone_west}");
     assert_eq!(stopped([(60, 60, east), (90, 60, west)]), [alone_east, alone_west]);
-    // What two faults break counts for the first while it lasts.
+    // A packet that two faults would drop is attributed to the first for as long as it lasts.
     let [all] = stopped([(60, 90, east)]);
     let [first, second] = stopped([(60, 60, east), (90, 60, east)]);
     assert_eq!((first, first + second), (alone_east, all));
-    // Of two parts in a row the first to fall has cut the way.
+    // If two components in series fail, drops are attributed to the one that failed first.
     let behind = "router_down = \"gate-e\"";
     assert_eq!(stopped([(60, 60, east), (70, 10, behind)]), [alone_east, 0]);
 }
@@ -130,16 +132,16 @@ fn an_event_log_says_which_name_and_which_partner() {
         let found = moments.any(|m| m.what.starts_with(&begin) && m.what.ends_with(about));
         assert!(found, "{who} {id} {about}: {:#?}", result.notable);
     };
-    // The south does not know the north as a partner, and refuses it.
+    // The south server does not list the north server as a partner, and rejects it.
     let partners = "wins = { partners = [\"wins-a\"], pull_interval = \"10min\" }";
     let stranger = run(&SITES.replace(partners, "wins = true"));
     logged(&stranger, "wins-b", "4126", ": wins-a");
     logged(&stranger, "wins-a", "4102", ": wins-b");
-    // The terminal leaves out what hosts do.
+    // The terminal output omits host activity.
     for (place, text) in &shown(&stranger)[1..] {
         assert!(text.contains("): wins-b"), "the {place} does not say who is meant:\n{text}");
     }
-    // Each side has a static mapping of one name.
+    // Each side has a static mapping for the same name.
     let mapped = |server: &str, address: &str| {
         format!(
             "[[step]]\nat = \"20min\"\n[step.add_static]\nserver = \"{server}\"\nname = \"vault\"\n\
@@ -237,7 +239,8 @@ queue = "wins"
     }
 }
 
-/// The time stamps of a capture's packets in nanoseconds since 1970, read without any library.
+/// Returns the time stamps of a capture's packets in nanoseconds since 1970, parsed without a
+/// library.
 fn stamps(capture: &[u8]) -> Vec<u64> {
     let word = |at: usize| u32::from_le_bytes(capture[at..at + 4].try_into().expect("four bytes"));
     let (mut at, mut all) = (0, Vec::new());

@@ -1,5 +1,5 @@
-//! What `--trace` writes keeps to `docs/trace.md` and to the rules of Perfetto; what the page draws is what
-//! happened.
+//! Checks that the output of `--trace` conforms to `docs/trace.md` and to Perfetto's rules, and
+//! that the page shows what actually happened.
 
 use crate::cli::expect_code;
 use crate::lab;
@@ -54,7 +54,7 @@ fn both_traces_keep_to_their_formats() {
     );
 }
 
-/// The keys are those of the table in the documentation, no more and no fewer.
+/// Asserts that the events have exactly the keys listed in the documentation.
 fn documented(events: &[Value]) {
     let mut keys = BTreeSet::new();
     for (key, value) in events.iter().flat_map(|event| event.as_object().expect("an object")) {

@@ -1,5 +1,6 @@
-//! Verdicts and stories that read true: what must never be is not told as done, nothing is green that nobody
-//! judged, a failure says what was found, and what cannot happen is not told as if it had.
+//! Checks that verdicts and timelines are accurate: a forbidden condition or an impossible step is
+//! not reported as having happened, nothing passes without being evaluated, and a failure states
+//! what was found.
 
 use crate::lab;
 use crate::lab::{figure, run, verdict};
@@ -8,7 +9,8 @@ use winstorm_report::{Extras, Style};
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
-/// A server, a file server and a desk that looks it up every minute.
+/// A scenario with a WINS server, a file server, and a client that looks up the file server every
+/// minute.
 const OFFICE: &str = r#"
 title = "an office"
 duration = "2h"
@@ -37,7 +39,7 @@ fn expect(kind: &str, condition: &str) -> String {
     format!("[[expect]]\n{kind} = \"it\"\nfrom = \"5min\"\n{condition}\n")
 }
 
-/// What is said about the only expectation.
+/// Returns the detail text of an `always` expectation on `condition`, which must fail.
 fn detail(condition: &str) -> String {
     let result = office(&expect("always", condition));
     assert_eq!(verdict(&result, "it"), Verdict::Fail, "{condition}");
@@ -171,7 +173,7 @@ fn look_ups_of_a_host_that_never_runs_fail_as_the_note_says() {
     let result = run(&off);
     assert_eq!(figure(&result, "lookup.failed"), figure(&result, "lookup.count"));
     assert!(figure(&result, "loss.unresolved_time") > 6000.0);
-    // One that is switched on later is down until then, and nobody's fault.
+    // A host that boots later is down until then, so those lookups do not count as failures.
     let later = run(&format!("{off}[[step]]\nat = \"1h\"\nboot = \"files\"\n"));
     assert_eq!(figure(&later, "lookup.failed"), 0.0);
 }
@@ -247,7 +249,7 @@ fn what_cannot_happen_is_not_told_as_done() {
     }
     assert!(told.iter().any(|what| what.contains("at 1 of 2: spare is off")), "{told:#?}");
     assert!(terminal(&result).contains("(spare, off already)"), "{}", terminal(&result));
-    // One that does happen has no such remark.
+    // A step that does happen gets no such warning.
     let done = office("[[step]]\nat = \"30min\"\nlookup = { host = \"desk\", name = \"files\" }\n");
     assert!(!terminal(&done).contains("nothing comes of it"));
 }
@@ -312,7 +314,8 @@ fn a_broken_condition_says_what_was_found() {
     assert!(measure.ends_with(", must never be at least 3"), "{measure}");
 }
 
-/// What a host has no registry for is refused, not judged as if the host were down.
+/// A registry condition on a host without a registry is rejected, instead of being evaluated as if
+/// the host were down.
 #[test]
 fn values_of_a_host_without_a_registry_are_a_mistake() {
     let value = "registry_value = { on = \"desk\", key = 'Software\\A', value = \"B\", data = 1 }";

@@ -1,9 +1,9 @@
-//! A WINS server against a small reference model of its name table.
+//! Tests a WINS server against a small reference model of its name table.
 //!
-//! The model is written from the rules, not from the code: names map to a kind, a state, a stamp and a
-//! list of addresses; nothing is indexed, nothing is a packet. Random registrations, refreshes,
-//! releases, queries and steps of time must bring the same answers and the same states. Whenever the
-//! server sends a WACK, the test answers for the holder.
+//! The model is written from the documented rules, not from the code. It maps each name to a kind,
+//! a state, a time stamp and a list of addresses, without indexes or packets. Random registrations,
+//! refreshes, releases, queries and time steps must produce the same responses and states in both.
+//! Whenever the server sends a WACK, the test answers the challenge for the holder.
 
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -23,11 +23,11 @@ fn host(n: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, n)
 }
 
-/// What a client may do.
+/// An action of a client.
 #[derive(Clone, Debug)]
 enum Action {
-    /// Claim a name: which, from where, as a group, as a multihomed host, by refresh; and whether a
-    /// challenged holder still answers.
+    /// Registers or refreshes a name from an address, possibly as a group or multihomed name.
+    /// `alive` determines whether a challenged holder responds.
     Claim {
         name: usize,
         from: u8,
@@ -71,11 +71,11 @@ fn actions() -> impl Strategy<Value = Vec<Action>> {
 struct Entry {
     kind: NameKind,
     state: RecordState,
-    /// Hour at which the state ends.
+    /// The hour at which the current state expires.
     until: u64,
-    /// Address and the hour until which it counts.
+    /// Each holder's address and the hour at which it expires.
     holders: Vec<(u8, u64)>,
-    /// How many versions the server had given when this one was given.
+    /// The value of the server's version counter when this version was assigned.
     version: u64,
 }
 
@@ -86,12 +86,12 @@ struct Model {
     names: BTreeMap<usize, Entry>,
 }
 
-/// What the model expects of a claim.
+/// The model's expected outcome of a registration.
 #[derive(PartialEq, Debug)]
 enum Verdict {
     Yes,
     No(Rcode),
-    /// The server has to ask these holders first.
+    /// The server must challenge these holders first.
     Ask(Vec<u8>),
 }
 
@@ -307,7 +307,7 @@ impl Driver {
         self.now = Now { time: self.now.time + step, wall: self.now.wall + step };
     }
 
-    /// Sends a message and returns what was sent because of it.
+    /// Sends a message and returns the datagrams that the server sent as a result.
     fn send(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Vec<(Ipv4Addr, Vec<u8>)> {
         self.sent.clear();
         self.give(WinsInput::Datagram { from: SocketAddrV4::new(from, PORT), bytes });
@@ -320,8 +320,8 @@ impl Driver {
         (self.id, NAMES[name].parse().unwrap(), NbFlags::new(group, NodeType::H))
     }
 
-    /// A claim, with the holder's answer if one is asked for: `alive` holders answer with exactly
-    /// their stored addresses. Returns the first verdict and the final code.
+    /// Performs a registration and answers any challenge; `alive` holders respond with exactly
+    /// their stored addresses. Returns the initial verdict and the final response code.
     fn claim(&mut self, action: &Action) -> (Verdict, Rcode) {
         let &Action::Claim { name, from, group, multihomed, refresh, alive } = action else {
             unreachable!()
@@ -410,7 +410,7 @@ impl Driver {
         found.then(|| packet.answer.unwrap().entries().map(|e| e.address.octets()[3]).collect())
     }
 
-    /// The indexes of the table against the table itself.
+    /// Checks the table's indexes against the table itself.
     fn check_table(&self) {
         let names = &self.server.core().names;
         let own = self.server.core().own;
@@ -448,8 +448,8 @@ proptest! {
                     let (verdict, code) = driver.claim(action);
                     prop_assert_eq!(&verdict, &expected, "{:?}", action);
                     if let Verdict::Ask(live) = expected {
-                        // A holder that answers keeps the name, unless it is asked about an address
-                        // that is its own (a group wants it then, and is refused as well).
+                        // A holder that responds keeps the name. If it is challenged about its own
+                        // address, the request is for a group and is rejected as well.
                         prop_assert_eq!(code, if alive { Rcode::Active } else { Rcode::Ok });
                         if !alive {
                             let kind = match (group, multihomed) {

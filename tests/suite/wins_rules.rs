@@ -1,11 +1,13 @@
-//! Every documented rule of WINS, clusters and browsers is shown by a test, and listings say by which.
+//! Checks that every documented rule of WINS, clusters and browsers is covered by a test, and
+//! generates listings of the coverage.
 //!
-//! The rules stand in `tests/wins_rules.txt`. A test names those it shows in a comment directly above it,
-//! `// rule: id, id` or `// rule: prefix/*`; a scenario file does the same with `# rule: id`. A pattern is
-//! for tests that go through every rule of their prefix. What is found is written down in
-//! `docs/wins-rules.md`, refreshed by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
-//! The same goes for `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`,
-//! and for browsers.
+//! The WINS rules are in `tests/wins_rules.txt`. A test names the rules that it covers in a comment
+//! directly above it, `// rule: id, id` or `// rule: prefix/*`; a scenario file uses `# rule: id`.
+//! A pattern is for tests that cover every rule with that prefix. The result is written to
+//! `docs/wins-rules.md` by `WINSTORM_REFRESH_RULES=1 cargo test --test suite wins_rules::`.
+//!
+//! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and
+//! browsers follow the same scheme.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,19 +15,20 @@ use std::path::{Path, PathBuf};
 
 const REFRESH: &str = "WINSTORM_REFRESH_RULES";
 
-/// The rules of one protocol.
+/// The rule catalog of one protocol.
 struct Book {
     rules: &'static str,
     listing: &'static str,
-    /// Whose rules they are.
+    /// The name of the protocol.
     of: &'static str,
-    /// What a reader of the listing has to know.
+    /// The explanatory text for readers of the listing.
     legend: &'static str,
-    /// What a comment that names some begins with.
+    /// The prefix of a comment that names rules.
     mark: &'static str,
-    /// With no more than these the file was not read.
+    /// Sanity threshold: finding this many rules or fewer means that the file was not parsed.
     too_few: usize,
-    /// Rules that may stay without a test, each with its reason: a short list, or it means nothing.
+    /// Maximum number of rules that may lack a test, each with a reason. The limit keeps the
+    /// exceptions few.
     not_shown_max: usize,
 }
 
@@ -67,7 +70,7 @@ struct Rule {
     source: String,
 }
 
-/// A rule comment: where it stands, what it names, and the test below it.
+/// A rule comment: its location, its pattern and the test below it.
 struct Mark {
     file: String,
     line: usize,
@@ -83,7 +86,7 @@ fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
 }
 
-/// The rules, and those that no test shows with the reason.
+/// Returns the rules, and the reason for each rule that has no test.
 fn rules(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>) {
     let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), BTreeMap::new());
     for (number, line) in read(&root().join(book.rules)).lines().enumerate() {
@@ -106,7 +109,7 @@ fn rules(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>) {
     (rules, not_shown)
 }
 
-/// Files that can carry rule comments, in order.
+/// Returns the files that may contain rule comments, sorted.
 fn files() -> Vec<PathBuf> {
     fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
         let Ok(entries) = fs::read_dir(folder) else { return };
@@ -125,7 +128,8 @@ fn files() -> Vec<PathBuf> {
     found
 }
 
-/// The name of the test that begins below this line: nothing but attributes and comments may come between.
+/// Returns the name of the test that begins at line `from`. Only attributes and comments may
+/// precede it.
 fn test_below(lines: &[&str], from: usize) -> Option<String> {
     let mut marked = false;
     for line in &lines[from..] {
@@ -141,7 +145,7 @@ fn test_below(lines: &[&str], from: usize) -> Option<String> {
     None
 }
 
-/// Every rule comment of a file.
+/// Returns every rule comment in a file.
 fn marks(book: &Book, path: &Path) -> Vec<Mark> {
     let text = read(path);
     let lines: Vec<&str> = text.lines().collect();
@@ -163,7 +167,7 @@ fn marks(book: &Book, path: &Path) -> Vec<Mark> {
     found
 }
 
-/// Whether a mark names this rule.
+/// Returns `true` if `pattern` matches the rule `id`.
 fn covers(pattern: &str, id: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(prefix) => id.starts_with(prefix),
@@ -171,7 +175,7 @@ fn covers(pattern: &str, id: &str) -> bool {
     }
 }
 
-/// How a test is shown in the listing: its file without the folders that say nothing, and its name.
+/// Formats a test for the listing: its file, without uninformative directories, and its name.
 fn shown(mark: &Mark) -> String {
     let file = mark.file.trim_start_matches("src/").trim_end_matches(".rs").replace("/suite/", "/");
     match mark.test.as_deref() {
@@ -213,7 +217,7 @@ fn listing(
     text
 }
 
-/// Everything the tests below look at.
+/// Returns the rules, the reasons for untested rules, and all rule comments.
 fn found(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
     let (rules, not_shown) = rules(book);
     let marks = files().iter().flat_map(|path| marks(book, path)).collect();

@@ -1,5 +1,5 @@
-//! Golden bytes: every message of the name service and of replication, written out by hand from the
-//! layouts of RFC 1002 4.2 and MS-WINSRA 2.2.
+//! Golden bytes of every name service and replication message, written by hand from the layouts in
+//! RFC 1002 4.2 and MS-WINSRA 2.2.
 
 pub mod browser;
 pub mod cluster;
@@ -15,7 +15,7 @@ use winstorm_netbios::wire::replication::{
 use winstorm_wire::name_service::{Flags, NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
-/// Bytes of Ethernet, IPv4 and UDP headers.
+/// Total length of the Ethernet, IPv4 and UDP headers.
 const FRAME_HEADERS: usize = 14 + 20 + 8;
 
 fn encoded(packet: &NamePacket<'_>) -> Vec<u8> {
@@ -151,7 +151,7 @@ fn a_decoded_node_status_has_names_and_statistics() {
     assert_eq!(status.statistics().expect("statistics").unit_id, [2, 10, 1, 0, 7, 0]);
 }
 
-/// A registration whose question has this encoded name.
+/// Returns a registration whose question contains the given encoded name.
 fn registration_with_name(encoded: &[u8]) -> Vec<u8> {
     let golden = samples::golden("registration_request");
     [&golden[..12], encoded, &golden[46..]].concat()
@@ -236,7 +236,8 @@ fn every_truncation_of_a_name_service_packet_is_an_error() {
         for len in 0..bytes.len() {
             let result = NamePacket::decode(&bytes[..len]);
             if file.starts_with("negative_query_response") && len >= 12 {
-                // The header counts no record: it says all, and what is left of one is kept as it came.
+                // The header declares no record, so the packet is complete and the partial record
+                // is kept as trailing bytes.
                 let packet = result.expect("a refusal");
                 assert_eq!(
                     (packet.answer, packet.trailing),
@@ -304,7 +305,7 @@ fn packet_lengths_are_those_of_the_specification() {
 fn unusual_reserved_bytes_of_a_record_are_kept() {
     let golden = samples::golden("winsrepl_records_response");
     let regular = Message::decode(&golden).expect("a good message");
-    // Padding, reserved, group and trailer of the first record; the bytes of its name stay.
+    // Modify the first record's padding, reserved, group and trailer bytes, but not its name.
     for at in [45, 46, 47, 48, 50, 52, 53, 55, 68, 71] {
         let mut odd = golden.clone();
         odd[at] ^= 0x5A;
@@ -404,8 +405,8 @@ fn every_bit_of_the_flags_word_has_its_meaning() {
     }
     assert!(word(0x0010).broadcast() && !word(0xFFEF).broadcast());
     assert_eq!(word(0xFFF6).rcode(), Rcode::Active);
-    // The words of the messages on the wire, bit by bit: response, authoritative, truncated, recursion
-    // desired and available, broadcast.
+    // Check the flags of the golden messages bit by bit: response, authoritative, truncated,
+    // recursion desired, recursion available and broadcast.
     let bits = |file: &str| {
         let (_, flags) = name_service::peek(&name_service_bytes(file)).unwrap();
         [0x8000, 0x0400, 0x0200, 0x0100, 0x0080, 0x0010].map(|bit| flags.0 & bit != 0)

@@ -1,5 +1,5 @@
-//! Properties of the wire formats: values survive the way to bytes and back, bytes that decode survive
-//! the way to values and back, and no bytes whatever make a decoder panic.
+//! Property tests of the wire formats: values round-trip through bytes, decodable bytes round-trip
+//! through values, and no input makes a decoder panic.
 
 mod browser;
 mod cluster;
@@ -45,7 +45,7 @@ fn question() -> impl Strategy<Value = Question> {
         .prop_map(|(name, scope, rr_type, class)| Question { name, scope, rr_type, class })
 }
 
-/// A record with data of its own.
+/// A resource record that owns its data.
 #[derive(Clone, Debug)]
 struct OwnedRecord {
     name: Option<(NetbiosName, ScopeId)>,
@@ -65,7 +65,7 @@ fn record() -> impl Strategy<Value = OwnedRecord> {
         .prop_map(|(name, words, rdata)| OwnedRecord { name, words, rdata })
 }
 
-/// A packet's parts: question, records, trailing bytes.
+/// The parts of a packet: question, records and trailing bytes.
 type Parts = (Option<Question>, [Option<OwnedRecord>; 3], Vec<u8>);
 
 fn parts() -> impl Strategy<Value = Parts> {
@@ -110,7 +110,8 @@ fn encoded_message(message: &Message) -> Vec<u8> {
     bytes
 }
 
-/// Whatever decodes as a name service packet encodes to the same bytes. Says whether it decoded.
+/// Asserts that `bytes` round-trip if they decode as a name service packet. Returns `true` if they
+/// decoded.
 fn name_service_keeps(bytes: &[u8]) -> bool {
     let Ok(packet) = NamePacket::decode(bytes) else { return false };
     assert_eq!(encoded(&packet), bytes);
@@ -127,14 +128,16 @@ fn name_service_keeps(bytes: &[u8]) -> bool {
     true
 }
 
-/// The same for replication messages.
+/// Asserts that `bytes` round-trip if they decode as a replication message. Returns `true` if they
+/// decoded.
 fn replication_keeps(bytes: &[u8]) -> bool {
     let Ok(message) = Message::decode(bytes) else { return false };
     assert_eq!(encoded_message(&message), bytes);
     true
 }
 
-/// A real packet, damaged: bits flipped, then cut or lengthened.
+/// Generates damaged copies of valid packets: bits are flipped, then the packet is truncated or
+/// extended.
 fn damaged(originals: Vec<Vec<u8>>) -> impl Strategy<Value = Vec<u8>> {
     let flips = vec((any::<Index>(), 0..8_u8), 0..6);
     let overwrites = vec((any::<Index>(), any::<u8>()), 0..3);
@@ -196,7 +199,8 @@ fn replica_addresses() -> impl Strategy<Value = ReplicaAddresses> {
 
 fn replica_record() -> impl Strategy<Value = ReplicaRecord> {
     let master = name().prop_map(|name| name.with_suffix(Suffix::DOMAIN_MASTER));
-    // The wire cannot tell a name that begins with byte 1B from an exchanged one.
+    // On the wire, a name that begins with byte 1B is indistinguishable from one whose first and
+    // last bytes were swapped.
     let other = name().prop_filter("arrives exchanged", |name| name.as_bytes()[0] != 0x1B);
     let names = prop_oneof![3 => other, 1 => master];
     let bits = (any::<bool>(), 0..4_u8, any::<bool>(), 0..4_u8);
@@ -249,7 +253,7 @@ fn body() -> impl Strategy<Value = ReplicationBody> {
 fn message() -> impl Strategy<Value = Message> {
     (any::<(u32, u32)>(), body(), vec(any::<u8>(), 0..30)).prop_map(
         |((reserved, handle), body, padding)| {
-            // Unknown messages have no last field, so nothing comes after it.
+            // Unknown messages have no final field, so they cannot have trailing bytes.
             let unknown = matches!(
                 body,
                 ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. }
@@ -282,7 +286,7 @@ proptest! {
         name in name(),
         rest in vec(any::<u8>(), 0..200),
     ) {
-        // Counts that a message may have and one good name lead deep into the decoder.
+        // Valid counts and one valid name let the input reach deep into the decoder.
         let mut bytes = vec![0; 12];
         for (i, count) in counts.into_iter().enumerate() {
             bytes[5 + 2 * i] = count;
@@ -355,7 +359,7 @@ proptest! {
     #[test]
     fn damaged_messages_never_panic_and_lose_nothing(bytes in damaged(replication_samples())) {
         replication_keeps(&bytes);
-        // And once more with a length field that is right, to get behind it.
+        // Repeat with a correct length field, to reach the code after the length check.
         if bytes.len() >= 4 {
             let mut bytes = bytes;
             let len = (bytes.len() - 4) as u32;
@@ -398,7 +402,7 @@ proptest! {
                     Err(_) => break 'stream,
                 }
             }
-            // What waits is less than one message.
+            // Less than one message remains buffered.
             prop_assert!(reader.pending_len() < packet_len_max as usize + 4);
         }
     }

@@ -1,5 +1,5 @@
-//! Every word of a scenario's story is run somewhere and stands in the reference, those of protocols
-//! included.
+//! Checks that every keyword for faults, steps and workloads, including those of protocols, is
+//! exercised somewhere and documented in the reference.
 
 use crate::lab::running_scenarios;
 use winstorm_scenario::{Of, reference};
@@ -7,7 +7,7 @@ use winstorm_scenario::{Of, reference};
 const PAGE: &str = "docs/reference.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
 
-/// Tests that run stories and look at what comes of them; those of mistakes are no proof.
+/// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[
     include_str!("browsers.rs"),
     include_str!("cluster_says.rs"),

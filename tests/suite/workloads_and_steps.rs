@@ -1,15 +1,16 @@
-//! Every workload and every step does what it says, and nothing of the kind happens without it.
+//! Checks that every workload and step has its documented effect, and that the effect does not
+//! occur without it.
 
 use crate::lab::{ONE_SERVER, SITES, Seen, count, events, figure, holds, run, run_seed};
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::RunResult;
 
-/// A scenario without and with a step, judged by the same expectations.
+/// Runs a scenario without and with `step`, under the same expectations.
 fn without_and_with(base: &str, step: &str) -> (RunResult, RunResult) {
     (run(base), run(&format!("{base}\n[[step]]\nlabel = \"s\"\n{step}\n")))
 }
 
-/// That a step makes an expectation true that is false without it.
+/// Asserts that `expect` holds with `step` and does not hold without it.
 fn step_decides(base: &str, step: &str, expect: &str) {
     let text = format!("{base}\n[[expect]]\nreach = \"it\"\n{expect}\n");
     let (without, with) = without_and_with(&text, step);
@@ -20,7 +21,7 @@ fn step_decides(base: &str, step: &str, expect: &str) {
 #[test]
 fn every_workload_and_every_step_is_tested_here() {
     let source = include_str!("workloads_and_steps.rs");
-    // Registries and clusters, which come last, have tests of their own.
+    // The registry and cluster steps come last and have their own tests.
     let steps = winstorm::plugins().keywords(|p| p.steps).map(|word| word.key.name);
     for word in steps.take_while(|word| *word != "set_registry") {
         assert!(source.contains(&format!("{word} = ")), "no step `{word}` in this file");
@@ -71,7 +72,8 @@ until = "30min"
     );
 }
 
-/// When the hosts of a storm of 100 s from 00:10 on are switched on, in seconds from its begin.
+/// Returns the boot times of the hosts in a 100 s storm that starts at 00:10, in seconds from its
+/// start.
 fn storm(law: &str) -> Vec<f64> {
     let text = format!(
         r#"
@@ -100,25 +102,26 @@ fn boot_storms_follow_their_law() {
         assert!(boots.iter().all(|at| (0.0..=100.0).contains(at)), "{law}: within its time");
         boots.iter().filter(|at| **at <= until).count()
     };
-    // Three standard deviations each way: 1 in 400 seeds would fail, and the seed is fixed.
+    // The bounds are three standard deviations wide on each side, so 1 in 400 seeds would fail; the
+    // seed is fixed.
     assert!((70..=130).contains(&early("uniform", 10.0)), "{}", early("uniform", 10.0));
     assert!((455..=545).contains(&early("uniform", 50.0)));
-    // A mean of a third: 26 % in the first tenth, 78 % in the first half.
+    // With a mean of one third, 26% boot in the first tenth and 78% in the first half.
     assert!((215..=305).contains(&early("exponential", 10.0)));
     assert!((735..=820).contains(&early("exponential", 50.0)));
-    // Half of them in the first tenth, the others evenly in the rest.
+    // Half of the hosts boot in the first tenth, and the rest are spread evenly.
     assert!((452..=548).contains(&early("burst-front", 10.0)));
     assert!((650..=800).contains(&early("burst-front", 50.0)));
 }
 
-/// Gaps between the look-ups of each desk, and when the first and the last were.
+/// Returns the gaps between the client's lookups, and the times of the first and last lookup.
 fn lookups(law: &str) -> (Vec<f64>, f64, f64) {
     let text = format!(
         "{ONE_SERVER}\n[workload.work.lookups]\nhosts = \"desk\"\nnames = [\"ghost\"]\n\
          every = \"10s\"\nfrom = \"1h\"\nuntil = \"2h\"\nlaw = \"{law}\"\n"
     );
     let seen = events(&text, 1, &["workload"]);
-    // The last event is the one that finds the workload over.
+    // Exclude the last event, which only finds that the workload has ended.
     let times: Vec<f64> = seen.iter().map(|s| s.at).filter(|at| *at < 7200.0).collect();
     let gaps = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
     (gaps, times[0], times[times.len() - 1])
@@ -151,7 +154,7 @@ fn lookups_ask_the_server_or_the_cache() {
     let (cached, asked) = (run(&text("true")), run(&text("false")));
     assert_eq!(figure(&cached, "lookup.count"), figure(&asked, "lookup.count"));
     let answers = |result| figure(result, "wins.answered_yes");
-    // An answer lives eleven minutes in the cache: six queries instead of 360.
+    // An answer stays cached for eleven minutes, which gives six queries instead of 360.
     let spared = answers(&asked) - answers(&cached);
     assert!((350.0..=356.0).contains(&spared), "{spared}");
     assert_eq!(count(&run(ONE_SERVER), "lookup.count"), 0, "there is nothing to count");
@@ -198,11 +201,11 @@ stays = "50min"
             assert!(holds(&churned, "afterwards, all are there"));
             let back = events(&churn(clean), seed, &["back from outage"]).len() as u64;
             let registered = count(&churned, "client.register_time");
-            // Who is switched off again before its last name is granted counts once less.
+            // A host that is switched off again before its last name is registered is not counted.
             assert!((back - 2..=back).contains(&(registered - calm)), "{registered} of {back}");
             outages += back;
         }
-        // Five times six desks for an hour, on for 20 and off for 3.5 minutes on average.
+        // Five runs of six clients for an hour each, on for 20 minutes and off for 3.5 on average.
         assert!((50..=100).contains(&outages), "{outages} outages");
     }
 }
@@ -244,7 +247,7 @@ fn roaming_moves_hosts_between_subnets() {
     );
 }
 
-/// A subnet with room for one host: who comes later finds every address taken.
+/// The subnet has room for one host, so a later arrival finds no free address.
 #[test]
 fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
     let cabin = |roaming: &str| {
@@ -272,7 +275,7 @@ lookup_success = { at_least = "100%" }
     let stays = "desk stays where it is: 10.2.0.2 is taken";
     assert!(result.notable.iter().any(|m| m.what.ends_with(stays)), "{:#?}", result.notable);
     assert!(holds(&result, "the desk is found where it stayed"));
-    // A workload finds no room either, and goes on.
+    // A workload also finds no free address, and continues.
     assert_eq!(moved(&run(&cabin("[\"ghost\", \"desk\"]"))).len(), 1);
 }
 
@@ -340,7 +343,7 @@ fn replicate_pulls_and_pushes() {
     let push = "at = \"1h\"\nreplicate = { server = \"wins-a\", direction = \"push\" }";
     step_decides(&lazy_partners(), pull, known);
     step_decides(&lazy_partners(), push, known);
-    // The wrong way round nothing comes.
+    // Replicating in the wrong direction transfers nothing.
     let text = format!("{}\n[[expect]]\nreach = \"it\"\n{known}\n", lazy_partners());
     let (_, wrong) = without_and_with(&text, &pull.replace("wins-b", "wins-a"));
     assert!(!holds(&wrong, "it"));
@@ -481,14 +484,14 @@ fn delete_owner_forgets_an_owner_with_its_records() {
     );
 }
 
-/// A replica that its owner never had.
+/// A step that inserts a replica that its owner never had.
 const INVENTED: &str = "at = \"1h\"\n[step.put_record]\nserver = \"wins-b\"\nname = \"FAKE#20\"\n\
                         kind = \"multihomed\"\nowner = \"wins-a\"\nversion = 3\n\
                         addresses = [\"10.1.0.77\", \"10.1.0.78\"]\n";
 
 #[test]
 fn put_record_invents_and_check_consistency_finds_out() {
-    // In one line: put_record = { server = "wins-b", ... }
+    // The inline form is: put_record = { server = "wins-b", ... }
     step_decides(
         SITES,
         INVENTED,

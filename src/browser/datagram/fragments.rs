@@ -1,4 +1,4 @@
-//! Putting a datagram together from its fragments, in whatever order and however often they come.
+//! Reassembly of datagrams from fragments, which may be reordered or duplicated.
 
 use super::io::{DatagramDiscarded, FRAGMENT_TIMEOUT};
 use crate::wire::datagram::USER_DATA_MAX;
@@ -6,25 +6,27 @@ use std::net::SocketAddrV4;
 use winstorm_base::SimTime;
 use winstorm_wire::ScopeId;
 
-/// Datagrams that are put together at a time. With one more the oldest is given up.
+/// The maximum number of datagrams being reassembled. Beyond it, the oldest is discarded.
 pub(super) const UNFINISHED_MAX: usize = 64;
-/// The longest data section: two names of 35 bytes and a scope each, and the user's data.
+/// The maximum length of a data section in bytes: two names of 35 bytes plus a scope each, and the
+/// user data.
 const SECTION_MAX: usize = 2 * (35 + ScopeId::LEN_MAX) + USER_DATA_MAX;
 
-/// The datagrams of which a part has come, the oldest first.
+/// Partly received datagrams, oldest first.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reassembly(Vec<PartialDatagram>);
 
 #[derive(Clone, Debug)]
 struct PartialDatagram {
-    /// Source and id.
+    /// The source address and datagram ID.
     key: (SocketAddrV4, u16),
     until: SimTime,
     section: Vec<Option<u8>>,
 }
 
 impl Reassembly {
-    /// Takes a part of a data section of `length` bytes; gives the section when nothing is missing.
+    /// Adds a fragment of a data section of `length` bytes. Returns the section once it is
+    /// complete.
     pub(super) fn add(
         &mut self,
         key: (SocketAddrV4, u16),
@@ -57,7 +59,7 @@ impl Reassembly {
         Ok(whole)
     }
 
-    /// Gives up those whose time is over, and counts them.
+    /// Discards the datagrams that have timed out and returns their number.
     pub(super) fn expire(&mut self, now: SimTime) -> usize {
         let over = self.0.partition_point(|partial| partial.until <= now);
         self.0.drain(..over).count()

@@ -1,4 +1,4 @@
-//! What goes into the datagram service and what comes out of it.
+//! Inputs and outputs of the datagram service.
 
 use crate::wire::datagram::{DatagramError, DatagramFlags, USER_DATA_MAX};
 use crate::wire::mailslot::{MailslotError, MailslotWrite};
@@ -8,156 +8,161 @@ use winstorm_base::{ByteRange, SimDuration};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::NodeType;
 
-/// How long a fragment waits for the others: FRAGMENT_TO of RFC 1002 6.
+/// How long to wait for the remaining fragments of a datagram: FRAGMENT_TO in RFC 1002 section 6.
 pub const FRAGMENT_TIMEOUT: SimDuration = SimDuration::from_secs(2);
 
-/// In what systems differ.
+/// The datagram behaviour that differs between systems.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DatagramProfile {
-    /// What the header says of the sender.
+    /// The header flags that describe the sender.
     pub flags: DatagramFlags,
-    /// MaxDgramBuffering: bytes that may wait for names to resolve. What would be more is dropped.
+    /// MaxDgramBuffering: the maximum number of bytes queued for name resolution. Further datagrams
+    /// are dropped.
     pub buffering_max: u32,
-    /// Domain controllers that were found by broadcast get the broadcast alone, though a proxy may have
-    /// answered for far ones (Q233517).
+    /// Whether domain controllers found by broadcast are sent only the broadcast, even though a
+    /// proxy may have answered for remote ones (Q233517).
     pub trusts_broadcast_answers: bool,
-    /// A datagram to a group goes to the first member that answered, and to no other (Q136458).
+    /// Whether a datagram to a group is sent only to the first member that answered (Q136458).
     pub sends_to_one_member: bool,
 }
 
-/// How a datagram finds its name.
+/// How the destination address of a datagram is determined.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DatagramRoute {
-    /// NetBT is asked, and its answer decides. The name `*` needs no asking.
+    /// Resolves the name through NetBT. The name `*` is broadcast without a lookup.
     Resolve,
-    /// By broadcast, without asking: so browsers reach 1D, 1E and their other groups.
+    /// Broadcasts without a lookup. Browsers reach `<1D>`, `<1E>` and their other groups this way.
     Subnet,
-    /// To this address, without asking: an answer.
+    /// Sends to this address without a lookup. Used for replies.
     Direct(SocketAddrV4),
 }
 
-/// What NetBT found for a name.
+/// The result of a NetBT lookup for a destination name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct NameHolders<'a> {
-    /// In the order of the answer; none if the name was not found; 255.255.255.255 for a normal group.
+    /// The addresses in response order. Empty if the name was not found; 255.255.255.255 for a
+    /// normal group.
     pub addresses: &'a [Ipv4Addr],
-    /// Whether it is a group.
+    /// Whether the name is a group name.
     pub is_group: bool,
-    /// Whether the subnet answered, and not WINS or a table.
+    /// Whether the name was resolved by broadcast rather than by WINS or a local table.
     pub by_broadcast: bool,
 }
 
-/// What can happen to the service.
+/// An input to the datagram service.
 #[derive(Copy, Clone)]
 pub enum DatagramInput<'a> {
-    /// A program writes to a mailslot of those who hold a name.
+    /// A program writes to a mailslot on the hosts that hold a name.
     Send {
-        /// The name it sends as.
+        /// The source name.
         from: NetbiosName,
-        /// The name it sends to; [`NetbiosName::ANY`] for everybody on the subnet.
+        /// The destination name, or [`NetbiosName::ANY`] for all hosts on the subnet.
         to: NetbiosName,
-        /// How it gets there.
+        /// How the destination address is determined.
         route: DatagramRoute,
-        /// Mailslot and message.
+        /// The mailslot name and the message.
         write: MailslotWrite<'a>,
     },
-    /// The answer to [`DatagramOutput::Resolve`]. One for which nothing waits is harmless.
+    /// The response to [`DatagramOutput::Resolve`]. Ignored if no datagram is waiting for the name.
     Resolved {
-        /// The name.
+        /// The name that was looked up.
         name: NetbiosName,
-        /// Who holds it.
+        /// The result of the lookup.
         holders: NameHolders<'a>,
     },
-    /// Something arrived on UDP port 138.
+    /// A packet arrived on UDP port 138.
     Packet {
-        /// The payload.
+        /// The UDP payload.
         bytes: &'a [u8],
-        /// Whether datagrams to a name are taken here. The table of names is NetBT's and is not kept twice.
+        /// Returns whether this host accepts datagrams for a name. NetBT owns the name table, so
+        /// the service keeps no copy.
         holds: &'a dyn Fn(NetbiosName) -> bool,
     },
 }
 
-/// What the service asks of the world, or tells it.
+/// An action or event that the datagram service passes to its host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DatagramOutput {
     /// Send a packet from UDP port 138.
     Send {
-        /// To whom.
+        /// The destination address.
         to: SocketAddrV4,
-        /// The payload.
+        /// The UDP payload.
         bytes: ByteRange,
     },
     /// Send a packet from UDP port 138 to port 138 of the subnet's broadcast address.
     Broadcast {
-        /// The payload.
+        /// The UDP payload.
         bytes: ByteRange,
     },
-    /// Ask NetBT who holds a name, and answer with [`DatagramInput::Resolved`] whatever comes of it.
+    /// Look up a name through NetBT, and reply with [`DatagramInput::Resolved`] whether or not it
+    /// is found.
     Resolve {
-        /// The name.
+        /// The name to look up.
         name: NetbiosName,
     },
     /// A message for a mailslot of this host.
     Delivered(MailslotMessage),
-    /// A datagram goes nowhere.
+    /// A datagram could not be sent.
     NotSent {
-        /// The name it was for.
+        /// The destination name.
         to: NetbiosName,
-        /// Why.
+        /// The cause of the failure.
         why: DatagramNotSent,
     },
-    /// What arrived is of no use.
+    /// A received packet was discarded.
     Discarded(DatagramDiscarded),
 }
 
-/// A message that has arrived.
+/// A received mailslot message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct MailslotMessage {
     /// The sender's name.
     pub from: NetbiosName,
-    /// Where answers go: what the datagram says, not what IP says (Q172227); port 138 where it says 0.
+    /// The address for replies, taken from the datagram header rather than the IP header (Q172227).
+    /// Port 0 is replaced by 138.
     pub reply_to: SocketAddrV4,
-    /// The name it was sent to.
+    /// The destination name.
     pub to: NetbiosName,
     /// The mailslot's name.
     pub mailslot: ByteRange,
-    /// The message.
+    /// The message body.
     pub data: ByteRange,
 }
 
-/// Why a datagram goes nowhere.
+/// The reason that a datagram was not sent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DatagramNotSent {
-    /// The look-up failed.
+    /// The name lookup failed.
     #[error("the name was not found")]
     NameNotFound,
-    /// See [`DatagramProfile::buffering_max`].
+    /// The queue would exceed [`DatagramProfile::buffering_max`].
     #[error("too many datagrams wait for names to resolve")]
     BuffersFull,
-    /// Mailslot write and message are more than a datagram holds.
+    /// The mailslot write, whose size in bytes is given, does not fit in a datagram.
     #[error("it has {0} bytes, and a datagram holds {USER_DATA_MAX}")]
     TooLong(usize),
 }
 
-/// Why something that arrived is of no use.
+/// The reason that a received packet was discarded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DatagramDiscarded {
-    /// It is no datagram.
+    /// The packet is not a valid datagram.
     #[error(transparent)]
     Datagram(#[from] DatagramError),
-    /// It is for a name of this host, and no mailslot write.
+    /// The datagram is addressed to this host but is not a valid mailslot write.
     #[error(transparent)]
     Mailslot(#[from] MailslotError),
-    /// The time for a datagram's fragments is over, or newer ones needed its place.
+    /// Reassembly timed out, or the partial datagram was evicted by newer ones.
     #[error("fragments of a datagram are missing")]
     Incomplete,
-    /// A fragment of a datagram longer than any, or of another length than the fragments before it said.
+    /// A fragment states a datagram length that is too large or that contradicts earlier fragments.
     #[error("a fragment says its datagram has {0} bytes, which cannot be")]
     BadFragment(u16),
 }
 
 impl DatagramProfile {
-    /// A system without known faults that says this of itself.
+    /// Creates a profile with the given header flags and no known defects.
     pub const fn new(flags: DatagramFlags) -> DatagramProfile {
         DatagramProfile {
             flags,

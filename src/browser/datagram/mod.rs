@@ -1,17 +1,20 @@
-//! The NetBIOS datagram service of one adapter (RFC 1001 17, RFC 1002 5.3): messages to mailslots, by name.
+//! The NetBIOS datagram service of one adapter (RFC 1001 section 17, RFC 1002 section 5.3):
+//! mailslot messages addressed by name.
 //!
-//! | the name is | the datagram goes |
+//! | destination name | delivery |
 //! | --- | --- |
 //! | unique | to the first address that NetBT finds |
-//! | a normal group | by broadcast: members on other subnets never see it (Q140064, Q130232) |
-//! | a 1C, or another group whose members WINS lists | by broadcast, even from a P node, then to each member in order (Q140473, Q192064) |
-//! | `*` | by broadcast, to everybody |
+//! | a normal group | by broadcast, so members on other subnets never receive it (Q140064, Q130232) |
+//! | `<1C>`, or another group whose members WINS lists | by broadcast, even from a P node, then to each member in order (Q140473, Q192064) |
+//! | `*` | by broadcast, to all hosts |
 //!
-//! Datagrams wait while their name resolves, and leave in order. One that would make an IP packet of more
-//! than 576 bytes goes in fragments. Other scopes do not exist.
+//! Datagrams are queued while their destination resolves, and are sent in order. A datagram that
+//! would exceed a 576-byte IP packet is fragmented. Datagrams for other scopes are ignored.
 //!
-//! Promised: no bytes make it panic; what waits and what is half put together is bounded. Not done: datagram
-//! distribution servers, with their queries and errors: WINS is none.
+//! Guarantees: no input causes a panic, and the send queue and the reassembly buffers are bounded.
+//!
+//! Not modelled: datagram distribution servers with their queries and errors, because WINS is not
+//! one.
 
 mod fragments;
 mod io;
@@ -30,7 +33,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
 use winstorm_wire::ScopeId;
 
-/// The machine behind UDP port 138 of one adapter.
+/// The state machine for UDP port 138 of one adapter.
 #[derive(Clone, Debug)]
 pub struct DatagramService {
     sender: DatagramSender,
@@ -38,7 +41,7 @@ pub struct DatagramService {
 }
 
 impl DatagramService {
-    /// A service whose datagrams count up from `first_id`.
+    /// Creates a service whose datagram IDs count up from `first_id`.
     pub fn new(
         profile: DatagramProfile,
         address: Ipv4Addr,
@@ -49,12 +52,12 @@ impl DatagramService {
         DatagramService { sender, fragments: Reassembly::default() }
     }
 
-    /// What its datagrams say of their sender from now on.
+    /// Sets the header flags and the scope of future datagrams.
     pub fn set_sender(&mut self, flags: DatagramFlags, scope: ScopeId) {
         (self.sender.profile.flags, self.sender.scope) = (flags, scope);
     }
 
-    /// The adapter has another address; what waits leaves from it.
+    /// Sets the adapter's address. Queued datagrams are sent from the new address.
     pub fn set_address(&mut self, address: Ipv4Addr) {
         self.sender.address = address;
     }

@@ -1,4 +1,4 @@
-//! From a packet to a message in a mailslot (RFC 1002 5.3.3).
+//! The receive path: decodes packets into mailslot messages (RFC 1002 section 5.3.3).
 
 use super::DatagramService;
 use super::io::{DatagramDiscarded, DatagramOutput, MailslotMessage};
@@ -9,7 +9,8 @@ use winstorm_base::{Outbox, SimTime};
 use winstorm_wire::NetbiosName;
 
 impl DatagramService {
-    /// What is for other names or scopes is passed over without a word, as most broadcasts are.
+    /// Handles a received packet. Datagrams for other names or scopes, which include most
+    /// broadcasts, are silently ignored.
     pub(super) fn receive(
         &mut self,
         bytes: &[u8],

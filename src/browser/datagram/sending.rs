@@ -1,4 +1,5 @@
-//! From a name to addresses, and from a message to packets (RFC 1002 5.3.1, 5.3.2).
+//! The send path: resolves destination names and splits messages into packets (RFC 1002 sections
+//! 5.3.1 and 5.3.2).
 
 use super::io::{DatagramNotSent, DatagramOutput, DatagramProfile, DatagramRoute, NameHolders};
 use crate::wire::datagram::{
@@ -9,20 +10,21 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Bytes of a data section in one packet: MAX_DATAGRAM_LENGTH of RFC 1002 6, less the headers of IP, UDP and
-/// the datagram.
+/// The maximum number of data section bytes per packet: MAX_DATAGRAM_LENGTH from RFC 1002 section
+/// 6, less the IP, UDP and datagram headers.
 const PART_MAX: usize = 576 - 20 - 8 - HEADER_LEN;
 
-/// The half of the service that sends.
+/// The sending half of the datagram service.
 #[derive(Clone, Debug)]
 pub(super) struct DatagramSender {
     pub(super) profile: DatagramProfile,
     pub(super) address: Ipv4Addr,
     pub(super) scope: ScopeId,
     next_id: u16,
-    /// The data section of the datagram in hand; its memory serves the next one.
+    /// The data section of the current datagram. The allocation is reused for the next one.
     section: Vec<u8>,
-    /// Data sections with the names they wait for, in the order in which they were sent.
+    /// Data sections waiting for name resolution, with their destination names, in submission
+    /// order.
     waiting: Vec<(NetbiosName, Vec<u8>)>,
 }
 
@@ -99,7 +101,7 @@ impl DatagramSender {
         Ok(())
     }
 
-    /// Sends the datagram in hand to those who hold its name.
+    /// Sends the current datagram to the holders of `to`.
     fn distribute(
         &mut self,
         to: NetbiosName,
@@ -119,14 +121,17 @@ impl DatagramSender {
             return self.transmit(DatagramKind::Unique, Some(first), out);
         }
         self.transmit(DatagramKind::Group, None, out);
-        // Who answered a broadcast hears one too, unless a proxy spoke for it.
+        // A host that answered a broadcast query also receives the broadcast datagram, unless a
+        // proxy answered for it.
         if !holders.by_broadcast || (is_domain && !self.profile.trusts_broadcast_answers) {
             hosts.for_each(|member| self.transmit(DatagramKind::Group, Some(member), out));
         }
     }
 
-    /// Sends the datagram in hand to one address, or with none by broadcast. Each copy has an id of its own,
-    /// so that a member who gets two does not mix their fragments.
+    /// Sends the current datagram to `to`, or broadcasts it if `to` is `None`.
+    ///
+    /// Each copy has its own ID, so that a member that receives two copies does not mix their
+    /// fragments.
     fn transmit(
         &mut self,
         kind: DatagramKind,
@@ -135,7 +140,7 @@ impl DatagramSender {
     ) {
         let (id, length) = (self.next_id, self.section.len() as u16);
         self.next_id = id.wrapping_add(1);
-        // A first fragment without a second is a whole datagram, byte for byte.
+        // A first fragment with no successor is encoded exactly like an unfragmented datagram.
         for (part, offset) in self.section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {
             let has_more = usize::from(offset) + part.len() < self.section.len();
             let packet = DatagramPacket {

@@ -1,4 +1,4 @@
-//! The datagram service, stepped by hand.
+//! Unit tests that drive the datagram service one input at a time.
 
 use super::fragments::UNFINISHED_MAX;
 use super::*;
@@ -11,10 +11,10 @@ const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 const TWO: &[Ipv4Addr] = &[Ipv4Addr::new(10, 2, 0, 9), Ipv4Addr::new(10, 1, 0, 3)];
 const UNIQUE: NameHolders = NameHolders { addresses: TWO, is_group: false, by_broadcast: false };
 const GROUP: NameHolders = NameHolders { is_group: true, ..UNIQUE };
-/// The longest message to the mailslot of browsers.
+/// The longest message that fits in a datagram to the browser mailslot.
 const LONGEST: &[u8] = &[b'x'; 426];
 
-/// A service, and the packets that it has sent.
+/// A datagram service and the packets that it has sent.
 struct Bench(DatagramService, Vec<Vec<u8>>);
 
 fn name(text: &str) -> NetbiosName {
@@ -31,7 +31,7 @@ fn bench() -> Bench {
 }
 
 impl Bench {
-    /// What comes of an input, in words.
+    /// Handles `input` and returns the outputs as text.
     fn step(&mut self, input: DatagramInput<'_>) -> Vec<String> {
         let mut out = Outbox::default();
         self.0.handle(input, START, &mut out);
@@ -71,7 +71,7 @@ impl Bench {
         self.found(to, holders)
     }
 
-    /// As the holder of B<00>.
+    /// Delivers a packet to the service, which holds the name `B<00>`.
     fn hear(&mut self, bytes: &[u8]) -> Vec<String> {
         self.step(DatagramInput::Packet { bytes, holds: &|to| to == name("B#00") })
     }
@@ -131,7 +131,7 @@ fn answers_go_where_the_header_says_and_never_to_port_0() {
 
 #[test]
 fn datagrams_wait_for_one_look_up_in_order_and_within_bounds() {
-    // Two names, a mailslot write and one byte, three times.
+    // Room for three datagrams, each with two names, a mailslot write and one data byte.
     let buffering_max = 3 * (68 + 86 + 1);
     let mut host = bench_with(DatagramProfile { buffering_max, ..DatagramProfile::default() }, "");
     let sent = [("B#00", 1), ("C#00", 2), ("B#00", 3), ("B#00", 4)];

@@ -1,7 +1,8 @@
-//! What a host says of itself, and a master of its domain (MS-BRWS 3.2.6, 3.3.6).
+//! Host, local master and domain announcements (MS-BRWS 3.2.6, 3.3.6).
 //!
-//! Each frame names the time until the next, so that receivers' patience grows with the back-off. A change of
-//! role is announced at once and moves the back-off on; nothing but a new start sets it back (seen).
+//! Each frame states the time until the next, so receivers' timeouts grow with the back-off. A role
+//! change is announced immediately and advances the back-off. Only a restart resets the back-off
+//! (seen).
 
 use super::state::BrowserTimer;
 use super::turn::BrowserTurn;
@@ -14,14 +15,16 @@ use winstorm_wire::{NetbiosName, Suffix};
 const DOMAIN_PERIOD: SimDuration = SimDuration::from_mins(15);
 /// The version in domain announcements of the NT family.
 const DOMAIN_VERSION: [u8; 2] = [3, 10];
-/// 1193 hours.
+/// The uptime at which a 32-bit millisecond counter wraps: 1193 hours.
 const UPTIME_WRAP: SimDuration = SimDuration::from_millis(1 << 32);
-/// Between two frames of that storm. Chosen: Q136935 gives no rate.
+/// The interval between announcements during the storm after the uptime wraps. Chosen: Q136935
+/// gives no rate.
 const STORM_GAP: SimDuration = SimDuration::from_millis(100);
-/// A roll call sets nmbd back to the period behind so many (measured: 240 s).
+/// The announcement count to which an announcement request resets nmbd's back-off (measured: the
+/// next period is 240 s).
 const NMBD_FALLS_BACK_TO: u8 = 3;
 
-/// The period that the `count`th announcement names.
+/// Returns the period stated in the `count`th announcement.
 fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
     let early = first.get(usize::from(count.saturating_sub(1)));
     early.map_or(steady, |&minutes| SimDuration::from_mins(minutes.into()).min(steady))
@@ -71,7 +74,7 @@ impl BrowserTurn<'_> {
         period(&self.profile.first_periods, self.own.announced[0], self.profile.announce)
     }
 
-    /// The next announcement of the back-off.
+    /// Sends the next scheduled announcement and advances the back-off.
     pub fn announce(&mut self) {
         self.own.announced[0] = self.own.announced[0].saturating_add(1);
         let period = self.own_period();
@@ -85,7 +88,7 @@ impl BrowserTurn<'_> {
         self.own.update_count = self.own.update_count.wrapping_add(1);
     }
 
-    /// One out of turn.
+    /// Sends an announcement without advancing the back-off.
     pub fn announce_again(&mut self) {
         let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
         if self.says_it_is_master() {
@@ -119,7 +122,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Type 0: the server leaves (MS-BRWS 3.2.7; measured).
+    /// Announces server type 0, which means that the server is leaving (MS-BRWS 3.2.7; measured).
     pub fn announce_farewell(&mut self) {
         let said = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
         let said = ServerAnnouncement { server_type: ServerType::NONE, ..said };
@@ -178,7 +181,7 @@ impl BrowserTurn<'_> {
         );
     }
 
-    /// Somebody wants those who hold a name to announce themselves.
+    /// Handles an announcement request addressed to the name `to`.
     pub fn asked_to_announce(&mut self, to: NetbiosName) {
         if to == NetbiosName::MSBROWSE {
             if !self.profile.nmbd {
@@ -195,8 +198,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Q136935: announces itself while the count of milliseconds has just run over, and waits for the next
-    /// time.
+    /// Models Q136935: sends repeated announcements just after the millisecond uptime wraps, then
+    /// waits for the next wrap.
     pub fn storm(&mut self) {
         let uptime = self.clock.since(self.host.booted);
         let since_wrap = SimDuration(uptime.0 % UPTIME_WRAP.0);

@@ -1,5 +1,8 @@
-//! A user opens a domain (MS-BRWS 3.1): the master is asked for its backups, and one of three of them for the
-//! list. A client that gets no answer forces an election; one of Samba only looks 1D up (measured).
+//! The browse client (MS-BRWS 3.1).
+//!
+//! When a user opens a domain, the client asks the master for its backup browsers, keeps three, and
+//! fetches the list from one of them. A client that gets no answer forces an election. A Samba
+//! client only looks up the `<1D>` name (measured).
 
 use super::state::{Errand, FetchFor, OpenBrowse};
 use super::turn::BrowserTurn;
@@ -13,11 +16,12 @@ use winstorm_wire::{NetbiosName, Suffix};
 const TRIES: u8 = 3;
 const BROWSERS_ASKED_FOR: u8 = 4;
 const BROWSERS_KEPT: usize = 3;
-/// Set in the tokens of requests to a 1B name, so that an answer tells who was asked.
+/// The token bit that marks requests to a `<1B>` name, so that a response shows which browser was
+/// asked.
 const TO_DOMAIN_MASTER: u32 = 1 << 31;
-/// Requests in hand. Chosen.
+/// The maximum number of pending browse requests (chosen).
 const BROWSES_MAX: usize = 64;
-/// What a server is called whose name is not known (Q161431).
+/// The called name for a server whose real name is unknown (Q161431).
 const ANY_SERVER: NetbiosName = NetbiosName::from_bytes(*b"*SMBSERVER     \0");
 
 fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {
@@ -48,7 +52,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Tries the next thing that may bring a list.
+    /// Tries the next available way to obtain the list, or reports failure if none is left.
     fn go_on(&mut self, mut browse: OpenBrowse) {
         let (why, domain) = (FetchFor::User(browse.request), browse.domain);
         if domain == self.host.domain
@@ -87,7 +91,8 @@ impl BrowserTurn<'_> {
         let frame =
             BrowseFrame::GetBackupListRequest { count: BROWSERS_ASKED_FOR, token: browse.token };
         self.broadcast(browse.domain.with_suffix(Suffix::LOCAL_MASTER), frame);
-        // Before it gives up it turns to the PDC: so one who has dialled in browses (MS-BRWS 3.1.6, Q126420).
+        // The last attempt also goes to the PDC, which is how dial-up clients browse (MS-BRWS
+        // 3.1.6, Q126420).
         let is_last = browse.tries + 1 == TRIES;
         if self.profile.knows_domain_master
             && !browse.is_served
@@ -166,7 +171,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// The network goes away under those who wait.
+    /// Fails all pending browse requests because the network has become unavailable.
     pub fn end_browses(&mut self) {
         for browse in std::mem::take(&mut self.own.browses) {
             self.show(&browse, Err(BrowseFailure::NotReady));

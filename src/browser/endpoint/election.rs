@@ -1,7 +1,8 @@
-//! Elections, and the search for a master that comes before them (MS-BRWS 3.3.5.8, 3.3.6).
+//! Browser elections, and the search for a master that precedes them (MS-BRWS 3.3.5.8, 3.3.6).
 //!
-//! Whoever hears a weaker frame stands, after a delay that is the shorter the better its role; whoever hears
-//! a stronger one is out. Four frames without an answer win.
+//! A browser that receives a weaker election frame becomes a candidate after a delay, which is
+//! shorter for higher roles. A browser that receives a stronger frame withdraws. A candidate wins
+//! after four unanswered frames.
 
 use super::state::{BrowserTimer, Candidacy};
 use super::turn::BrowserTurn;
@@ -15,12 +16,15 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 const VERSION: u8 = 1;
 const FRAMES_TO_WIN: u8 = 4;
-/// Who has sent more has a rival that does not hear it, and gives up.
+/// The number of election frames after which a candidate gives up, because a rival evidently does
+/// not receive them.
 const FRAMES_MAX: u8 = 30;
 const SECOND: SimDuration = SimDuration::from_secs(1);
-/// How long a loser does not listen. Chosen: weaker frames that were on their way must not draw it in again.
+/// How long a loser ignores election frames. Chosen so that weaker frames still in flight do not
+/// draw it back in.
 const REST: SimDuration = SECOND;
-/// The silence after which frames belong to another election. Chosen: more than a rest and the longest delay.
+/// The silence after which a frame belongs to a new election. Chosen to exceed `REST` plus the
+/// longest delay.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
 
 impl BrowserTurn<'_> {
@@ -32,7 +36,7 @@ impl BrowserTurn<'_> {
             (profile.nt_family, Criteria::WINS_CLIENT),
             (self.is_preferred(), Criteria::PREFERRED_MASTER),
             (self.is_master() || self.own.election.claims.is_some(), Criteria::RUNNING_MASTER),
-            // A PDC that starts has neither of the last two (Q234870).
+            // A PDC that is starting sets neither of the last two bits (Q234870).
             (
                 nmbd.is_some() || keeps_list && self.own.role >= BrowserRole::Backup,
                 Criteria::MAINTAINS_LIST,
@@ -46,7 +50,10 @@ impl BrowserTurn<'_> {
         Criteria::new(profile.os_level, profile.browser_version, roles)
     }
 
-    /// Version, criteria, uptime, and the lower name.
+    /// Returns `true` if this browser outranks `rival`.
+    ///
+    /// Compares the election version, the criteria, the uptime and finally the name, where the
+    /// lower name wins.
     pub fn beats(&mut self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
         let name = name_of(rival.name, Suffix::WORKSTATION);
         let beats = (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
@@ -56,7 +63,8 @@ impl BrowserTurn<'_> {
             _ if uptime_ms != rival.uptime_ms => ElectionGround::Uptime(uptime_ms, rival.uptime_ms),
             _ => ElectionGround::Name,
         };
-        // Neither a frame that only calls for an election is news, nor that a bystander is outranked.
+        // Do not report frames that merely force an election, or that outrank a browser that is not
+        // a candidate.
         let is_in = beats || self.is_master() || self.own.election.candidacy != Candidacy::Idle;
         if rival.criteria.0 != 0 && is_in {
             let turn = if beats { ElectionTurn::Outranks } else { ElectionTurn::Outranked };
@@ -74,8 +82,10 @@ impl BrowserTurn<'_> {
         self.broadcast(self.group(Suffix::BROWSER_ELECTIONS), BrowseFrame::RequestElection(frame));
     }
 
-    /// Its uptime at the first frame of this election: all of a candidate's frames say the same (seen), and
-    /// all candidates compare the same moment.
+    /// Returns the uptime, in milliseconds, at the first frame of the current election.
+    ///
+    /// All frames of a candidate carry the same uptime (seen), so all candidates compare the same
+    /// instant.
     fn round_uptime(&mut self) -> u32 {
         let (uptime, over) = &mut self.own.election.round;
         if self.clock >= *over {
@@ -85,7 +95,7 @@ impl BrowserTurn<'_> {
         *uptime
     }
 
-    /// Whether an election has not come to its end yet, as far as it knows.
+    /// Returns `true` if, as far as this browser knows, an election is in progress.
     pub fn is_electing(&self) -> bool {
         let election = &self.own.election;
         election.candidacy != Candidacy::Idle
@@ -102,7 +112,7 @@ impl BrowserTurn<'_> {
         })
     }
 
-    /// Makes the browsers of a domain elect, by a frame that cannot win.
+    /// Forces an election in `domain` by broadcasting a frame that cannot win.
     pub fn force_election(&mut self, domain: NetbiosName, cause: ElectionCause) {
         self.observe(match domain == self.host.domain {
             true => BrowserObservation::Election(cause),
@@ -120,7 +130,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Stands, unless an election is under way.
+    /// Starts an election as a candidate, unless this browser is already in one.
     pub fn call_election(&mut self, cause: ElectionCause) {
         if self.own.election.candidacy != Candidacy::Idle {
             return;
@@ -159,8 +169,9 @@ impl BrowserTurn<'_> {
         let beats = self.beats(uptime, rival);
         match self.own.election.candidacy {
             _ if !beats => self.lose(),
-            // Its answer is on its way, or the frame is no rival's: impatient clients must not put it off for
-            // ever.
+            // Keep the timer if a response is already scheduled or the frame only forces an
+            // election. Otherwise clients that keep forcing elections could postpone the result
+            // forever.
             Candidacy::Running(sent) if sent == 0 || rival.version == 0 => {}
             _ => self.stand(),
         }
@@ -197,7 +208,8 @@ impl BrowserTurn<'_> {
         self.set(BrowserTimer::Election, wait);
     }
 
-    /// Asks the holder of 1D to announce itself, once more; calls an election when that was often enough.
+    /// Asks the holder of the `<1D>` name to announce itself, or calls an election after
+    /// `search_tries` attempts.
     pub fn search(&mut self) {
         if self.profile.nmbd {
             return self.nmbd_search();

@@ -1,8 +1,8 @@
-//! How lists travel: from the master to its backups, between local masters and the domain master, and from
-//! WINS to that (MS-BRWS 3.3.6, 3.4; Q120151, Q188001).
+//! Browse list exchange: from the master to its backups, between local masters and the domain
+//! master, and from WINS to the domain master (MS-BRWS 3.3.6, 3.4; Q120151, Q188001).
 //!
-//! On Windows a fetch replaces what the last one brought, so that a dead host lingers one period at each hop:
-//! 51 minutes on a subnet and 72 in a domain. nmbd only adds.
+//! On Windows a fetch replaces the entries of the previous fetch, so a dead host lingers for one
+//! period at each hop: 51 minutes on a subnet and 72 in a domain. nmbd only adds entries.
 
 use super::master::PERIODS_KEPT;
 use super::state::{BrowserTimer, Errand, FetchFor};
@@ -19,24 +19,28 @@ use winstorm_base::SimDuration;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// After a backup's fetch has failed, or it knew no master. Chosen.
+/// The delay before a backup retries after a failed fetch, or when it knows no master (chosen).
 const RETRY: SimDuration = SimDuration::from_secs(30);
-/// Failures in a row at which a backup calls an election, logs 8021, and stops (MS-BRWS 3.3.6, event texts).
+/// The number of consecutive failed fetches at which a backup calls an election. The next two
+/// constants are the counts at which it logs event 8021 and stops (MS-BRWS 3.3.6, event texts).
 const FAILURES_TO_ELECT: u8 = 2;
 const FAILURES_TO_LOG: u8 = 4;
 const FAILURES_TO_STOP: u8 = 5;
-/// When one that always keeps a list tries again after that (Q135404: the events come about every two hours).
+/// The delay before a stopped backup that always maintains a list tries again (Q135404: the events
+/// recur about every two hours).
 const RECOVERY: SimDuration = SimDuration::from_hours(2);
-/// A local master lets the domain master fetch first, or it would get its own dead back. The length is
-/// chosen.
+/// The delay that lets the domain master fetch first (chosen). Otherwise a local master would get
+/// its own dead entries back.
 const HEAD_START: SimDuration = SimDuration::from_secs(2);
-/// nmbd calls a local master back when more than a minute has passed (measured: 70 to 90 s, with its loop).
+/// The delay before nmbd fetches from a local master: just over a minute (measured: 70 to 90 s,
+/// including its main loop).
 const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);
-/// Local masters that may wait for the domain master at once. Chosen, against floods.
+/// The maximum number of local masters waiting to be fetched by the domain master. Chosen to bound
+/// floods.
 const VISITS_MAX: usize = 1024;
 
 impl BrowserTurn<'_> {
-    /// What its role has it do each period.
+    /// Performs the periodic list exchange for the current role.
     pub fn exchange(&mut self) {
         match self.own.role {
             BrowserRole::Master => self.exchange_as_master(),
@@ -59,7 +63,8 @@ impl BrowserTurn<'_> {
     }
 
     fn ask_master(&mut self) {
-        // One that was carried to another subnet would go on answering from there.
+        // Forget a master that has stopped announcing. If it moved to another subnet, it would keep
+        // answering from there.
         self.own.master.take_if(|_| self.own.master_until < self.clock);
         if let Some(master) = self.own.master {
             self.set(BrowserTimer::Exchange, self.profile.backup_periodicity);
@@ -75,20 +80,20 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// A backup learns who the master is.
+    /// Handles a local master announcement, from which a backup learns its master.
     pub fn heard_master(&mut self, master: NetbiosName, period_ms: u32) {
         let kept = SimDuration::from_millis(period_ms.into()) * PERIODS_KEPT;
         self.own.master_until = self.clock + kept.max(self.profile.backup_periodicity);
         if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
             self.own.failures = 0;
-            // A new master may have called the roll: its list is worth having when all have answered.
+            // A new master may have requested announcements, so wait until all hosts have answered.
             let has_list = !self.servers().entries().is_empty();
             let wait = if has_list { self.profile.roll_call_delay.high } else { SimDuration::ZERO };
             self.set(BrowserTimer::Exchange, wait);
         }
     }
 
-    /// The domain's 1B name, or its 1C name, is at these addresses.
+    /// Handles the result of a lookup of the domain's `<1B>` or `<1C>` name.
     pub fn found_controllers(&mut self, name: NetbiosName, addresses: &[Ipv4Addr]) {
         if let Some((master, at)) =
             self.own.domain_master.take().filter(|known| addresses == [known.1])
@@ -117,7 +122,7 @@ impl BrowserTurn<'_> {
         self.visit(after, FetchFor::Master, master, at);
     }
 
-    /// A local master has made itself known.
+    /// Handles the announcement that a local master sends to the domain master.
     pub fn heard_local_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let is_deaf = self.host.was_promoted && self.profile.deaf_after_promotion;
         if self.is_primary() && (self.is_master() || self.profile.nmbd) && !is_deaf {
@@ -145,7 +150,8 @@ impl BrowserTurn<'_> {
         let due = Vec::from_iter(self.own.visits.extract_if(.., |visit| visit.0 <= self.clock));
         for (_, why, server, at) in due {
             if self.profile.nmbd && why != FetchFor::Master {
-                // From the first on it keeps a period of its own (measured), until a fetch fails.
+                // After the first fetch, nmbd repeats it on its own period (measured) until one
+                // fails.
                 self.own.visits.push((
                     self.clock + self.profile.master_periodicity,
                     why,
@@ -174,7 +180,7 @@ impl BrowserTurn<'_> {
                 (ListKind::Servers, _) => ServerType::ALL,
                 (ListKind::Domains, _) => ServerType::DOMAIN_ENUM,
             };
-            // nmbd names the server where the domain belongs (measured).
+            // nmbd puts the server name in the domain field (measured).
             let domain = if self.profile.nmbd && kind == ListKind::Domains {
                 server
             } else {
@@ -268,7 +274,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// The domain master learns of all others from WINS (Q140064).
+    /// Merges the domains that the domain master has learned from WINS (Q140064).
     pub fn found_domains(&mut self, masters: &[FoundDomainMaster]) {
         let entries = masters.iter().map(|found| ServerEntry {
             name: found.domain.base(),
@@ -276,7 +282,8 @@ impl BrowserTurn<'_> {
             server_type: ServerType::DOMAIN_ENUM,
             comment: found.computer.base(),
         });
-        // WINS knows this one at least: nothing at all is silence, and what it said before ages by itself.
+        // WINS knows at least this domain, so an empty result means that it did not answer. Earlier
+        // entries then age out.
         if !masters.is_empty() {
             self.merge(ListKind::Domains, entries, KnownFrom::Wins);
         }

@@ -1,5 +1,5 @@
-//! What a master does on its subnet: it collects announcements, keeps enough backups, and names them to
-//! clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
+//! The duties of a local master: collecting announcements, keeping enough backup browsers, and
+//! listing them to clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
 
 use super::state::BrowserTimer;
 use super::turn::BrowserTurn;
@@ -14,15 +14,16 @@ use crate::wire::browse::{
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// An entry outlives so many periods of silence (Q102878).
+/// The number of announcement periods after which an entry that is not refreshed expires (Q102878).
 pub const PERIODS_KEPT: u64 = 3;
-/// How long a draft may stay unanswered (seen: 43.3 s).
+/// How long the master waits for a response to a BecomeBackup frame (seen: 43.3 s).
 const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
-/// Beside so many backups that need no drafting nobody is drafted (NT 4.0 Resource Kit).
+/// The number of permanent backup browsers at which the master promotes no others (NT 4.0 Resource
+/// Kit).
 const STANDING_BACKUPS_ENOUGH: usize = 3;
 
 impl BrowserTurn<'_> {
-    /// Takes an announcement into a list.
+    /// Adds, refreshes or removes the list entry for an announcement.
     pub fn list(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
         let ServerAnnouncement { os_version, server_type, comment, .. } = *said;
         let name = said.name.name(Suffix::WORKSTATION);
@@ -35,7 +36,8 @@ impl BrowserTurn<'_> {
             return;
         }
         let expires = match said.period_ms {
-            // To nmbd that is no whole second, and a life of 0 has no end (measured).
+            // nmbd truncates the period to whole seconds and treats a lifetime of 0 as infinite
+            // (measured).
             ..1000 if self.profile.nmbd => SimTime::MAX,
             _ if self.profile.makes(BrowserMistake::PeriodInSeconds) => {
                 self.now.time + period * 1000 * PERIODS_KEPT
@@ -61,7 +63,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Drops what is too old.
+    /// Removes expired entries from both lists.
     pub fn age(&mut self) {
         let clock = self.clock;
         for kind in [ListKind::Servers, ListKind::Domains] {
@@ -74,7 +76,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// A server has announced itself to this master.
+    /// Handles a server's announcement to this master.
     pub fn heard_server(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
         self.list(ListKind::Servers, said);
         if self.profile.nmbd {
@@ -82,7 +84,7 @@ impl BrowserTurn<'_> {
         }
         let name = said.name.name(Suffix::WORKSTATION);
         let is_backup = said.server_type.contains(ServerType::BACKUP_BROWSER);
-        // Those heard last are named first: the dead sink to the end.
+        // The most recently announced backups are listed first, so dead ones move to the end.
         self.own.backups.retain(|&backup| backup != name);
         if is_backup && self.servers().get(name).is_some() {
             let is_surplus = said.server_type.contains(ServerType::POTENTIAL_BROWSER)
@@ -109,7 +111,8 @@ impl BrowserTurn<'_> {
             && (drafted as u32) < wanted.min(self.profile.backups_max.into())
     }
 
-    /// Drafts a backup if one is lacking: the potential browser that is surest to be alive.
+    /// Promotes a potential browser to backup if one is needed, choosing the one most likely to be
+    /// alive.
     pub fn draft(&mut self) {
         if !self.is_master()
             || self.profile.nmbd
@@ -135,7 +138,7 @@ impl BrowserTurn<'_> {
         self.set(BrowserTimer::Draft, DRAFT_WAIT);
     }
 
-    /// Answers a client: itself, and its backups.
+    /// Answers a client's backup list request with this browser's name and those of its backups.
     pub fn name_backups(&mut self, count: u8, token: u32, message: &MailslotMessage) {
         let most = if self.servers().local() < self.profile.alone_below { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(most.into());

@@ -1,4 +1,5 @@
-//! The browser of one adapter: which part acts on which frame, reply and timer.
+//! The browser of one adapter. This file dispatches frames, NetBT replies and timers to their
+//! handlers.
 
 mod announce;
 mod client;
@@ -34,7 +35,7 @@ impl Endpoint {
         earliest(&[own, user, self.datagrams.next_deadline()])
     }
 
-    /// What it listens for.
+    /// Returns the topics that this browser is subscribed to.
     pub fn topics(&self, host: &Computer) -> impl Iterator<Item = NetbiosName> + use<> {
         let listens = self.listens;
         host.topics()
@@ -45,7 +46,7 @@ impl Endpoint {
     }
 }
 
-/// The computer's name among those of a node status.
+/// Returns the computer name found in a node status response.
 fn computer_among(names: &[NodeStatusName]) -> Option<NetbiosName> {
     let own = names.iter().find(|own| own.name.suffix() == Suffix::SERVER && !own.flags.is_group());
     own.map(|own| own.name.with_suffix(Suffix::WORKSTATION))
@@ -97,6 +98,7 @@ impl BrowserTurn<'_> {
                 Err(BrowseFrameError::OtherMailslot) => {}
                 Err(_) => self.log(BrowserEvent::IllegalDatagram, Some(sender)),
                 Ok(frame) => {
+                    // nmbd receives each broadcast twice by default, and handles both copies.
                     for _ in 0..1 + u8::from(broadcast && self.profile.hears_twice) {
                         self.frame(&frame, message);
                         self.nmbd_turn();
@@ -157,7 +159,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Takes what NetBT says, if it is meant for this browser.
+    /// Handles a reply from NetBT. Replies meant for another adapter's browser are ignored.
     pub fn name_reply(&mut self, reply: &NameReply) {
         match *reply {
             NameReply::Held { name, adapter } if adapter == self.own.adapter => {

@@ -1,12 +1,13 @@
-//! How Samba's nmbd keeps time and elects, as measured on 4.17.
+//! The timing and election behaviour of Samba's nmbd, as measured on 4.17.
 //!
-//! It has no timers but one loop, which turns when a packet comes or after ten seconds, one while something
-//! is under way. Each turn goes by the whole second at which its wait *began*. So everything periodic comes
-//! late on a quiet subnet, and the uptime in an election frame is old when a rival compares it with its own
-//! of the moment: equals that started together all believe they win.
+//! nmbd has no timers, only a main loop. The loop iterates when a packet arrives, or after ten
+//! seconds (one second while work is pending). Each iteration uses the whole second at which its
+//! wait *began* as the current time. Periodic work is therefore late on a quiet subnet, and the
+//! uptime in an election frame is stale when a rival compares it with its own current uptime. Equal
+//! hosts that started together all conclude that they have won.
 //!
-//! Idle turns are not taken but reckoned, and until something is due packets that concern others do not
-//! count.
+//! Idle iterations are computed rather than simulated, and packets for other hosts are ignored
+//! until something is due.
 
 use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
 use super::turn::BrowserTurn;
@@ -16,17 +17,20 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::Suffix;
 
 const SECOND: SimDuration = SimDuration::from_secs(1);
-/// Captures show that the system lets it sleep a thousandth longer than it asks.
+/// The idle timeout of the loop. Captures show that nmbd sleeps 0.1 % longer than it requests.
 const IDLE_WAIT: SimDuration = SimDuration::from_millis(10_010);
 const FRAME_GAP: SimDuration = SimDuration::from_secs(2);
 const FRAMES_TO_WIN: u8 = 5;
-/// So many rivals make a subnet busy, and its uptimes fresh: only simulated hosts could all keep step. Chosen
-/// between what was measured: three hosts tied, and among sixteen none did.
+/// The number of rivals at which a subnet counts as busy, so that uptimes are fresh. Only simulated
+/// hosts could all stay in step. Chosen between the measurements: three hosts tied, and among
+/// sixteen none did.
 const CROWD: usize = 6;
-/// It stands no sooner after its start: it must have its 1E name.
+/// The minimum time from startup until nmbd joins an election, because it needs its `<1E>` name
+/// first.
 const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
-/// Between two writings of browse.dat, and how long an answered question keeps it busy. Neither is seen on
-/// the wire: they are inferred from when that file changes.
+/// The minimum interval between writes of `browse.dat`. The next constant is how long an answered
+/// query keeps nmbd busy. Neither is visible on the wire; both are inferred from when that file
+/// changes.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
 const QUESTION_LASTS: SimDuration = SimDuration::from_secs(2);
 
@@ -44,7 +48,8 @@ impl NmbdLoop {
         }
     }
 
-    /// Reckons the idle turns before now, and returns the clock of the next turn.
+    /// Accounts for the idle iterations before `now`, and returns the clock value of the next
+    /// iteration.
     pub fn catch_up(&mut self, now: SimTime) -> SimTime {
         let idle_turns = now.since(self.waits_since).0.saturating_sub(1) / IDLE_WAIT.0;
         self.waits_since += IDLE_WAIT * idle_turns;
@@ -60,14 +65,15 @@ impl NmbdLoop {
             || !own.errands.is_empty()
     }
 
-    /// When it turns if no packet comes.
+    /// Returns the time of the next iteration if no packet arrives.
     pub fn wait_ends(&self, own: &Endpoint) -> SimTime {
         self.waits_since + if self.is_busy(own) { SECOND } else { IDLE_WAIT }
     }
 }
 
 impl BrowserTurn<'_> {
-    /// The rest of a turn behind its packet, and the turns that its own broadcasts bring.
+    /// Finishes the loop iteration after its packet has been handled, then runs the iterations that
+    /// nmbd's own broadcasts trigger.
     pub fn nmbd_turn(&mut self) {
         while self.own.nmbd.is_some() {
             self.nmbd_elect();
@@ -86,12 +92,13 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// A broadcast of the name service wakes it, its own too.
+    /// Wakes nmbd for a name service broadcast, which may be its own.
     pub fn nmbd_woken(&mut self) {
         (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_turn());
     }
 
-    /// browse.dat is written before what was fetched is collected: that shows a turn later.
+    /// Writes `browse.dat` and then merges the fetched lists, so that they are served one iteration
+    /// later.
     fn nmbd_finish_turn(&mut self) {
         let Some(nmbd) = &mut self.own.nmbd else { return };
         nmbd.busy_until.take_if(|until| *until <= self.clock);
@@ -117,7 +124,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Tells the world whether other hosts' packets matter now.
+    /// Tells the host whether other hosts' packets currently need to wake nmbd.
     pub fn nmbd_tell_alertness(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
         let on = self.own.is_started
@@ -155,14 +162,15 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// It sends the last frame of an election that a clash had interrupted.
+    /// Resumes an election that a clash between masters interrupted, with one frame left to send.
     pub fn nmbd_elect_on(&mut self) {
         if self.is_browser() {
             self.own.election.candidacy = Candidacy::Running(FRAMES_TO_WIN - 1);
         }
     }
 
-    /// A weaker frame does not make one that runs count anew.
+    /// Handles an election frame. A weaker frame does not restart the frame count of a running
+    /// candidate.
     pub fn nmbd_heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
         let wins = self.beats(self.uptime_ms(self.now.time), rival);
         let Some(nmbd) = &mut self.own.nmbd else { return };
@@ -177,7 +185,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Its only way to notice that the master is gone.
+    /// Looks up the `<1D>` name. This periodic check is nmbd's only way to notice that the master
+    /// is gone.
     pub fn nmbd_search(&mut self) {
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
         self.set(BrowserTimer::Search, self.profile.master_check);

@@ -1,4 +1,5 @@
-//! How a browser starts, becomes master, steps down and stops (MS-BRWS 3.3.3 to 3.3.7).
+//! Role transitions: how a browser starts, becomes master, steps down and stops (MS-BRWS 3.3.3 to
+//! 3.3.7).
 
 use super::state::{BrowserTimer, Candidacy, Errand, FetchFor, NmbdLoop};
 use super::turn::BrowserTurn;
@@ -17,20 +18,24 @@ use winstorm_base::{Odds, SimDuration};
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// From a refusal of 1D to the next search for the master (seen: a round of 310 s).
+/// The delay from a refused `<1D>` registration to the next search for the master (seen: a cycle of
+/// 310 s).
 const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
-/// Refusals in a row that are logged. Chosen: Q143153 gives no number.
+/// The number of consecutive refusals that are logged. Chosen: Q143153 gives no number.
 const REFUSALS_LOGGED: u8 = 5;
-/// An nmbd that knows fewer servers calls the roll when it has won.
+/// The list size below which nmbd requests announcements after winning an election.
 const NMBD_CALLS_ROLL_BELOW: usize = 10;
-/// Two nmbd that meet as masters in the middle of an election mostly both give it up. In 3 of 26 measured
-/// pairs one went on; what decides that is not known.
+/// The probability that nmbd continues an election after meeting another master in the middle of
+/// it.
+///
+/// Usually both abandon the election. In 3 of 26 measured pairs one continued; the cause is
+/// unknown.
 const NMBD_ELECTS_ON: Odds = Odds { numerator: 3, denominator: 52 };
-/// The name at which one nmbd reaches another.
+/// The name that one nmbd uses to address another.
 const ANY_SAMBA: NetbiosName = NetbiosName::from_bytes(*b"__SAMBA__       ");
 
 impl BrowserTurn<'_> {
-    /// The server starts, and the browser with it.
+    /// Starts the server and its browser.
     pub fn start(&mut self) {
         self.own.is_started = true;
         if self.profile.nmbd {
@@ -61,7 +66,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// The browser stops; a master that can makes the others elect.
+    /// Stops the browser. If it was the master and `can_call` is set, forces an election.
     fn stop_browser(&mut self, can_call: bool) {
         let was_master = self.is_master();
         self.release_names();
@@ -74,7 +79,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Nothing is said or waited for any more.
+    /// Stops the browser and all announcements, and cancels all timers and pending requests.
     fn fall_silent(&mut self, can_call: bool) {
         self.stop_browser(can_call);
         self.end_browses();
@@ -85,7 +90,7 @@ impl BrowserTurn<'_> {
         self.own.nmbd = None;
     }
 
-    /// It finds itself among others.
+    /// Restarts the browser after the host has moved to another subnet or scope.
     pub fn begin_anew(&mut self) {
         if self.own.is_started {
             self.fall_silent(false);
@@ -98,13 +103,13 @@ impl BrowserTurn<'_> {
             self.announce_farewell();
         }
         if self.profile.nmbd {
-            // It goes without releasing a master's names (measured).
+            // nmbd exits without releasing the master names (measured).
             (self.own.role, self.own.election) = Default::default();
         }
         self.fall_silent(self.profile.elects_at_shutdown);
     }
 
-    /// The browser was started or stopped beside a server that runs on.
+    /// Starts or stops the browser to match `Computer::runs`, while the server keeps running.
     pub fn switch_browser(&mut self) {
         if self.host.runs {
             return self.start_browser();
@@ -113,7 +118,7 @@ impl BrowserTurn<'_> {
         self.announce();
     }
 
-    /// Whatever was under way for the old role ends.
+    /// Switches to `role` and cancels the work that was pending for the previous role.
     pub fn take_role(&mut self, role: BrowserRole) {
         use BrowserTimer::*;
         [AnnounceDomain, Draft, Exchange, Visit].into_iter().for_each(|timer| self.cancel(timer));
@@ -136,7 +141,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Its lists are no originals any more: they stay as copies until the next fetch, or go.
+    /// Marks all list entries as copies that last until the next fetch, or clears the lists if
+    /// `keeps` is `false`.
     fn keep_lists(&mut self, keeps: bool) {
         for kind in [ListKind::Servers, ListKind::Domains] {
             self.change(kind, |list| {
@@ -148,7 +154,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// In the order in which they are claimed (seen, measured).
+    /// Returns the master's names in registration order (seen, measured).
     fn master_names(&self) -> [NetbiosName; 2] {
         let (own, all) = (self.group(Suffix::LOCAL_MASTER), NetbiosName::MSBROWSE);
         if self.profile.nmbd { [all, own] } else { [own, all] }
@@ -193,7 +199,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// Another master lives, and has not heard the election or was not heard.
+    /// Handles a refused master name. Another master exists that missed the election, or whose
+    /// frames were lost.
     pub fn name_refused(&mut self, name: NetbiosName, by: Ipv4Addr) {
         let is_needed = self.is_master() || self.own.election.claims.is_some();
         if !is_needed || !self.master_names().contains(&name) {
@@ -238,7 +245,7 @@ impl BrowserTurn<'_> {
         }
         self.end_search();
         self.cancel(BrowserTimer::Search);
-        // A former backup goes on with what it has (MS-BRWS note 34).
+        // A former backup keeps its list and requests no announcements (MS-BRWS note 34).
         if known == 0 {
             self.ask_for_announcements(everybody);
             self.ask_for_announcements(NetbiosName::MSBROWSE);
@@ -249,7 +256,8 @@ impl BrowserTurn<'_> {
         self.set(BrowserTimer::Draft, self.profile.draft_after);
     }
 
-    /// It is not the master, nor about to be. Who always keeps a list is a backup then.
+    /// Gives up the master role or the claim to it. A host that always maintains a list becomes a
+    /// backup.
     pub fn step_down(&mut self) {
         if !(self.is_master() && self.profile.makes(BrowserMistake::LoserKeepsName)) {
             self.release_names();
@@ -267,7 +275,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// A master has heard another host announce itself as one (Q143153; measured).
+    /// Handles an announcement from another master while this browser is master (Q143153;
+    /// measured).
     pub fn heard_rival(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
         self.log(BrowserEvent::OtherMaster, Some(said.name.name(Suffix::WORKSTATION)));
         let yields = !self.profile.nmbd
@@ -283,7 +292,7 @@ impl BrowserTurn<'_> {
         if self.profile.nmbd && self.own.election.candidacy != Candidacy::Idle {
             self.own.election.candidacy = Candidacy::Idle;
             if self.draw(|chance| chance.chance(NMBD_ELECTS_ON)) {
-                // When the last frames of all its rivals have passed.
+                // Resume after the last frames of all rivals have passed.
                 self.set(BrowserTimer::Election, SimDuration::from_secs(1));
                 self.nmbd_stay_busy();
             }
@@ -301,7 +310,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// A ResetState frame (MS-BRWS 3.3.5.10; measured).
+    /// Handles a ResetState frame (MS-BRWS 3.3.5.10; measured).
     pub fn reset(&mut self, options: u8) {
         if self.profile.refuse_reset || self.own.role < BrowserRole::Backup {
             return;
@@ -324,7 +333,8 @@ impl BrowserTurn<'_> {
         }
     }
 
-    /// The host was promoted, or demoted and forgets what it knew as the domain master (MS-BRWS 3.4.4.1).
+    /// Handles promotion to or demotion from PDC. A demoted host discards the lists it held as
+    /// domain master (MS-BRWS 3.4.4.1).
     pub fn controller_changed(&mut self) {
         if !self.is_browser() {
             return;

@@ -1,4 +1,4 @@
-//! What a browser remembers, and what the browsers of one host share.
+//! The state of one browser, and the state shared by all browsers of a host.
 
 use crate::datagram::DatagramService;
 use crate::fetch::{FetchOrder, FetchedList, ListQuestion};
@@ -10,30 +10,31 @@ use std::sync::Arc;
 use winstorm_base::{RestingStream, SimTime, Streams, earliest};
 use winstorm_wire::NetbiosName;
 
-/// What the browsers of one host share.
+/// State shared by all browsers of a host.
 #[derive(Debug)]
 pub struct Computer {
     pub config: Arc<BrowserConfig>,
-    /// With suffix 00.
+    /// The computer name, with suffix `<00>`.
     pub name: NetbiosName,
     pub domain: NetbiosName,
     pub role: DomainRole,
     pub was_promoted: bool,
     pub has_wins: bool,
-    /// Whether the browser service runs, beside the server.
+    /// Whether the browser service is running in addition to the server service.
     pub runs: bool,
     pub booted: SimTime,
     pub chance: (Streams, RestingStream),
     pub requests: u32,
-    /// Fetches that the host has yet to begin.
+    /// Fetches that have been requested but not yet started.
     pub orders: Vec<FetchOrder>,
 }
 
-/// The deadlines of a browser. Those of one moment are acted on in this order.
+/// The timers of a browser. Timers that expire at the same instant are handled in declaration
+/// order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum BrowserTimer {
     Start,
-    /// The next frame of a candidate, the claim of a winner, or the end of a loser's rest.
+    /// A candidate's next frame, a winner's name registration, or the end of a loser's rest.
     Election,
     Search,
     Announce,
@@ -41,9 +42,10 @@ pub enum BrowserTimer {
     Storm,
     AnnounceDomain,
     Draft,
-    /// A backup turns to its master, a master to the domain master, that one to WINS.
+    /// The periodic exchange: a backup with its master, a master with the domain master, or the
+    /// domain master with WINS.
     Exchange,
-    /// The first of [`Endpoint::visits`].
+    /// The earliest fetch in [`Endpoint::visits`].
     Visit,
 }
 
@@ -54,101 +56,106 @@ impl BrowserTimer {
     };
 }
 
-/// Where a browser stands in an election.
+/// A browser's participation in an election.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Candidacy {
     #[default]
     Idle,
-    /// It has sent so many frames since it last heard a rival.
+    /// The browser is a candidate and has sent this many frames since it last received one from a
+    /// rival.
     Running(u8),
-    /// It has just lost, and does not listen.
+    /// The browser has just lost and ignores election frames.
     Resting,
 }
 
-/// What a browser knows of elections.
+/// The election state of a browser.
 #[derive(Debug, Default)]
 pub struct ElectionState {
     pub candidacy: Candidacy,
     pub won_last: bool,
-    /// Frames sent since it began to stand.
+    /// The number of frames sent since the browser became a candidate.
     pub frames: u8,
-    /// Its uptime when this election began, and when the election counts as over.
+    /// The uptime in milliseconds at the start of this election, and the time at which the election
+    /// counts as over.
     pub round: (u32, SimTime),
-    /// The name that a winner waits for.
+    /// The master name that the winner is currently registering.
     pub claims: Option<NetbiosName>,
-    /// Refusals of it in a row.
+    /// The number of consecutive refused registrations of a master name.
     pub refusals: u8,
-    /// Requests sent in the search for a master; 0 while it does not search.
+    /// The number of requests sent in the current search for a master, or 0 if there is no search.
     pub searches: u8,
 }
 
-/// The loop of an nmbd.
+/// The state of nmbd's main loop.
 #[derive(Debug, Default)]
 pub struct NmbdLoop {
-    /// When it last began to wait.
+    /// The start of the current wait.
     pub waits_since: SimTime,
-    /// Whether something is due or under way, so that it matters when it wakes.
+    /// Whether work is due or pending, so that the exact wake-up time matters.
     pub is_alert: bool,
-    /// Its clock when it last looked after elections.
+    /// The loop's clock at its last election processing.
     pub elections_at: SimTime,
     pub needs_election: bool,
-    /// The first few candidates that it has heard since its last search for a master.
+    /// The first few candidates seen since the last search for a master.
     pub rivals: Vec<NetbiosName>,
-    /// Whether it has ever won.
+    /// Whether nmbd has ever won an election.
     pub has_won: bool,
-    /// Whether it has sent a broadcast, which wakes it too.
+    /// Whether nmbd has sent a broadcast, which also wakes nmbd itself.
     pub hears_itself: bool,
-    /// A question that was answered keeps it busy until its clock says this.
+    /// The loop clock value until which an answered query keeps nmbd busy.
     pub busy_until: Option<SimTime>,
-    /// What child processes have fetched, and it has yet to collect.
+    /// Lists that child processes have fetched and that have not been merged yet.
     pub fetched: Vec<(KnownFrom, Vec<FetchedList>)>,
-    /// browse.dat, which is what smbd hands out; whether the lists have changed since; its clock when it last
-    /// looked.
+    /// The contents of `browse.dat`, which smbd serves to clients.
     pub file: [BrowseList; 2],
+    /// Whether the lists have changed since `browse.dat` was written.
     pub is_file_old: bool,
+    /// The loop's clock when it last checked whether to write `browse.dat`.
     pub file_at: SimTime,
 }
 
-/// Why lists are fetched.
+/// The purpose of a list fetch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FetchFor {
     Backup,
     Master,
-    /// From the local master at this address.
+    /// The domain master fetches from the local master at this address.
     DomainMaster(Ipv4Addr),
-    /// For this request of a user.
+    /// A client fetches for the user request with this ID.
     User(u32),
 }
 
-/// What an answer of NetBT or of a session is waited for.
+/// The purpose of an outstanding request to NetBT or to a session.
 #[derive(Debug)]
 pub enum Errand {
-    /// The address of a browser, to ask it these questions.
+    /// A lookup of a browser's address, in order to request these lists from it.
     Address(FetchFor, NetbiosName, Vec<ListQuestion>),
     Lists(FetchFor, NetbiosName),
-    /// Whether anybody holds 1D.
+    /// A check that some host holds the `<1D>` name.
     MasterLives,
-    /// Who has refused 1D.
+    /// A node status query to the host that refused the `<1D>` name.
     Refuser,
-    /// Where the domain master may be, and then who is there.
+    /// A lookup of the domain master's address, or the node status query that follows it.
     DomainMaster,
     Domains,
-    /// Where a datagram goes.
+    /// A lookup of a datagram's destination.
     Datagram,
 }
 
-/// A user's request in hand.
+/// A pending browse request from a user.
 #[derive(Copy, Clone, Debug)]
 pub struct OpenBrowse {
     pub request: u32,
     pub domain: NetbiosName,
-    /// Requests for backups that were sent, and the token of the last.
+    /// The number of backup list requests sent.
     pub tries: u8,
+    /// The token of the last backup list request.
     pub token: u32,
-    /// While it waits for their answer.
+    /// The deadline for the backup list, or `None` if no backup list is awaited.
     pub until: Option<SimTime>,
     pub failure: BrowseFailure,
-    /// The domain master has served the user: what is left is whether this subnet has a master.
+    /// Whether the domain master has already answered, so that it only remains to check that this
+    /// subnet has a master.
     pub is_served: bool,
 }
 
@@ -158,30 +165,32 @@ pub struct Endpoint {
     pub adapter: u8,
     pub datagrams: DatagramService,
     pub timers: [Option<SimTime>; BrowserTimer::ALL.len()],
-    /// Which topics the world was told of, a bit each.
+    /// A bit mask of the topics that the browser is subscribed to.
     pub listens: u8,
     pub is_started: bool,
     pub role: BrowserRole,
     pub election: ElectionState,
     pub nmbd: Option<Box<NmbdLoop>>,
-    /// Where it is in the periods of its own announcements and of its domain's.
+    /// The number of host announcements and of domain announcements sent, which determine the
+    /// back-off periods.
     pub announced: [u8; 2],
     pub update_count: u8,
-    /// By [`ListKind`].
+    /// The browse lists, indexed by [`ListKind`].
     pub lists: [BrowseList; 2],
-    /// A master's backups.
+    /// The backup browsers known to a master.
     pub backups: Vec<NetbiosName>,
-    /// A backup's master, and how many fetches have failed in a row.
+    /// The master that a backup fetches from.
     pub master: Option<NetbiosName>,
+    /// The number of consecutive failed fetches from `master`.
     pub failures: u8,
-    /// When that master has been silent on this subnet for three of its periods.
+    /// The time at which `master` will have been silent on this subnet for three of its periods.
     pub master_until: SimTime,
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
-    /// Fetches that wait for their time.
+    /// Scheduled fetches: the due time, the purpose, and the name and address of the server.
     pub visits: Vec<(SimTime, FetchFor, NetbiosName, Ipv4Addr)>,
     pub errands: Vec<(u32, Errand)>,
     pub browses: Vec<OpenBrowse>,
-    /// A client's browsers: domain and computer.
+    /// The browsers that this client knows, as pairs of domain and computer name.
     pub browsers: Vec<(NetbiosName, NetbiosName)>,
     pub token: u32,
 }
@@ -213,12 +222,12 @@ impl Endpoint {
         }
     }
 
-    /// A list as it is handed out.
+    /// Returns a list as it is served to clients. For nmbd this is the copy in `browse.dat`.
     pub fn shown(&self, kind: ListKind) -> &BrowseList {
         &self.nmbd.as_ref().map_or(&self.lists, |nmbd| &nmbd.file)[kind as usize]
     }
 
-    /// When a timer or an entry of a list is next due.
+    /// Returns the earliest timer deadline or list sweep time.
     pub fn due(&self) -> Option<SimTime> {
         earliest(&[earliest(&self.timers), self.lists[0].sweep_at(), self.lists[1].sweep_at()])
     }

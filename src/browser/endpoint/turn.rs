@@ -1,4 +1,4 @@
-//! A browser at work: what all its parts act through.
+//! The context through which all browser logic reads its state and emits outputs.
 
 use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, Errand};
 use crate::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
@@ -12,22 +12,25 @@ use winstorm_base::{DurationRange, Machine, Now, Outbox, SimDuration, SimTime, S
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Set in the numbers of its requests to NetBT, whose replies other services of the host hear too.
+/// The bit that marks the IDs of the browser's NetBT requests. Other services on the host also
+/// receive the replies.
 const OWN_REQUEST: u32 = 1 << 31;
 
-/// One browser and its host, for one input.
+/// A browser and its host, borrowed while one input is handled.
 pub struct BrowserTurn<'a> {
     pub own: &'a mut Endpoint,
     pub host: &'a mut Computer,
     pub profile: &'a BrowserProfile,
     pub now: Now,
-    /// What timers are set by and held against: now, but for an nmbd when it last looked.
+    /// The time that timers are set from and compared with: the current time or, for nmbd, the
+    /// clock of its main loop.
     pub clock: SimTime,
     pub out: &'a mut Outbox<BrowserOutput>,
 }
 
 impl Computer {
-    /// The topics that a browser may listen for, in the order of the bits of [`Endpoint::listens`].
+    /// Returns the topics that a browser can subscribe to, in the bit order of
+    /// [`Endpoint::listens`].
     pub fn topics(&self) -> [NetbiosName; 7] {
         let of = |suffix| self.domain.with_suffix(suffix);
         [
@@ -97,7 +100,8 @@ impl BrowserTurn<'_> {
         &self.own.lists[ListKind::Servers as usize]
     }
 
-    /// Changes a list, and tells what came and went.
+    /// Applies `how` to a list and reports the added and removed names. For nmbd the report waits
+    /// until `browse.dat` is written.
     pub fn change(&mut self, kind: ListKind, how: impl FnOnce(&mut BrowseList) -> ListChanges) {
         let changes = how(&mut self.own.lists[kind as usize]);
         match &mut self.own.nmbd {
@@ -116,7 +120,7 @@ impl BrowserTurn<'_> {
         self.out.push(BrowserOutput::Call(call));
     }
 
-    /// The number by which the answer will find its errand.
+    /// Records a pending request and returns the ID that its reply will carry.
     pub fn begin(&mut self, errand: Errand) -> u32 {
         self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
         let request = OWN_REQUEST | self.host.requests;
@@ -161,7 +165,9 @@ impl BrowserTurn<'_> {
         });
     }
 
-    /// Lets the datagram service act. What it delivers is left in what is returned.
+    /// Passes `input` to the datagram service and carries out its sends and lookups.
+    ///
+    /// Returns the service's outputs, from which the caller takes the delivered messages.
     pub fn tell_datagrams(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
         let (adapter, mut done) = (self.own.adapter, Outbox::default());
         self.own.datagrams.handle(input, self.now, &mut done);
@@ -173,7 +179,7 @@ impl BrowserTurn<'_> {
                     self.resolve(name, Errand::Datagram);
                     continue;
                 }
-                // Frames are not acknowledged: whoever waits for an answer has a timer.
+                // Frames are not acknowledged. Code that expects a response has its own timer.
                 DatagramOutput::Delivered(_)
                 | DatagramOutput::NotSent { .. }
                 | DatagramOutput::Discarded(_) => continue,
@@ -187,7 +193,7 @@ impl BrowserTurn<'_> {
         done
     }
 
-    /// Tells the world what it listens for from now on.
+    /// Emits a `Listen` output for each topic whose subscription has changed.
     pub fn tell_topics(&mut self) {
         let election = &self.own.election;
         let votes = self.is_browser() && election.candidacy != Candidacy::Resting;

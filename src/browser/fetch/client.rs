@@ -1,5 +1,5 @@
-//! The side of a session that fetches: session request, dialect, anonymous log-on, `IPC$`, a call for each
-//! list.
+//! The client side of a session: session request, dialect negotiation, anonymous logon, connection
+//! to `IPC$`, and one call per list.
 
 use super::io::{FetchFailure, FetchOrder, FetchedList, SessionProfile};
 use crate::wire::session::SessionPacket;
@@ -8,20 +8,23 @@ use crate::wire::smb::rap::ServerEnum;
 use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Calls for one list, against a server that never ends. Chosen: some 150,000 entries.
+/// The maximum number of calls for one list, as a guard against a server whose list never ends.
+/// Chosen to allow about 150,000 entries.
 const CALLS_MAX: u8 = 64;
 
 #[derive(Debug)]
 pub(super) struct ListClient {
     pub(super) order: FetchOrder,
-    /// Whether the order is done, and the session waits for another.
+    /// Whether the fetch has finished and the session is available for another.
     pub(super) is_idle: bool,
-    /// Of the last request; no command before the NetBIOS session stands.
+    /// The header of the last request. It has no command until the NetBIOS session is established.
     header: SmbHeader,
     lists: Vec<FetchedList>,
-    /// The list in hand, the calls made for it, and parameters and data of the last as far as they have come.
+    /// The list being fetched.
     list: FetchedList,
+    /// The number of calls made for `list`.
     calls: u8,
+    /// The parameters and data received so far in response to the last call.
     answer: [Vec<u8>; 2],
 }
 
@@ -36,7 +39,7 @@ impl ListClient {
         SessionPacket::Request(names.map(|name| (name, scope.clone()))).encode(out);
     }
 
-    /// What it means if the server says no now, or hangs up.
+    /// Returns the failure to report if the server refuses or disconnects in the current phase.
     pub(super) fn refusal(&self) -> FetchFailure {
         match self.header.command {
             smb::NEGOTIATE => FetchFailure::RefusesSmb1,
@@ -47,13 +50,14 @@ impl ListClient {
     }
 
     fn next(&mut self, command: u8) -> SmbHeader {
-        // FFFF is the number of a server's own requests.
+        // Multiplex ID 0xFFFF is reserved for requests from the server.
         self.header =
             SmbHeader { command, multiplex: self.header.multiplex % 0xFFFE + 1, ..self.header };
         self.header
     }
 
-    /// Takes a packet and appends the next request. Returns the lists when all are there.
+    /// Handles a packet and appends the next request to `out`. Returns the lists once all have been
+    /// received.
     pub(super) fn take(
         &mut self,
         packet: &SessionPacket<'_>,
@@ -75,7 +79,8 @@ impl ListClient {
             _ if (said.command, said.multiplex) != (self.header.command, self.header.multiplex) => {
                 return Err(FetchFailure::Broken);
             }
-            // A cut list may come with a warning in the header: its own status decides.
+            // A truncated list may come with a warning in the SMB header, so the status of the call
+            // itself decides.
             smb::TRANSACTION => return self.take_part(&message, profile, out),
             _ if said.status != 0 => return Err(self.refusal()),
             smb::NEGOTIATE if message.word(0)? != smb::NO_DIALECT => {
@@ -94,7 +99,7 @@ impl ListClient {
         Ok(None)
     }
 
-    /// Appends the next call, or returns the lists if there is none.
+    /// Appends the next call to `out`, or returns the lists if no call is left.
     pub(super) fn ask(&mut self, out: &mut Vec<u8>) -> Option<Vec<FetchedList>> {
         let question = self.order.questions.get(self.lists.len()).copied();
         self.is_idle = question.is_none();
@@ -131,7 +136,7 @@ impl ListClient {
         }
         let [parameters, data] = std::mem::take(&mut self.answer);
         let (status, entries) = rap::read_answer(&parameters, &data)?;
-        // A server that cannot go on leaves the list cut.
+        // If the server cannot continue a truncated list, keep the part that was received.
         if !matches!(status, 0 | rap::MORE_DATA) && !self.list.is_cut {
             return Err(FetchFailure::Code(status));
         }

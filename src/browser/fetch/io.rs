@@ -1,4 +1,4 @@
-//! What goes into a host's sessions and what comes out of them.
+//! Inputs and outputs of a host's list sessions.
 
 use crate::wire::browse::ServerType;
 use crate::wire::smb::DamagedSmb;
@@ -8,100 +8,102 @@ use thiserror::Error;
 use winstorm_base::{ByteRange, SimDuration};
 use winstorm_wire::NetbiosName;
 
-/// Streams that the host opens have numbers from this on; the world numbers those that it accepts below.
+/// The first ID of streams that the host opens. Accepted streams are numbered by the caller, below
+/// this value.
 pub const FIRST_OWN_STREAM: u32 = 1 << 31;
 
-/// In what hosts differ.
+/// The session behaviour that differs between hosts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SessionProfile {
-    /// Whether it serves SMB1.
+    /// Whether the host serves SMB1.
     pub smb1: bool,
-    /// Whether it admits anonymous sessions.
+    /// Whether the host accepts anonymous sessions.
     pub anonymous: bool,
-    /// Whether it knows NetServerEnum3, by which a list goes on behind 64 KB.
+    /// Whether the host supports NetServerEnum3, which continues a list beyond 64 KB.
     pub long_lists: bool,
-    /// How long a session of its own stays open for another fetch.
+    /// How long an idle client session stays open for another fetch.
     pub keep_connection: SimDuration,
-    /// How long a server may be silent.
+    /// How long to wait for a server's response.
     pub timeout: SimDuration,
 }
 
-/// Which list is wanted.
+/// A request for one browse list.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ListQuestion {
-    /// Servers with one of these bits, or domains; local ones only, or all.
+    /// The server type filter. Special bits select domains instead of servers, or local entries
+    /// only.
     pub types: ServerType,
-    /// With suffix 00; `None` for the server's own.
+    /// The domain, with suffix `<00>`, or `None` for the server's own domain.
     pub domain: Option<NetbiosName>,
 }
 
-/// Lists to be fetched in one session.
+/// A request to fetch lists from one server in one session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchOrder {
-    /// The caller's number.
+    /// A request ID chosen by the caller.
     pub request: u32,
-    /// From which adapter.
+    /// The adapter to connect from.
     pub adapter: u8,
-    /// Who is called; the suffix does not matter.
+    /// The server's name. The suffix is ignored.
     pub server: NetbiosName,
-    /// Where.
+    /// The server's address.
     pub address: Ipv4Addr,
-    /// The lists, in order.
+    /// The lists to fetch, in order.
     pub questions: Vec<ListQuestion>,
 }
 
-/// What can happen to a stream.
+/// An event on a stream.
 #[derive(Copy, Clone, Debug)]
 pub enum SessionEvent<'a> {
-    /// Somebody has opened it.
+    /// A peer opened the stream.
     Accepted {
-        /// To this adapter.
+        /// The adapter that the peer connected to.
         adapter: u8,
     },
-    /// One that was asked for stands.
+    /// An outgoing connection was established.
     Connected,
-    /// Bytes have come.
+    /// Bytes were received.
     Data(&'a [u8]),
-    /// It has ended, or never came about.
+    /// The stream was closed, or the connection attempt failed.
     Closed,
 }
 
-/// What sessions ask of the world, or tell it.
+/// An action or result that the sessions pass to their host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "fields are told of at their variant")]
 pub enum SessionOutput {
-    /// A stream is to be opened from an adapter.
+    /// Opens a stream from `adapter`.
     Connect { stream: u32, adapter: u8, to: SocketAddrV4 },
-    /// Bytes go out on a stream.
+    /// Sends bytes on a stream.
     Send { stream: u32, bytes: ByteRange },
-    /// A stream is closed after what is still to be sent.
+    /// Closes a stream after its remaining bytes have been sent.
     Close { stream: u32 },
-    /// An order has ended: a list for each question.
+    /// A fetch finished. On success there is one list per requested list.
     Fetched { request: u32, lists: Result<Vec<FetchedList>, FetchFailure> },
 }
 
-/// Why there are no lists.
+/// The reason that a fetch failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum FetchFailure {
-    /// Its address is not known.
+    /// The server's name could not be resolved.
     #[error("its name was not found")]
     NameNotFound,
-    /// No stream, or no NetBIOS session.
+    /// The TCP connection or the NetBIOS session could not be established.
     #[error("it takes no session on port 139 (off, a firewall, or no smbd)")]
     Unreachable,
-    /// See [`SessionProfile::timeout`].
+    /// The server did not respond within [`SessionProfile::timeout`].
     #[error("it does not answer")]
     TimedOut,
-    /// It has accepted no dialect, answered in SMB2, or hung up on the offer.
+    /// The server accepted no dialect, answered in SMB2, or disconnected during negotiation.
     #[error("it refuses SMB1, the only way to fetch a browse list")]
     RefusesSmb1,
-    /// It has refused the session or `IPC$`.
+    /// The server refused the session setup or the connection to `IPC$`.
     #[error("it refuses anonymous sessions")]
     AccessDenied,
-    /// The call has failed with this error of Windows.
+    /// The call failed with this Windows error code.
     #[error("{} (error {})", meaning(*.0), .0)]
     Code(u16),
-    /// It has hung up, or said what makes no sense.
+    /// The server disconnected or sent an invalid message.
     #[error("the session broke")]
     Broken,
 }
@@ -120,12 +122,14 @@ impl From<DamagedSmb> for FetchFailure {
     }
 }
 
-/// The lists that a host hands out.
+/// The source of the lists that a host serves.
 pub trait ListSource {
-    /// Those entries of an adapter's list that answer a question, in order, from the name `first` on.
+    /// Returns the entries of an adapter's list that match `question`, in order, starting at the
+    /// name `first`.
     ///
     /// # Errors
-    /// The error of Windows that the caller gets.
+    ///
+    /// Returns the Windows error code to send to the client.
     fn list(
         &self,
         adapter: u8,
@@ -134,18 +138,19 @@ pub trait ListSource {
     ) -> Result<Box<dyn Iterator<Item = ServerEntry<'_>> + '_>, u16>;
 }
 
-/// A list as it came.
+/// A browse list as it was received from a server.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FetchedList {
-    /// Whether the server has more.
+    /// Whether the list is truncated because the server has more entries.
     pub is_cut: bool,
-    /// Where the name begins in `texts`, its length and that of the comment behind it, version and type.
+    /// For each entry: the offset of the name in `texts`, the lengths of the name and of the
+    /// comment that follows it, the OS version and the server type.
     entries: Vec<(u32, [u8; 2], [u8; 2], ServerType)>,
     texts: Vec<u8>,
 }
 
 impl FetchedList {
-    /// In the order of the answer.
+    /// Returns the entries in the order received.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = ServerEntry<'_>> + ExactSizeIterator {
         self.entries.iter().map(|&(at, [name, comment], os_version, server_type)| {
             let (name, rest) = self.texts[at as usize..].split_at(name.into());
@@ -153,7 +158,7 @@ impl FetchedList {
         })
     }
 
-    /// Texts are kept up to 255 bytes.
+    /// Appends an entry, truncating its name and comment to 255 bytes each.
     #[inline]
     pub(super) fn push(&mut self, entry: ServerEntry<'_>) {
         let at = self.texts.len() as u32;

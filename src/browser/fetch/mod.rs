@@ -1,7 +1,10 @@
-//! The sessions of a host on TCP port 139: browse lists by NetServerEnum2 over SMB1, fetched and handed out.
+//! The sessions of a host on TCP port 139, which fetch and serve browse lists with NetServerEnum2
+//! over SMB1.
 //!
-//! Promised: each order is answered once; no bytes make it panic; streams, what waits in them and what they
-//! bring are bounded. Not done: other dialects than NT LM 0.12, users, signatures, shares.
+//! Guarantees: each fetch is answered once; no input causes a panic; the number of streams, their
+//! buffers and the lists they return are bounded.
+//!
+//! Not modelled: dialects other than NT LM 0.12, users, signing and shares.
 
 mod client;
 mod io;
@@ -24,11 +27,12 @@ use std::net::SocketAddrV4;
 use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// AutoDisconnect: a server hangs up on a client that has been idle for so long (Q138365).
+/// AutoDisconnect: the idle time after which a server disconnects a client (Q138365).
 const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);
-/// Streams beside which no more are accepted. Chosen.
+/// The number of open streams at which new ones are refused (chosen).
 const STREAMS_MAX: usize = 2048;
-/// A client that asks for more than this without waiting for it is dropped. Chosen: four full answers.
+/// The maximum number of response bytes that a client may request without waiting; beyond it the
+/// client is disconnected. Chosen as four full responses.
 const ANSWERS_MAX: usize = 1 << 18;
 
 type SessionOutbox = Outbox<SessionOutput>;
@@ -42,17 +46,17 @@ enum SessionSide {
 #[derive(Debug)]
 struct ListSession {
     side: SessionSide,
-    /// The beginning of a packet.
+    /// Received bytes that do not yet form a complete packet.
     unread: Vec<u8>,
     until: SimTime,
 }
 
-/// All sessions of a host.
+/// All client and server sessions of a host.
 #[derive(Debug)]
 pub struct ListSessions {
     profile: SessionProfile,
     computer: NetbiosName,
-    /// The scope of the names in its session requests.
+    /// The NetBIOS scope of the names in session requests.
     pub scope: ScopeId,
     open: BTreeMap<u32, ListSession>,
     deadlines: BTreeSet<(SimTime, u32)>,
@@ -60,13 +64,13 @@ pub struct ListSessions {
 }
 
 impl ListSessions {
-    /// Those of the computer with this name.
+    /// Creates an empty set of sessions for the named computer.
     pub fn new(profile: SessionProfile, computer: NetbiosName) -> ListSessions {
         let (scope, open, deadlines) = Default::default();
         ListSessions { profile, computer, scope, open, deadlines, opened: 0 }
     }
 
-    /// Fetches lists, in an idle session with that server if there is one.
+    /// Starts a fetch, reusing an idle session with the same server if there is one.
     pub fn fetch(&mut self, order: FetchOrder, now: SimTime, out: &mut SessionOutbox) {
         let fits = |session: &ListSession| {
             let SessionSide::Client(client) = &session.side else { return false };
@@ -94,7 +98,7 @@ impl ListSessions {
         self.keep(stream, SessionSide::Client(Box::new(ListClient::new(order))), Vec::new(), now);
     }
 
-    /// Takes what has happened to a stream. One that is not known is passed over.
+    /// Handles an event on a stream. Events on unknown streams are ignored, except for `Accepted`.
     pub fn stream(
         &mut self,
         stream: u32,
@@ -145,12 +149,12 @@ impl ListSessions {
         self.end_due(now, FetchFailure::TimedOut, out);
     }
 
-    /// When the next one will have been.
+    /// Returns the time at which the next session times out.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.deadlines.first().map(|first| first.0)
     }
 
-    /// Ends all.
+    /// Closes all sessions and fails their pending fetches.
     pub fn close_all(&mut self, out: &mut SessionOutbox) {
         self.end_due(SimTime::MAX, FetchFailure::Broken, out);
     }
@@ -162,7 +166,8 @@ impl ListSessions {
             session.end(stream, why, out);
         }
         if self.open.is_empty() {
-            // Empty trees keep a node each, and most hosts have a session once an hour.
+            // An emptied B-tree keeps one node allocated, and most hosts have a session only once
+            // an hour.
             (self.open, self.deadlines) = Default::default();
         }
     }
@@ -186,7 +191,7 @@ impl ListSessions {
 }
 
 impl ListSession {
-    /// Acts on the packets that are whole.
+    /// Handles all complete packets in the receive buffer.
     fn read(
         &mut self,
         profile: &SessionProfile,

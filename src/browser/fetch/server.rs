@@ -1,4 +1,4 @@
-//! The side of a session that hands lists out. It has nothing else, and so asks nobody who they are.
+//! The server side of a session. It serves only browse lists, so it does not authenticate clients.
 
 use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
 use crate::wire::browse::name_of;
@@ -8,18 +8,18 @@ use crate::wire::smb::rap::ServerEnum;
 use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::Suffix;
 
-/// The number of every user and tree.
+/// The user ID and tree ID given to every client.
 const ONLY: u16 = 0x0800;
 
 #[derive(Debug)]
 pub(super) struct ListServer {
     pub(super) adapter: u8,
-    /// The longest message that the client takes, once it is admitted.
+    /// The client's maximum message size in bytes, or `None` before session setup.
     pub(super) buffer: Option<u16>,
 }
 
 impl ListServer {
-    /// Appends the answer to a packet; an error ends the session.
+    /// Appends the response to `packet` to `out`. An error ends the session.
     pub(super) fn take(
         &mut self,
         packet: &SessionPacket<'_>,

@@ -1,4 +1,4 @@
-//! What only the finished plan shows: domain masters that cannot be, and keys that nothing follows.
+//! Checks that need the finished plan: impossible domain masters, and keys that have no effect.
 
 use super::plan::BrowserPlanExt;
 use crate::{DomainRole, MaintainServerList};
@@ -9,9 +9,9 @@ use winstorm_scenario::diagnose::Mistake;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{Boot, Build, HostRef};
 
-/// Keys that only nmbd follows.
+/// Keys that apply only to nmbd.
 const OF_NMBD: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
-/// Of Windows' elections and backups.
+/// Keys that apply only to Windows elections and backup browsers.
 const OF_WINDOWS_BROWSERS: &[&str] = &[
     "first_domain_periods",
     "master_delay",
@@ -30,10 +30,10 @@ const OF_WINDOWS_BROWSERS: &[&str] = &[
     "search_wait",
     "elects_at_shutdown",
 ];
-/// Of how Windows announces itself, and browses.
+/// Keys that apply only to Windows announcements and browse clients.
 const OF_WINDOWS_SERVERS: &[&str] =
     &["roll_call_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
-/// Of whoever can be elected.
+/// Keys that apply only to hosts that can be elected.
 const OF_BROWSERS: &[&str] = &[
     "preferred_master",
     "os_level",
@@ -47,7 +47,7 @@ const OF_BROWSERS: &[&str] = &[
     "drops_backup_list_requests",
     "refuse_reset",
 ];
-/// Of whoever shares anything.
+/// Keys that apply only to hosts that run a server service.
 const OF_SERVERS: &[&str] =
     &["maintain_server_list", "hidden", "comment", "announce", "first_periods", "lm_announce"];
 
@@ -63,7 +63,8 @@ pub(super) fn check(build: &mut Build<'_>) {
     two_primaries(build);
 }
 
-/// One that masters drop is a story (Q231312); one that no server can have is a mistake.
+/// Rejects a comment that no server can have. A comment that masters merely drop is a valid
+/// scenario (Q231312).
 fn long_comment(build: &mut Build<'_>, table: &Table) {
     if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
@@ -91,7 +92,8 @@ fn domain_master(build: &mut Build<'_>, host: HostRef, table: &Table) {
     build.out.refuse(table.span("domain_master"), message, hint);
 }
 
-/// `nbt.local_master` holds a master's names and does none of its work: it is for runs without browsers.
+/// Checks `nbt.local_master`, which registers a master's names without running a browser and is
+/// meant for scenarios that have no browsers.
 fn unelected_master(build: &mut Build<'_>, host: HostRef, nbt: &Table) {
     let plan = &build.plan;
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
@@ -142,8 +144,10 @@ fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
     }
 }
 
-/// A domain has one PDC. Two are refused where both browse from the start, and else remarked: a scenario
-/// about names may be about that very conflict.
+/// Reports two PDCs in one domain.
+///
+/// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
+/// resolution scenario may be about exactly this conflict.
 fn two_primaries(build: &mut Build<'_>) {
     let (plan, mut first, mut told) = (&build.plan, BTreeMap::new(), BTreeSet::new());
     let is_master =

@@ -1,4 +1,5 @@
-//! What can be expected of browsers: who is what, who is listed where, and what people are shown.
+//! Conditions on browsers for use in expectations: roles, list contents, browse results and frame
+//! counts.
 
 use super::frames::CountedFrames;
 use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost};
@@ -133,7 +134,8 @@ fn of_lists(what: &What<'_>) -> bool {
     matches!(what.news(), Some(BrowserNews(_, AtBrowser::Post(_) | AtBrowser::Listed(..))))
 }
 
-/// A condition that holds if there is a host on in that place, and each electorate with one `fits`.
+/// Builds a condition that holds if `place` has a running host and every electorate there with a
+/// running host satisfies `fits`.
 fn of_electorates(
     says: String,
     place: Whereabouts,
@@ -231,7 +233,7 @@ fn listed(build: &mut Build<'_>, entry: &Entry, wanted: bool) -> Option<Conditio
     }))
 }
 
-/// The servers and domains that a table names, and the same in words.
+/// Returns the servers and domains that `table` names, and a description of them.
 fn entries_in(
     build: &mut Build<'_>,
     table: &Table,
@@ -307,7 +309,7 @@ fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     Some(Condition::new(says, hosts, How::Stretch(stretch)).tells(told))
 }
 
-/// A condition that holds unless something `odd` is found.
+/// Builds a condition that holds unless `odd` finds a counterexample.
 fn unless<T>(
     says: String,
     about: Vec<HostRef>,

@@ -1,14 +1,14 @@
-//! When hosts have sent which frames, as far as an expectation asks for it.
+//! Records when hosts send browser frames, for the frames that an expectation counts.
 
 use crate::wire::browse::FrameKind;
 use winstorm_base::SimTime;
 use winstorm_scenario::{HostRef, Plan};
 
-/// A condition counts the frames of this kind that these hosts send.
+/// The frame kind and the senders that a condition counts.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct CountedFrames(pub FrameKind, pub Vec<HostRef>);
 
-/// The moments of all frames that are counted.
+/// The send times of all counted frames.
 #[derive(Default)]
 pub(super) struct SentFrames(Vec<(CountedFrames, Vec<SimTime>)>);
 
@@ -26,7 +26,7 @@ impl SentFrames {
         }
     }
 
-    /// How many from the first moment until just before the second.
+    /// Returns the number of matching frames sent in the half-open interval `from..until`.
     pub(super) fn within(&self, which: &CountedFrames, (from, until): (SimTime, SimTime)) -> usize {
         let moments = self.0.iter().find(|it| it.0 == *which).into_iter().flat_map(|it| &it.1);
         moments.filter(|&at| (from..until).contains(at)).count()

@@ -1,5 +1,5 @@
-//! Browsers and datagrams to names in scenarios: the service of a host and its words, what people do with it,
-//! what is expected and measured of it, and its rules.
+//! The browser plugin: the browser and datagram services of simulated hosts, with their scenario
+//! keywords, steps, expectations, metrics and invariants.
 
 mod checks;
 mod conditions;
@@ -28,7 +28,7 @@ use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Protocol, Ruling, Watching};
 
-/// What browsers bring.
+/// The Computer Browser plugin.
 pub static BROWSERS: Protocol = Protocol {
     steps: steps::STEPS,
     workloads: steps::WORKLOADS,

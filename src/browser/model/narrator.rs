@@ -1,4 +1,4 @@
-//! What browsers do and hear, in words.
+//! Formats browser events as trace text.
 
 use super::news::{AtBrowser, BrowseNews, BrowserNews};
 use super::plan::BrowserPlanExt;
@@ -72,7 +72,7 @@ impl Narrator for BrowserNarrator {
             AtBrowser::Fetched(from, Ok(())) => {
                 (Routine, format!("fetches the list of {}", from.text()), Vec::new())
             }
-            // The timeline has these, or the message.
+            // The remaining events already appear in the timeline or as packets.
             AtBrowser::Post(_)
             | AtBrowser::Election(..)
             | AtBrowser::Sent(..)

@@ -1,4 +1,4 @@
-//! What simulated browsers tell those who watch.
+//! Events that simulated browsers emit to collectors, oracles and the trace.
 
 use crate::fetch::FetchFailure;
 use crate::wire::browse::FrameKind;
@@ -8,10 +8,10 @@ use winstorm_sim::net::{InterfaceId, SubnetId};
 use winstorm_sim::{HostId, News};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// A browser: its host, and the place of its adapter there.
+/// Identifies a browser by its host and adapter index.
 pub(super) type BrowserId = (HostId, u8);
 
-/// What has one master: a domain or workgroup, in one scope, on one subnet (Q133241).
+/// The hosts that elect one master: a domain or workgroup in one scope on one subnet (Q133241).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Electorate {
     pub subnet: SubnetId,
@@ -19,14 +19,14 @@ pub(super) struct Electorate {
     pub scope: ScopeId,
 }
 
-/// Where a browser is, and what it is there.
+/// The location and role of a browser.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct BrowserPost {
     pub electorate: Electorate,
     pub interface: InterfaceId,
     pub role: BrowserRole,
     pub is_domain_master: bool,
-    /// Whether it announces itself, and so belongs in lists.
+    /// Whether the host announces itself and should therefore appear in lists.
     pub is_visible: bool,
 }
 
@@ -40,29 +40,31 @@ impl BrowserPost {
     }
 }
 
-/// What happened at the browser of the adapter with this place.
+/// An event of the browser on the adapter with the given index.
 #[derive(Clone, Debug)]
 pub(super) struct BrowserNews(pub u8, pub AtBrowser);
 
 #[derive(Clone, Debug)]
 pub(super) enum AtBrowser {
-    /// It has another post, or is gone.
+    /// The browser's status changed, or the browser is gone (`None`).
     Post(Option<BrowserPost>),
-    /// It calls for an election in this domain.
+    /// The browser called an election in this domain.
     Election(NetbiosName, ElectionCause),
-    /// An election in this domain takes a turn for it.
+    /// The browser's position in this domain's election changed.
     Contest(NetbiosName, ElectionTurn),
-    /// It has sent a frame in a datagram of so many bytes.
+    /// The browser sent a frame in a datagram of the given size in bytes.
     Sent(FrameKind, usize),
-    /// It is master, and finds no domain master.
+    /// The master found no domain master.
     NoDomainMaster,
-    /// It is master, and is handed an election frame or a master's announcement from this address.
+    /// The master received an election frame or a local master announcement from this address.
     Heard(FrameKind, std::net::Ipv4Addr),
-    /// It has fetched the lists of this browser, or has failed to.
+    /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
-    /// It is master, and has taken this server's announcement, with this period; that of a farewell is 0.
+    /// The master accepted a server's announcement with the given period. The period is zero if the
+    /// server is leaving.
     Announced(NetbiosName, SimDuration),
-    /// These names are new in a list (true), or gone; it may have been told before.
+    /// Names were added to (`true`) or removed from (`false`) a list. A change may be reported more
+    /// than once.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
 }
 
@@ -72,24 +74,24 @@ impl News for BrowserNews {
     }
 }
 
-/// Somebody at a host wants to see a list.
+/// The start or end of a user's browse request.
 #[derive(Clone, Debug)]
 pub(super) enum BrowseNews {
-    /// By the request of this number.
+    /// The request with this ID started.
     Asks(u32),
-    /// The servers that were shown, or why there were none.
+    /// The request with this ID finished, with the servers shown or the reason for failure.
     Ends(u32, Result<Vec<NetbiosName>, BrowseFailure>),
 }
 
 impl News for BrowseNews {}
 
-/// A host has sent so many bytes to fetch a list or to hand one out.
+/// The number of bytes that a host sent to fetch or serve a list.
 #[derive(Clone, Debug)]
 pub(super) struct SessionBytes(pub usize);
 
 impl News for SessionBytes {}
 
-/// A rule of browsers was broken.
+/// A browser invariant was violated.
 #[derive(Clone, Debug)]
 pub(super) struct BrowserRuleBroken;
 

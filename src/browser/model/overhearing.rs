@@ -1,6 +1,9 @@
-//! An nmbd that has something to do is woken by every broadcast, and a subnet full of them would cost the
-//! square of their number. But its clock has whole seconds: after a few turns in one second further ones find
-//! nothing to do. So it is left alone until the next. What is lost is where in that second its wait began.
+//! Limits how often other hosts' broadcasts wake nmbd.
+//!
+//! Every broadcast wakes an nmbd that has pending work, so a subnet of them has quadratic cost.
+//! However, nmbd's clock counts whole seconds, and after a few loop iterations in one second
+//! further ones do nothing. The simulator therefore does not wake it again until the next second.
+//! The only information lost is where in that second its wait began.
 
 use crate::wire::datagram;
 use winstorm_base::{SimDuration, SimTime};
@@ -8,26 +11,28 @@ use winstorm_sim::Desk;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service;
 
-/// One turn reads the clock, one acts on it, one on what that has set off.
+/// The maximum number of wake-ups per second: one to read the clock, one to act on it, and one for
+/// the consequences.
 const TURNS_A_SECOND: u8 = 3;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
-/// Whether other hosts' broadcasts wake the browser of an adapter.
+/// Tracks whether other hosts' broadcasts wake the browser of an adapter.
 #[derive(Default, Debug)]
 pub(super) struct Overhearing {
     pub is_wanted: bool,
-    /// When the second ends in which it was last woken, and how often that was.
+    /// The end of the second in which the browser was last woken.
     until: SimTime,
+    /// The number of wake-ups in the second that ends at `until`.
     turns: u8,
 }
 
 impl Overhearing {
-    /// Until when it is left alone, if it is.
+    /// Returns the time until which wake-ups are suppressed, if they are.
     pub(super) fn rests_until(&self) -> Option<SimTime> {
         (self.is_wanted && self.turns >= TURNS_A_SECOND).then_some(self.until)
     }
 
-    /// Time has passed, and it has been woken so many times more.
+    /// Advances to the current time, adds `turns` wake-ups, and updates the subscription.
     pub(super) fn count(&mut self, turns: u8, on: SubnetId, desk: &mut Desk<'_>) {
         let now = desk.time();
         if now >= self.until {
@@ -37,7 +42,8 @@ impl Overhearing {
         self.apply(true, on, desk);
     }
 
-    /// Makes the host overhear a subnet as far as that is due, or not at all.
+    /// Enables sniffing on subnet `on` if it is wanted and not suppressed. If `open` is `false`,
+    /// disables it.
     pub(super) fn apply(&self, open: bool, on: SubnetId, desk: &mut Desk<'_>) {
         for port in [name_service::PORT, datagram::PORT] {
             desk.overhear(on, port, open && self.is_wanted && self.turns < TURNS_A_SECOND);

@@ -1,4 +1,4 @@
-//! Datagrams, browser frames (MS-BRWS 2.2) and the sessions that fetch lists, in words.
+//! Describes datagrams, browser frames (MS-BRWS 2.2) and list sessions as text.
 
 use crate::wire::browse::{BrowseFrame, ServerType, name_of, peek_frame};
 use crate::wire::session::SessionPacket;

@@ -1,4 +1,4 @@
-//! Browsers in a plan: which hosts have the service, and how it is set up.
+//! The browser parts of a plan: which hosts run the service, and with which settings.
 
 use super::news::Electorate;
 use crate::{BrowserConfig, DomainRole};
@@ -8,22 +8,23 @@ use winstorm_scenario::{Changed, HostRef, WorldPlan};
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The service of the hosts of one entry.
+/// The browser settings of the hosts of one scenario entry.
 #[derive(Debug)]
 pub(super) struct BrowserPlan {
-    /// As the version and the scenario's keys have it, without the registry.
+    /// The configuration from the Windows version and the scenario keys, before the registry is
+    /// applied.
     pub config: Arc<BrowserConfig>,
     pub role: DomainRole,
-    /// The keys that the entry has, which go before the registry.
+    /// The keys set in the scenario entry. They take precedence over the registry.
     pub keys: Vec<String>,
-    /// Those that change something.
+    /// The keys whose values differ from the defaults.
     pub changed: Vec<Changed>,
 }
 
-/// These hosts ask for lists.
+/// The hosts that make browse requests.
 pub(super) struct Browses(pub Vec<HostRef>);
 
-/// The electorates that a word is about: all, unless it names a group or a subnet.
+/// Selects electorates by group and by subnet. A field that is `None` matches all.
 #[derive(Copy, Clone)]
 pub(super) struct Whereabouts {
     pub group: Option<NetbiosName>,
@@ -35,7 +36,8 @@ impl Whereabouts {
         self.group.is_none_or(|own| own == it.group) && self.subnet.is_none_or(|on| on == it.subnet)
     }
 
-    /// ` of CORP on east`, as far as that is said.
+    /// Describes the filter as a suffix such as ` of CORP on east`, omitting the parts that are not
+    /// set.
     pub(super) fn in_words(self, plan: &WorldPlan) -> String {
         let of = self.group.map(|group| format!(" of {}", group.text()));
         let on = self.subnet.map(|on| format!(" on {}", plan.subnets[on.index()].name));
@@ -47,15 +49,15 @@ impl Whereabouts {
 pub trait BrowserPlanExt {
     fn browser_of(&self, host: HostRef) -> Option<&Arc<BrowserPlan>>;
 
-    /// The hosts that have the service, whatever their part.
+    /// Returns the hosts that run the browser service, in any role.
     fn browsers(&self) -> impl Iterator<Item = HostRef>;
 
     fn may_be_domain_master(&self, host: HostRef) -> bool;
 
-    /// A host's name as lists have it.
+    /// Returns the name under which `host` appears in browse lists.
     fn listed_as(&self, host: HostRef) -> NetbiosName;
 
-    /// That of its domain or workgroup.
+    /// Returns the name of the domain or workgroup of `host`.
     fn workgroup_of(&self, host: HostRef) -> NetbiosName;
 
     fn workgroup_named(&self, domain: Option<DomainRef>) -> NetbiosName;
@@ -87,7 +89,8 @@ impl BrowserPlanExt for WorldPlan {
     }
 }
 
-/// A text that is no name has been reported, and nothing runs.
+/// Converts `text` to a list name. An invalid name has already been reported and prevents the run,
+/// so the fallback is never used in one.
 fn listed_name(text: &str) -> NetbiosName {
     NetbiosName::new(text, Suffix::WORKSTATION).unwrap_or(NetbiosName::ANY)
 }

@@ -1,5 +1,7 @@
-//! Whom a broadcast to port 138 concerns. A host announcement wakes the master alone, so what the hosts of a
-//! subnet hear of each other grows with their number and not with its square.
+//! Selects the receivers of a broadcast to port 138.
+//!
+//! A host announcement wakes only the master, so the cost of a subnet's announcements is linear
+//! rather than quadratic in the number of hosts.
 
 use super::mailslots;
 use crate::topic_of;
@@ -7,7 +9,7 @@ use crate::wire::browse::peek_frame;
 use crate::wire::datagram::PORT;
 use winstorm_sim::{Addressees, World};
 
-/// Tells a world how the port is read.
+/// Registers the function that maps broadcasts on port 138 to their receivers.
 pub(super) fn open_ports(world: &mut World) {
     world.open_port(PORT, |payload| match peek_frame(payload) {
         Some((to, frame)) => Addressees::All(*topic_of(to, &frame).as_bytes()),

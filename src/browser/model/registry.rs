@@ -1,4 +1,5 @@
-//! What a host's registry says of its browser. It counts like the scenario's keys and gives way to them.
+//! Browser settings from a host's registry. They have the same effect as scenario keys, which take
+//! precedence.
 
 use super::plan::BrowserPlan;
 use crate::{BrowserConfig, BrowserProfile, MaintainServerList};
@@ -12,14 +13,16 @@ use winstorm_registry::services::browser::{
 };
 use winstorm_scenario::{Build, Values, known_key};
 
-/// Seconds of the two periodicities (Q134985); a master keeps its milliseconds in 31 bits.
+/// The valid range of MasterPeriodicity in seconds (Q134985). A master stores it as milliseconds in
+/// 31 bits.
 const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
+/// The valid range of BackupPeriodicity in seconds (Q134985).
 const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
 
-/// A value that has no effect: its key, its name, and why.
+/// A registry value that has no effect: its key, its name and the reason.
 type IdleValue = (&'static str, &'static str, String);
 
-/// The settings that the service starts with.
+/// Returns the configuration that the service starts with, after applying `registry`.
 pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
     match registry.filter(|_| !plan.config.profile.nmbd) {
         Some(registry) => {
@@ -29,7 +32,7 @@ pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc
     }
 }
 
-/// Remarks what has no effect of these values.
+/// Warns about registry values that are invalid or have no effect.
 pub(super) fn check_values(build: &mut Build<'_>, plan: &BrowserPlan, said: &Values<'_>) {
     build.unusable(said.origin, &browser::read(&said.registry).mistakes);
     READS.iter().for_each(|service| build.unread(said, service));
@@ -80,7 +83,8 @@ fn keeps_list(said: WrittenSwitch) -> MaintainServerList {
     }
 }
 
-/// Setup writes False on a PDC too, which is preferred all the same (MS-BRWS 3.3.3).
+/// Interprets IsDomainMaster. Windows Setup writes False even on a PDC, which is still a preferred
+/// master (MS-BRWS 3.3.3).
 fn is_preferred(said: WrittenSwitch) -> Result<Option<bool>, String> {
     match said {
         WrittenSwitch::Yes => Ok(Some(true)),

@@ -1,4 +1,5 @@
-//! Ports 138 and 139 of a simulated host: [`BrowserHost`] on the simulated network, beside the host's NetBT.
+//! Ports 138 and 139 of a simulated host: connects [`BrowserHost`] to the simulated network and to
+//! the host's NetBT.
 
 use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, Electorate};
 use super::overhearing::Overhearing;
@@ -28,45 +29,47 @@ use winstorm_wire::{NetbiosName, Suffix};
 #[derive(Debug)]
 pub(super) struct BrowserService {
     plan: Arc<BrowserPlan>,
-    /// What the scenario calls the host, and what the network does.
+    /// The host's name in the scenario.
     name: Box<str>,
+    /// The host's NetBIOS computer name.
     computer: NetbiosName,
-    /// A promotion outlasts a restart.
+    /// The domain role, kept here because a promotion survives a restart.
     role: DomainRole,
     starts: u32,
-    /// While the host is on and has an address.
+    /// The state machine, present while the host is on and has an address.
     machine: Option<BrowserHost>,
     adapters: Vec<BoundAdapter>,
     streams: SessionStreams,
 }
 
-/// An adapter as the machine knows it.
+/// An adapter that the state machine is bound to.
 #[derive(Debug)]
 struct BoundAdapter {
     at: Adapter,
     overhearing: Overhearing,
-    /// As it was last told; none before its browser has started.
+    /// The status last reported, or `None` before the adapter's browser has started.
     post: Option<BrowserPost>,
 }
 
-/// What a host is to browsing now, on each of its adapters.
+/// Returns the current status of the browser on each adapter of `host`.
 pub(super) fn posts(host: HostRef, world: &World) -> impl Iterator<Item = &BrowserPost> {
     let service = world.host(host.id()).service::<BrowserService>();
     service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.post.as_ref())
 }
 
-/// What one browser is now.
+/// Returns the current status of one browser.
 pub(super) fn post_at((host, adapter): BrowserId, world: &World) -> Option<&BrowserPost> {
     world.host(host).service::<BrowserService>()?.adapters.get(usize::from(adapter))?.post.as_ref()
 }
 
-/// The servers that a browser lists, if it is master.
+/// Returns a browser's server list, or `None` if the browser is not a master.
 pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
     post_at(id, world).filter(|post| post.is_master())?;
     world.host(id.0).service::<BrowserService>()?.machine.as_ref()?.list(id.1, ListKind::Servers)
 }
 
-/// The lists of one kind that a host keeps, one for each adapter on which it is master or backup.
+/// Returns the lists of one kind that `host` keeps: one for each adapter on which it is a master or
+/// backup.
 pub(super) fn lists(
     host: HostRef,
     kind: ListKind,
@@ -93,7 +96,7 @@ impl BrowserService {
         }
     }
 
-    /// A user opens a domain; without a name, that of the host.
+    /// Starts a user's browse request for `domain`, or for the host's own domain if `None`.
     pub(super) fn browse(
         &mut self,
         request: u32,
@@ -108,7 +111,7 @@ impl BrowserService {
         self.tell(BrowserInput::Browse { request, domain }, desk);
     }
 
-    /// `net start browser`: it reads the registry anew.
+    /// Starts the browser and rereads the registry, as `net start browser` does.
     pub(super) fn start(&mut self, desk: &mut Desk<'_>) {
         self.tell(BrowserInput::Configure(configured(&self.plan, desk.registry())), desk);
         self.tell(BrowserInput::Runs(true), desk);
@@ -162,7 +165,8 @@ impl BrowserService {
             }
             BrowserOutput::StreamClose { stream } => self.streams.close(stream, desk),
             BrowserOutput::Call(call) => desk.notify(HostNotice::NameCall(call)),
-            // Two adapters on one subnet share the host's one ear there.
+            // Two adapters on one subnet share one subscription, so restore the topics that the
+            // other still needs.
             BrowserOutput::Listen { adapter, topic, on } => {
                 listen(at(adapter).1, topic, on, desk);
                 if !on && self.adapters.len() > 1 {
@@ -206,7 +210,8 @@ impl BrowserService {
         desk.tell_news(BrowserNews(adapter, news));
     }
 
-    /// Tells what the browser of an adapter is, if that is news; and the list that it has then.
+    /// Emits the status of an adapter's browser if it has changed, followed by its current server
+    /// list.
     fn tell_post(&mut self, adapter: u8, desk: &mut Desk<'_>) {
         let Some(machine) = &self.machine else { return };
         let BoundAdapter { at: (interface, subnet, _), post: told, .. } =
@@ -234,7 +239,8 @@ impl BrowserService {
         }
     }
 
-    /// The rule of one master goes by what arrives, whatever the machine makes of it.
+    /// Reports a rival's frame to the single-master invariant, which depends on what arrives rather
+    /// than on how the state machine reacts.
     fn tell_rival(&self, adapter: u8, heard: &Heard<'_>, desk: &mut Desk<'_>) {
         if self.adapters[usize::from(adapter)].post.as_ref().is_some_and(BrowserPost::is_master)
             && let Some(kind) = peek_frame(heard.bytes).map(|(_, frame)| frame.kind())
@@ -244,7 +250,8 @@ impl BrowserService {
         }
     }
 
-    /// The host hears all that the machine listens for, or none of it.
+    /// Subscribes the host to all topics of the state machine, or unsubscribes it from all if
+    /// `open` is `false`.
     fn open_ears(&self, open: bool, desk: &mut Desk<'_>) {
         let Some(machine) = &self.machine else { return };
         for (adapter, bound) in (0..).zip(&self.adapters) {
@@ -341,7 +348,7 @@ impl Service for BrowserService {
         }
     }
 
-    /// It may have been carried away meanwhile.
+    /// Rebinds the first adapter if the host was moved while it was paused.
     fn resumed(&mut self, desk: &mut Desk<'_>) {
         if self.adapters.first().is_some_and(|first| first.at != desk.adapter()) {
             self.open_ears(false, desk);
@@ -351,7 +358,7 @@ impl Service for BrowserService {
         }
     }
 
-    /// MasterPeriodicity alone counts without a restart (Q134985).
+    /// Applies MasterPeriodicity, the only value that takes effect without a restart (Q134985).
     fn registry_changed(&mut self, _key: Option<&KeyPath>, desk: &mut Desk<'_>) {
         let Some(machine) = &self.machine else { return };
         let period = configured(&self.plan, desk.registry()).profile.master_periodicity;

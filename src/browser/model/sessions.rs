@@ -1,5 +1,6 @@
-//! The streams of port 139, between the numbers of the machine and those of the host's TCP. One that a peer
-//! has opened has the same number in both.
+//! Maps the state machine's stream IDs on port 139 to those of the host's TCP.
+//!
+//! A stream that a peer opened has the same ID in both.
 
 use super::news::SessionBytes;
 use crate::fetch::{FIRST_OWN_STREAM, SessionEvent};
@@ -9,9 +10,9 @@ use winstorm_sim::net::{StreamEvent, TcpStreamId};
 
 #[derive(Default, Debug)]
 pub(super) struct SessionStreams {
-    /// Those that the machine has opened: one for each browser that it fetches from.
+    /// The streams that the state machine opened, one per browser that it fetches from.
     own: Vec<(u32, TcpStreamId)>,
-    /// Those that failed at once, which the machine has yet to learn.
+    /// Streams that failed immediately and have not yet been reported to the state machine.
     pub broken: Vec<u32>,
 }
 
@@ -42,7 +43,7 @@ impl SessionStreams {
         self.forget(stream);
     }
 
-    /// An event as the machine takes it.
+    /// Translates a TCP event into the state machine's stream ID and event.
     pub(super) fn happened<'a>(
         &mut self,
         id: TcpStreamId,

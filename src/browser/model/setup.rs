@@ -1,4 +1,4 @@
-//! How the key `browser` of a host is read, explained and installed.
+//! Reads, explains and installs the `browser` key of a host.
 
 use super::plan::{BrowserPlan, BrowserPlanExt, Browses};
 use super::registry::{check_values, configured};
@@ -27,7 +27,7 @@ use winstorm_scenario::{
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
-/// What all hosts with the service are called.
+/// The name of the set of all hosts that run the service.
 const ALL: &str = "browsers";
 
 pub(super) struct BrowserSetup;
@@ -159,7 +159,7 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
     }
     let changed = set_parameters(&PARAMETERS, &mut profile, table);
     if in_domain == Role::Minimal {
-        // Without a server there is nothing to announce, and nothing to hand a list out (Q134304).
+        // A host without a server service has nothing to announce and cannot serve lists (Q134304).
         (profile.hidden, profile.maintain_server_list) = (true, MaintainServerList::No);
     }
     let config = Arc::new(BrowserConfig { profile, domain: plan.workgroup_of(host) });
@@ -167,13 +167,13 @@ fn read(plan: &WorldPlan, host: HostRef, table: &Table) -> BrowserPlan {
     BrowserPlan { config, role, keys, changed }
 }
 
-/// Tells NetBT's part of the plan which names a browser brings.
+/// Adds the names that a browser may register to the NetBT part of the plan.
 fn plan_names(plan: &mut WorldPlan, host: HostRef) {
     let domain = plan.workgroup_of(host);
     let of_masters =
         [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
     plan.parts.of_mut().extend(of_masters.map(|(name, group)| Given(name, group, Ok(host))));
-    // Samba's domain master need not be a controller, who has the name anyway.
+    // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
     if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {
         let more = &mut plan.parts.of_mut::<MoreNames>()[host.index()];
@@ -197,7 +197,7 @@ fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
     }
 }
 
-/// The service as it first starts, with what the host's registry says.
+/// Describes the service as it first starts, with the host's registry applied.
 fn in_words(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
     let mut registry = Registry::with_hives();
     for file in &plan.group_of(host).registry {

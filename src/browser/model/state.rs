@@ -1,5 +1,4 @@
-//! Roles and lists of browsers as tables.
-//! And what its lane on a page says.
+//! State tables for browser roles and lists, and the label of a browser's timeline lane.
 
 use super::news::{AtBrowser, BrowserNews};
 use super::service::{lists, posts};

@@ -1,4 +1,4 @@
-//! What administrators do with browsers, how people ask for lists, and a probe of their lengths.
+//! Steps for browser administration, the browsing workload, and a probe of list lengths.
 
 use super::news::BrowserPost;
 use super::plan::{BrowserPlanExt, Browses};
@@ -134,7 +134,7 @@ static RESET: Spec = spec(
     ],
 );
 
-/// Who asks for the list of which domain, and that in words.
+/// Reads a browse request. Returns the requesting hosts, the domain, and a description.
 fn request(
     build: &mut Build<'_>,
     table: &Table,
@@ -180,7 +180,9 @@ fn reset(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     )
 }
 
-/// A step at each of the hosts that a value means then, unless `idle` says why nothing comes of it there.
+/// Builds a step that runs `act` on each host that `node` selects at run time.
+///
+/// A host is skipped if `idle` returns a reason why the step would have no effect there.
 fn at_browsers(
     build: &mut Build<'_>,
     node: &Item,

@@ -1,5 +1,5 @@
-//! Browsers by what they are at a moment: `master-browser`, `backup-browsers of east`, `domain-master of
-//! corp`; and the subnets and domains that words are about.
+//! Selects browsers by their current role, as in `master-browser`, `backup-browsers of east` and
+//! `domain-master of corp`, and reads the subnet and domain that a keyword applies to.
 
 use super::news::BrowserPost;
 use super::plan::{BrowserPlanExt, Whereabouts};
@@ -13,7 +13,7 @@ use winstorm_scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
-/// The words, who is meant, and how that is seen.
+/// The role selectors: keyword, description and predicate.
 pub(super) const ROLES: [(&str, &str, fn(&BrowserPost) -> bool); 3] = [
     ("master-browser", "whoever is master browser", BrowserPost::is_master),
     ("backup-browsers", "whoever is backup browser", |post| post.role == BrowserRole::Backup),
@@ -22,7 +22,7 @@ pub(super) const ROLES: [(&str, &str, fn(&BrowserPost) -> bool); 3] = [
 
 const INSTALL: &str = "add `browser = true`";
 
-/// The hosts that such a word stands for.
+/// Resolves a role selector such as `master-browser of east` to a dynamic host target.
 pub(super) fn by_role(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
     let (word, of) = text.trim().split_once(" of ").unwrap_or((text.trim(), ""));
     let is_host = build.hosts_by_name.contains_key(text);
@@ -41,7 +41,7 @@ pub(super) fn by_role(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Ho
     Some(Some(HostTarget { hosts, choose: Choose::Whoever(Arc::new(whoever)) }))
 }
 
-/// Nothing, `SUBNET`, `DOMAIN` or `DOMAIN on SUBNET`.
+/// Parses a filter that is empty, `SUBNET`, `DOMAIN` or `DOMAIN on SUBNET`.
 fn named_place(build: &mut Build<'_>, text: &str, span: Span) -> Option<Whereabouts> {
     let is_domain = build.plan.domains().iter().any(|domain| domain.name == text);
     let is_domain = is_domain && build.subnet_named(text).is_none();
@@ -50,7 +50,7 @@ fn named_place(build: &mut Build<'_>, text: &str, span: Span) -> Option<Whereabo
     place(build, node(names.0).as_ref(), node(names.1).as_ref(), span)
 }
 
-/// What the keys `domain` and `subnet` of a table say.
+/// Reads a filter from the `domain` and `subnet` keys of `table`.
 pub(super) fn place_in(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Whereabouts> {
     place(build, table.get("domain"), table.get("subnet"), span)
 }
@@ -64,7 +64,7 @@ fn place(
     let group = domain.map_or(Some(None), |node| group(build, node).map(Some));
     let subnet = subnet.map_or(Some(None), |node| build.subnet(node).map(Some));
     let (group, subnet, plan) = (group?, subnet?, &build.plan);
-    // Not by subnet: hosts may move there.
+    // The subnet is not checked, because hosts may move there during the run.
     if !plan.browsers().any(|host| group.is_none_or(|group| plan.workgroup_of(host) == group)) {
         let of = Whereabouts { group, subnet: None }.in_words(plan);
         build.out.refuse(span, format!("no host{of} runs the browser service"), INSTALL);
@@ -73,18 +73,18 @@ fn place(
     Some(Whereabouts { group, subnet })
 }
 
-/// The name of the domain or workgroup that a value means.
+/// Returns the NetBIOS name of the domain or workgroup that `node` refers to.
 pub(super) fn group(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
     read_domain(build, node).map(|domain| build.plan.workgroup_named(Some(domain)))
 }
 
-/// Hosts that all have the service, by name or by role.
+/// Reads a set of hosts given by name or by role. All must run the browser service.
 pub(super) fn browsers_in(build: &mut Build<'_>, node: &Item) -> Option<HostTarget> {
     let target = build.step_hosts(node)?;
     have_service(build, &target.hosts, node.span).then_some(target)
 }
 
-/// The same, by name alone.
+/// Reads a non-empty set of hosts given by name. All must run the browser service.
 pub(super) fn named_browsers(build: &mut Build<'_>, node: &Item) -> Option<Vec<HostRef>> {
     let hosts = build.host_set(node);
     (have_service(build, &hosts, node.span) && !hosts.is_empty()).then_some(hosts)

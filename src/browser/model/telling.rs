@@ -1,4 +1,4 @@
-//! Roles, elections, frames and events in words.
+//! Text descriptions of browser roles, elections, frames and events.
 
 use super::news::{BrowserPost, Electorate};
 use crate::{BrowseFailure, BrowserEvent, BrowserRole};
@@ -6,7 +6,7 @@ use winstorm_scenario::{WorldPlan, amounts};
 use winstorm_sim::LogEntry;
 use winstorm_wire::NetbiosName;
 
-/// `CORP on east`.
+/// Describes an electorate, for example `CORP on east`.
 pub(super) fn electorate_in_words(plan: &WorldPlan, it: &Electorate) -> String {
     let scope = String::from_utf8_lossy(it.scope.as_bytes());
     let dot = if scope.is_empty() { "" } else { "." };
@@ -23,7 +23,8 @@ pub(super) fn role_in_words(post: &BrowserPost) -> &'static str {
     }
 }
 
-/// What the timeline says of another post: only masters and backups are news.
+/// Describes a status change for the timeline. Returns `None` unless a master or backup role
+/// begins, changes or ends.
 pub(super) fn change_in_words(
     plan: &WorldPlan,
     old: Option<&BrowserPost>,

@@ -1,4 +1,4 @@
-//! What a scenario file can say of a host's browser service.
+//! The scenario keys of a host's browser service.
 
 use crate::wire::browse::FrameKind;
 use crate::wire::datagram::DatagramFlags;

@@ -1,4 +1,5 @@
-//! Hosts `H0`, `H1` .. of the group LAB on wires without delay, with a name service that knows all at once.
+//! A test network: hosts `H0`, `H1`, ... in the group LAB, with links that have no delay and a name
+//! service that answers instantly.
 
 pub use crate::BrowserRole::*;
 pub use crate::BrowserVersion::*;
@@ -21,11 +22,11 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 #[derive(Default)]
 pub struct Bench {
     pub seed: u64,
-    /// Where hosts are added.
+    /// The subnet to which new hosts are added.
     pub subnet: u8,
-    /// Each with its subnet; `None` once it is dead.
+    /// The subnet and browser service of each host. The service is `None` once the host is dead.
     pub hosts: Vec<(u8, Option<BrowserHost>)>,
-    /// Who hears no broadcasts.
+    /// The index of a host that receives no broadcasts.
     pub deaf: Option<usize>,
     pub seen: Vec<(usize, BrowserObservation)>,
     pub sent: Vec<(usize, Vec<u8>)>,
@@ -45,7 +46,7 @@ fn address(host: usize) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, host as u8)
 }
 
-/// What a plain server says of itself.
+/// Returns the announcement of an ordinary server.
 pub fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
     ServerAnnouncement {
         update_count: 0,
@@ -60,7 +61,7 @@ pub fn server(name: &str, period_s: u32) -> ServerAnnouncement<'static> {
 }
 
 impl Bench {
-    /// These, started a minute apart.
+    /// Creates a network with these hosts, started one minute apart.
     pub fn of(hosts: &[(BrowserVersion, DomainRole)]) -> Bench {
         let mut bench = Bench::default();
         for &(version, role) in hosts {
@@ -97,7 +98,7 @@ impl Bench {
         self.wait(0)
     }
 
-    /// A stranger broadcasts a frame on subnet 0.
+    /// Broadcasts a frame on subnet 0 from a host outside the test network.
     pub fn say(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
         let mut data = Vec::new();
         frame.encode(&mut data);
@@ -154,7 +155,7 @@ impl Bench {
         self.alive().filter(|(_, host)| host.role(0) == role).map(|(n, _)| n).collect()
     }
 
-    /// The names in a list, with blanks between them.
+    /// Returns the names in a list, separated by spaces.
     pub fn list(&self, n: usize, kind: ListKind) -> String {
         let list = self.hosts[n].1.as_ref().and_then(|host| host.list(0, kind)).expect("it lives");
         Vec::from_iter(list.entries().iter().map(|entry| entry.name.text())).join(" ")
@@ -166,7 +167,7 @@ impl Bench {
         own.map(|(_, frame)| frame).filter(|frame| frame.kind() == kind).collect()
     }
 
-    /// The criteria that a host has sent, without repeats.
+    /// Returns the election criteria that host `n` has sent, without repeats.
     pub fn criteria(&self, n: usize) -> Vec<u32> {
         let of = |frame| {
             if let BrowseFrame::RequestElection(said) = frame { said.criteria.0 } else { 0 }
@@ -247,7 +248,7 @@ impl Bench {
             }
             BrowserOutput::StreamSend { stream, bytes } => {
                 let (to, stream) = self.streams[&(n, stream)];
-                // Streams keep no borders.
+                // Streams do not preserve message boundaries.
                 for piece in out.bytes(bytes).chunks(37) {
                     self.hand(to, BrowserInput::Stream(stream, SessionEvent::Data(piece)));
                 }
@@ -265,7 +266,7 @@ impl Bench {
         }
     }
 
-    /// The unique names of a host, as they are seen from a subnet.
+    /// Returns the unique names of host `n` that are visible from `subnet`.
     fn names(&self, n: usize, subnet: u8) -> Vec<NetbiosName> {
         let ((on, Some(host)), own) = (&self.hosts[n], format!("H{n}")) else { return Vec::new() };
         let roles =

@@ -1,4 +1,4 @@
-//! Who becomes master, and why there is an election.
+//! Tests of election results and of what triggers an election.
 
 use super::bench::*;
 use proptest::prelude::*;
@@ -11,7 +11,7 @@ fn the_best_system_wins_and_of_equals_the_first() {
 }
 
 fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
-    // Each kind, and its rank.
+    // Each kind of host, with its rank.
     let kinds = [
         (Wfw, Workstation, 0),
         (W95, Workstation, 1),
@@ -26,7 +26,8 @@ fn check_winner(hosts: Vec<(usize, u64)>, seed: u64) {
         bench
             .add(kinds[kind].0, kinds[kind].1, |profile| {
                 profile.search_wait = SimDuration::from_secs(5);
-                // With the real three seconds an equal can be through before the better one has answered.
+                // With the real delay of up to three seconds, an equal host can win before the
+                // better one has responded.
                 profile.potential_delay.high = SimDuration::from_secs(2);
             })
             .wait(gap);

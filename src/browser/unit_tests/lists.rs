@@ -1,4 +1,4 @@
-//! What gets into lists, how they travel, and who keeps them.
+//! Tests of browse list contents, list exchange and the promotion of backup browsers.
 
 use super::bench::*;
 use crate::ListKind::{Domains, Servers};

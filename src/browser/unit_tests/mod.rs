@@ -1,4 +1,5 @@
-//! Browsers on a bench. Their times beside real ones are in `tests/suite/browser_reality.rs`.
+//! Unit tests of browsers on a minimal test network. Comparisons with real timings are in the
+//! integration tests.
 
 mod bench;
 mod elections;

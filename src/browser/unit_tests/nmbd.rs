@@ -1,4 +1,4 @@
-//! What nmbd was seen to do with single frames.
+//! Tests of nmbd's measured responses to single frames.
 
 use super::bench::*;
 

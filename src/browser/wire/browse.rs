@@ -1,10 +1,10 @@
-//! The frames of the Computer Browser service (MS-BRWS 2.2), each the message of a mailslot write.
+//! Frames of the Computer Browser service (MS-BRWS 2.2), each carried in a mailslot write.
 //!
-//! Numbers begin with their lowest byte. Names and comments are bytes of the sender's code page; here they
-//! stand without their NUL, and borrow from the packet. How long a comment may be and whether a signature
-//! matters differs between receivers, and is left to them.
+//! Integers are little-endian. Names and comments are bytes in the sender's code page; they are
+//! borrowed from the packet and exclude the terminating NUL. Receivers differ in the comment length
+//! they accept and in whether they check the signature, so those checks are left to the caller.
 //!
-//! Promised: decoding never panics and allocates nothing, and what decodes encodes to the same bytes.
+//! Decoding never panics or allocates, and a decoded frame encodes to the same bytes.
 
 mod codec;
 mod criteria;
@@ -21,120 +21,121 @@ use thiserror::Error;
 
 /// The browser version of the NT family and of Samba, major and minor.
 pub const BROWSER_VERSION_NT: [u8; 2] = [15, 1];
-/// That of Windows 95 and 98.
+/// The browser version of Windows 95 and 98, major and minor.
 pub const BROWSER_VERSION_95: [u8; 2] = [21, 4];
-/// The signature of announcements.
+/// The constant in the signature field of announcements.
 pub const SIGNATURE: u16 = 0xAA55;
-/// Bit of [`BrowseFrame::ResetState`]: stop being master.
+/// A [`BrowseFrame::ResetState`] option: stop being the master browser.
 pub const RESET_STOP_MASTER: u8 = 0x01;
-/// Bit of [`BrowseFrame::ResetState`]: forget all lists.
+/// A [`BrowseFrame::ResetState`] option: discard all lists.
 pub const RESET_CLEAR_ALL: u8 = 0x02;
-/// Bit of [`BrowseFrame::ResetState`]: stop the service. Windows ignores it.
+/// A [`BrowseFrame::ResetState`] option: stop the service. Windows ignores this option.
 pub const RESET_STOP: u8 = 0x04;
 
-/// What browsers and servers say to each other.
+/// A message of the Computer Browser protocol.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum BrowseFrame<'a> {
-    /// 01: a server is there, or with type 0 leaves (MS-BRWS 2.2.1).
+    /// Opcode 0x01: announces a server, or its shutdown if the server type is 0 (MS-BRWS 2.2.1).
     HostAnnouncement(ServerAnnouncement<'a>),
-    /// 02: whoever hears it is to announce itself (MS-BRWS 2.2.2).
+    /// Opcode 0x02: asks every receiver to announce itself (MS-BRWS 2.2.2).
     AnnouncementRequest {
-        /// 0; nmbd writes the number of the workgroup in its table.
+        /// Normally 0; nmbd sends the workgroup's index in its table.
         unused: u8,
-        /// Who asks.
+        /// The name of the requester.
         name: &'a [u8],
-        /// Whether the NUL stands before the name instead of behind it (measured on nmbd 4.17).
+        /// Whether the NUL precedes the name instead of following it (measured on nmbd 4.17).
         nul_first: bool,
     },
-    /// 08: a candidate stands, or somebody forces an election (MS-BRWS 2.2.3).
+    /// Opcode 0x08: enters a candidate in an election, or forces an election (MS-BRWS 2.2.3).
     RequestElection(ElectionRequest<'a>),
-    /// 09: whom can a client ask for the list? (MS-BRWS 2.2.4)
+    /// Opcode 0x09: asks which browsers can provide the browse list (MS-BRWS 2.2.4).
     GetBackupListRequest {
-        /// How many names it wants.
+        /// The number of browser names requested.
         count: u8,
-        /// Comes back in the answer.
+        /// A value that the response echoes.
         token: u32,
     },
-    /// 0A: these (MS-BRWS 2.2.5).
+    /// Opcode 0x0A: lists browsers that can provide the browse list (MS-BRWS 2.2.5).
     GetBackupListResponse {
-        /// As it was asked.
+        /// The token from the request.
         token: u32,
-        /// The browsers.
         names: BackupNames<'a>,
     },
-    /// 0B: the master drafts a backup (MS-BRWS 2.2.6).
+    /// Opcode 0x0B: the master promotes a host to backup browser (MS-BRWS 2.2.6).
     BecomeBackup {
-        /// Whom.
+        /// The host to promote.
         name: &'a [u8],
     },
-    /// 0C: a master tells other masters of its group (MS-BRWS 2.2.7). The name is the group's, the comment
-    /// the master's name.
+    /// Opcode 0x0C: a master announces its workgroup to other masters (MS-BRWS 2.2.7). The name
+    /// field holds the workgroup, and the comment field the master's name.
     DomainAnnouncement(ServerAnnouncement<'a>),
-    /// 0D: a local master makes itself known to the domain master (MS-BRWS 2.2.8).
+    /// Opcode 0x0D: a local master announces itself to the domain master (MS-BRWS 2.2.8).
     MasterAnnouncement {
-        /// The local master.
+        /// The name of the local master.
         name: &'a [u8],
     },
-    /// 0E: a browser is to give up its role (MS-BRWS 2.2.9).
+    /// Opcode 0x0E: instructs a browser to give up its role (MS-BRWS 2.2.9).
     ResetState {
-        /// [`RESET_STOP_MASTER`], [`RESET_CLEAR_ALL`], [`RESET_STOP`].
+        /// A combination of [`RESET_STOP_MASTER`], [`RESET_CLEAR_ALL`] and [`RESET_STOP`].
         options: u8,
     },
-    /// 0F: the master of a subnet is there (MS-BRWS 2.2.10).
+    /// Opcode 0x0F: announces the master browser of a subnet (MS-BRWS 2.2.10).
     LocalMasterAnnouncement(ServerAnnouncement<'a>),
-    /// A server is there, said for clients of LAN Manager in their mailslot (Q127789).
+    /// Announces a server to LAN Manager clients, on their own mailslot (Q127789).
     LanManAnnouncement {
-        /// What it serves.
+        /// The services that the server offers.
         server_type: ServerType,
-        /// Major and minor.
+        /// The operating system version, major and minor.
         os_version: [u8; 2],
-        /// Seconds until the next one.
+        /// Seconds until the next announcement.
         period_s: u16,
-        /// The server.
+        /// The name of the announced server.
         name: &'a [u8],
-        /// Its comment.
+        /// The server's descriptive comment.
         comment: &'a [u8],
     },
 }
 
-/// What host, local master and domain announcements say.
+/// The body shared by host, local master and domain announcements.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ServerAnnouncement<'a> {
-    /// 0 in the NT family; Windows 9x and Samba count here.
+    /// A counter that Windows 9x and Samba increment. The NT family sends 0.
     pub update_count: u8,
-    /// Milliseconds until the next one.
+    /// Milliseconds until the next announcement.
     pub period_ms: u32,
-    /// The server or group.
+    /// The name of the server or workgroup.
     pub name: PaddedName,
-    /// Major and minor; 3.10 in domain announcements of the NT family.
+    /// The operating system version, major and minor. The NT family sends 3.10 in domain
+    /// announcements.
     pub os_version: [u8; 2],
-    /// What it serves, and its role as a browser.
+    /// The services that the server offers, and its browser role.
     pub server_type: ServerType,
-    /// Major and minor. Like the signature it is old memory in domain announcements of the NT family, and 0
-    /// in those of Windows 98.
+    /// The browser version, major and minor. In domain announcements, this field and the signature
+    /// hold stale memory from the NT family and 0 from Windows 98.
     pub browser_version: [u8; 2],
-    /// [`SIGNATURE`].
+    /// Normally [`SIGNATURE`].
     pub signature: u16,
-    /// The server's comment, or the name of the group's master.
+    /// The server's comment or, in a domain announcement, the name of the workgroup's master.
     pub comment: &'a [u8],
 }
 
-/// What a candidate says of itself. The default is the frame that forces an election and cannot win it.
+/// A candidate's credentials in a browser election. The default value forces an election and cannot
+/// win it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ElectionRequest<'a> {
-    /// 1.
+    /// The election version, normally 1.
     pub version: u8,
-    /// System and role.
+    /// The candidate's operating system and browser role.
     pub criteria: Criteria,
-    /// Milliseconds, as real systems send it; MS-BRWS says seconds.
+    /// The candidate's uptime. Real systems send milliseconds, although MS-BRWS specifies seconds.
     pub uptime_ms: u32,
-    /// 0.
+    /// A reserved field, normally 0.
     pub unused: u32,
-    /// The candidate.
+    /// The name of the candidate.
     pub name: &'a [u8],
 }
 
-/// Which [`BrowseFrame`] one is.
+/// The variant of a [`BrowseFrame`], without its data.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[allow(missing_docs, reason = "each is told of at the frame of its name")]
 pub enum FrameKind {
@@ -151,22 +152,21 @@ pub enum FrameKind {
     LanManAnnouncement,
 }
 
-/// Why a message is no browser frame.
+/// An error from decoding a browser frame.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum BrowseFrameError {
-    /// It was written to another mailslot, and may be sound.
+    /// The message is addressed to a non-browser mailslot, and may be valid there.
     #[error("the mailslot is not one of browsers")]
     OtherMailslot,
-    /// The frame ends inside a field, or before a text's NUL.
+    /// The frame ends inside a field or before a string's terminating NUL.
     #[error("the browser frame ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// The first byte is that of no frame.
+    /// The first byte is not a known opcode.
     #[error("{0:#04x} is the opcode of no browser frame")]
     UnknownOpcode(u8),
 }
 
 impl BrowseFrame<'_> {
-    /// Which frame it is.
     pub const fn kind(&self) -> FrameKind {
         match self {
             BrowseFrame::HostAnnouncement { .. } => FrameKind::HostAnnouncement,
@@ -185,7 +185,7 @@ impl BrowseFrame<'_> {
 }
 
 impl FrameKind {
-    /// All of them; `kind as usize` is the place in this list.
+    /// All frame kinds, indexed by `kind as usize`.
     pub const ALL: [FrameKind; 11] = [
         FrameKind::HostAnnouncement,
         FrameKind::AnnouncementRequest,
@@ -200,7 +200,7 @@ impl FrameKind {
         FrameKind::LanManAnnouncement,
     ];
 
-    /// The first byte of the frame.
+    /// Returns the opcode, which is the first byte of the frame.
     pub const fn opcode(self) -> u8 {
         match self {
             FrameKind::LanManAnnouncement | FrameKind::HostAnnouncement => 0x01,
@@ -216,7 +216,7 @@ impl FrameKind {
         }
     }
 
-    /// The mailslot that it is written to.
+    /// Returns the mailslot to which frames of this kind are written.
     pub const fn mailslot(self) -> &'static [u8] {
         match self {
             FrameKind::LanManAnnouncement => super::mailslot::LANMAN,

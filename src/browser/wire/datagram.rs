@@ -1,11 +1,11 @@
 //! The NetBIOS datagram service (RFC 1002 4.4), UDP port 138.
 //!
-//! A datagram is a header of 14 bytes and a *data section*: the sender's name, the receiver's, and the user's
-//! data. A fragment repeats the header and carries a part of that section, so that only the first has names
-//! (RFC 1001 17.1.2).
+//! A datagram consists of a 14-byte header and a *data section*: source name, destination name and
+//! user data. Each fragment repeats the header and carries part of the data section, so only the
+//! first fragment contains the names (RFC 1001 17.1.2).
 //!
-//! Promised: decoding never panics, allocates nothing for names without scope, and what decodes encodes to
-//! the same bytes.
+//! Decoding never panics and does not allocate for names without a scope. A decoded packet encodes
+//! to the same bytes.
 
 use std::net::SocketAddrV4;
 use thiserror::Error;
@@ -15,106 +15,109 @@ use winstorm_wire::{NetbiosName, ScopeId, first_level};
 
 /// UDP port of the datagram service.
 pub const PORT: u16 = 138;
-/// Bytes before the data section.
+/// Length in bytes of the header that precedes the data section.
 pub const HEADER_LEN: usize = 14;
-/// The most bytes of a user's data that are sent in one datagram (RFC 1001 17.1.2).
+/// Maximum bytes of user data sent in one datagram (RFC 1001 17.1.2).
 pub const USER_DATA_MAX: usize = 512;
 
-/// A UDP payload of port 138.
+/// A datagram service packet: the payload of a UDP packet on port 138.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DatagramPacket<'a> {
-    /// The sender's node type, and the place among fragments.
+    /// The sender's node type and the fragmentation bits.
     pub flags: DatagramFlags,
-    /// Counts the sender's datagrams; the fragments of one have the same.
+    /// The sender's datagram counter. All fragments of a datagram have the same id.
     pub id: u16,
-    /// Who the sender says it is. Some write port 0, and a NAT leaves the inner address (Q172227).
+    /// The address that the sender claims. Some senders write port 0, and NAT leaves the internal
+    /// address in place (Q172227).
     pub source: SocketAddrV4,
-    /// What it carries.
     pub body: DatagramBody<'a>,
-    /// Bytes behind the end, kept as they came.
+    /// Any bytes after the end of the packet, preserved unchanged.
     pub trailing: &'a [u8],
 }
 
-/// What a packet of port 138 carries.
+/// The part of a datagram service packet that depends on the message type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DatagramBody<'a> {
-    /// A datagram in one piece (RFC 1002 4.4.2).
+    /// An unfragmented datagram (RFC 1002 4.4.2).
     Whole {
-        /// For one, for a group or for all.
+        /// Whether the destination is a unique name, a group or all nodes.
         kind: DatagramKind,
-        /// Whether the length field is 14 too high, as some printers and file server boxes write it.
+        /// Whether the length field includes the 14-byte header, as sent by some printers and file
+        /// server appliances.
         length_counts_header: bool,
-        /// Names and data.
+        /// The source and destination names and the user data.
         section: DataSection<'a>,
     },
-    /// A piece of one.
+    /// A fragment of a datagram.
     Fragment {
-        /// For one, for a group or for all.
+        /// Whether the destination is a unique name, a group or all nodes.
         kind: DatagramKind,
-        /// Bytes of the whole data section.
+        /// The length in bytes of the complete data section.
         length: u16,
-        /// Where in it this part begins.
+        /// The byte offset of this fragment within the data section.
         offset: u16,
-        /// The part.
+        /// The bytes of the data section that this fragment carries.
         part: &'a [u8],
     },
-    /// A datagram was not taken (RFC 1002 4.4.3): 0x82 no such name here, 0x83 and 0x84 a bad source or
-    /// destination name.
+    /// A datagram was rejected (RFC 1002 4.4.3). Code 0x82 means that the destination name is not
+    /// present, 0x83 an invalid source name and 0x84 an invalid destination name.
     Error(u8),
-    /// Whether a datagram distribution server relays to a name (RFC 1002 4.4.4, 4.4.5). WINS is none.
+    /// A query, or its response, about whether a datagram distribution server relays to a name (RFC
+    /// 1002 4.4.4, 4.4.5). WINS is not such a server.
     Query {
-        /// `None` in the request.
+        /// Whether the response is positive; `None` in a request.
         answer: Option<bool>,
-        /// The name.
+        /// The destination name being queried.
         name: (NetbiosName, ScopeId),
     },
 }
 
-/// Whom a datagram is for: its MSG_TYPE.
+/// The MSG_TYPE of a datagram, which specifies the kind of destination.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum DatagramKind {
     /// DIRECT_UNIQUE.
     Unique = 0x10,
-    /// DIRECT_GROUP. Real systems say so of all they broadcast to a name, also to the unique 1D.
+    /// DIRECT_GROUP. Real systems use this type for everything that they broadcast to a name, even
+    /// the unique `<1D>` name.
     Group = 0x11,
     /// BROADCAST, to the name `*`.
     Broadcast = 0x12,
 }
 
-/// The FLAGS byte. Every bit is kept.
+/// The FLAGS byte of a datagram. All bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DatagramFlags(pub u8);
 
-/// The names and the user's data of a datagram.
+/// The source name, destination name and user data of a datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DataSection<'a> {
-    /// The sender.
+    /// The sender's name and scope.
     pub from: (NetbiosName, ScopeId),
-    /// The receiver.
+    /// The destination name and scope.
     pub to: (NetbiosName, ScopeId),
-    /// As a rule a [mailslot write](super::mailslot).
+    /// The user data, usually a [mailslot write](super::mailslot).
     pub data: &'a [u8],
 }
 
-/// Why bytes are no datagram.
+/// An error from decoding a datagram service packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DatagramError {
-    /// The bytes end inside a field.
+    /// The input ends inside a field.
     #[error("the datagram ends at byte {0}, inside a field")]
     Truncated(usize),
     /// A MSG_TYPE outside 0x10 to 0x16.
     #[error("{0:#04x} is no type of datagram")]
     UnknownType(u8),
-    /// A name is cut short, is not 32 letters A to P, or has a bad scope.
+    /// A name is truncated, does not consist of 32 letters from A to P, or has an invalid scope.
     #[error("bad encoded name in a datagram")]
     BadName,
-    /// The length field is more than there is, or less than a fragment reaches.
+    /// The length field exceeds the available data, or a fragment extends beyond it.
     #[error("the datagram says it has {said} bytes and has {found}")]
     Length {
-        /// The length field.
+        /// The value of the length field.
         said: u16,
-        /// Where the data section ends.
+        /// The offset at which the received data actually ends.
         found: usize,
     },
 }
@@ -124,8 +127,10 @@ const QUERY_REQUEST: u8 = 0x14;
 const QUERY_POSITIVE: u8 = 0x15;
 const QUERY_NEGATIVE: u8 = 0x16;
 
-/// The name that a datagram is for, in any scope, and what it has of the user's data, without a look at the
-/// rest: it tells whose business that is. `None` for what has no such name, as fragments behind the first.
+/// Returns a datagram's destination name (ignoring the scope) and the user data present, without
+/// validating the rest, so that the packet can be routed to its handler.
+///
+/// Returns `None` if the packet has no destination name, such as a fragment other than the first.
 #[inline]
 pub fn peek_destination(bytes: &[u8]) -> Option<(NetbiosName, &[u8])> {
     let (&[kind, .., 0, 0], section) = bytes.split_first_chunk::<HEADER_LEN>()? else {
@@ -147,36 +152,43 @@ impl DatagramFlags {
     const MORE: u8 = 0x01;
     const FIRST: u8 = 0x02;
 
-    /// What nmbd says however it is set up: an M node (measured on nmbd 4.17).
+    /// The flags that nmbd sends regardless of its configuration: an M node (measured on nmbd
+    /// 4.17).
     pub const SAMBA: DatagramFlags = DatagramFlags::of(NodeType::M);
-    /// What NT 4.0 was seen to say: an M node, and a reserved bit.
+    /// The flags observed from NT 4.0: an M node, with one reserved bit set.
     pub const NT4: DatagramFlags = DatagramFlags(0x1A);
 
-    /// Of a datagram in one piece. Windows writes an H node as RFC 1002 writes a distribution server.
+    /// Returns the flags of an unfragmented datagram from a node of this type. Windows encodes an H
+    /// node with the value that RFC 1002 assigns to a distribution server.
     pub const fn of(node_type: NodeType) -> DatagramFlags {
         DatagramFlags(node_type.bits() << 2 | DatagramFlags::FIRST)
     }
 
-    /// The same for a fragment.
+    /// Returns these flags with the fragmentation bits replaced.
     pub const fn of_fragment(self, is_first: bool, has_more: bool) -> DatagramFlags {
         let first = if is_first { DatagramFlags::FIRST } else { 0 };
         let more = if has_more { DatagramFlags::MORE } else { 0 };
         DatagramFlags(self.0 & !(DatagramFlags::FIRST | DatagramFlags::MORE) | first | more)
     }
 
-    /// SNT: what the sender says it is.
+    /// Returns the node type that the sender claims (the SNT field).
     pub const fn node_type(self) -> NodeType {
         NodeType::from_bits(self.0 >> 2)
     }
 
-    /// M: another fragment follows.
+    /// Returns `true` if another fragment follows (the M bit).
     pub const fn has_more(self) -> bool {
         self.0 & DatagramFlags::MORE != 0
     }
 }
 
 impl<'a> DatagramPacket<'a> {
-    /// Reads a UDP payload.
+    /// Decodes a UDP payload.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`DatagramError`] if the packet is truncated or has an invalid type, name or
+    /// length.
     pub fn decode(bytes: &'a [u8]) -> Result<DatagramPacket<'a>, DatagramError> {
         let mut reader = ByteReader::<DatagramError>::new(bytes);
         let (code, flags, id) = (reader.u8()?, DatagramFlags(reader.u8()?), reader.u16()?);
@@ -193,7 +205,8 @@ impl<'a> DatagramPacket<'a> {
         Ok(DatagramPacket { flags, id, source, body, trailing: reader.rest() })
     }
 
-    /// Appends the packet's bytes. Its data section has less than 64 KB, as all that UDP carries.
+    /// Appends the encoded packet to `out`. The data section must be shorter than 64 KB, like any
+    /// UDP payload.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let start = out.len();
         out.extend_from_slice(&[self.body.code(), self.flags.0]);
@@ -234,7 +247,11 @@ impl DatagramBody<'_> {
 }
 
 impl<'a> DataSection<'a> {
-    /// Reads a section: of a whole datagram, or put together from fragments.
+    /// Decodes the data section of an unfragmented or reassembled datagram.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DatagramError::BadName`] if either name is truncated or malformed.
     #[inline]
     pub fn decode(bytes: &'a [u8]) -> Result<DataSection<'a>, DatagramError> {
         let mut reader = ByteReader::new(bytes);
@@ -242,7 +259,7 @@ impl<'a> DataSection<'a> {
         Ok(DataSection { from, to, data: reader.rest() })
     }
 
-    /// Appends its bytes.
+    /// Appends the encoded data section to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         first_level::encode(&self.from.0, &self.from.1, out);
         first_level::encode(&self.to.0, &self.to.1, out);

@@ -1,91 +1,94 @@
-//! Mailslot writes (MS-MAIL 2.2.1): an SMB transaction without a session, as the data of a datagram.
+//! Mailslot writes (MS-MAIL 2.2.1): sessionless SMB transactions carried as the user data of a
+//! datagram.
 //!
-//! A receiver needs the mailslot's name and the message. All else is the *envelope*, which every system fills
-//! in its own way and nobody reads; it is kept, so that what decodes encodes to the same bytes.
+//! A receiver needs only the mailslot name and the message. The other fields form the *envelope*,
+//! which each system fills in differently and receivers ignore. The envelope is preserved so that a
+//! decoded write encodes to the same bytes.
 
 use thiserror::Error;
 use winstorm_base::{ByteReader, Misread};
 
-/// The mailslot of browsers.
+/// The mailslot of the browser service.
 pub const BROWSE: &[u8] = b"\\MAILSLOT\\BROWSE";
-/// The mailslot of LAN Manager's announcements; browsers read it too (MS-BRWS 2.1).
+/// The mailslot for LAN Manager announcements, which browsers also read (MS-BRWS 2.1).
 pub const LANMAN: &[u8] = b"\\MAILSLOT\\LANMAN";
 
-/// A message to a mailslot.
+/// A message written to a mailslot.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct MailslotWrite<'a> {
-    /// The mailslot, such as [`BROWSE`], without NUL. Its case does not matter.
+    /// The case-insensitive mailslot name without its NUL, such as [`BROWSE`].
     pub name: &'a [u8],
-    /// The message.
+    /// The message payload.
     pub data: &'a [u8],
-    /// What tells the sender's make, and no more.
+    /// The remaining fields, which reveal only the sender's implementation.
     pub envelope: MailslotEnvelope<'a>,
 }
 
-/// How a sender fills the envelope, as seen in captures.
+/// The ways in which different senders fill in the envelope, as seen in captures.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MailslotStyle {
-    /// Windows 95 and 98, Samba: no time-out, priority 1.
+    /// Windows 95, Windows 98 and Samba: no timeout, priority 1.
     Plain,
-    /// The browser of the NT family: time-out 1000 ms, priority 1.
+    /// The NT family's browser service: timeout 1000 ms, priority 1.
     NtBrowser,
-    /// Its server service, which sends host and local master announcements: the same with priority 0.
+    /// The NT family's server service, which sends host and local master announcements: timeout
+    /// 1000 ms, priority 0.
     NtServer,
-    /// A program on the NT family, such as Netlogon: the redirector's SMB header, one way, priority 0, and
-    /// the message at a multiple of four bytes.
+    /// A program on the NT family, such as Netlogon: the redirector's SMB header, the one-way flag,
+    /// priority 0, and the message aligned to four bytes.
     NtProgram,
 }
 
 /// The fields of a mailslot write that a receiver ignores.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct MailslotEnvelope<'a> {
-    /// The SMB header behind the command: status, flags and ids.
+    /// The part of the SMB header after the command: status, flags and ids.
     pub smb_header: [u8; 27],
     /// TotalParameterCount and ParameterCount.
     pub parameter_counts: [u16; 2],
-    /// ParameterOffset.
     pub parameter_offset: u16,
-    /// MaxParameterCount, MaxDataCount, MaxSetupCount and a reserved byte: of an answer that never comes.
+    /// MaxParameterCount, MaxDataCount, MaxSetupCount and a reserved byte: limits for a response
+    /// that is never sent.
     pub answer_limits: [u8; 6],
-    /// Flags of the transaction; 2 is one way.
+    /// The transaction flags; 2 means one-way.
     pub flags: u16,
-    /// Milliseconds.
     pub timeout_ms: u32,
     /// Reserved2 and Reserved3.
     pub reserved: (u16, u8),
-    /// 0 to 9.
+    /// The message priority, from 0 to 9.
     pub priority: u16,
-    /// 2: unreliable, may be broadcast.
+    /// The mailslot class; 2 means unreliable and allows broadcast.
     pub class: u16,
-    /// By how much ByteCount is too high, modulo 65,536.
+    /// The amount by which ByteCount exceeds the true length, modulo 65,536.
     pub byte_count_excess: u16,
-    /// Between the name's NUL and the message.
+    /// The bytes between the name's NUL and the message.
     pub padding: &'a [u8],
-    /// Behind the message.
+    /// The bytes after the message.
     pub trailing: &'a [u8],
 }
 
-/// Why the data of a datagram are no mailslot write. Offsets count from the SMB header.
+/// An error from decoding a mailslot write. Offsets are relative to the SMB header.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum MailslotError {
-    /// No SMB transaction: the datagram may be one of a program that speaks NetBIOS itself.
+    /// The data is not an SMB transaction. The datagram may come from a program that uses NetBIOS
+    /// directly.
     #[error("the datagram holds no SMB transaction")]
     NoTransaction,
-    /// The bytes end inside a field or the message.
+    /// The input ends inside a field or inside the message.
     #[error("the mailslot write ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// Not 17 words, 3 of them for setup, the first of those 1.
+    /// The transaction does not have 17 words, including 3 setup words of which the first is 1.
     #[error("the transaction is no mailslot write")]
     NoWrite,
-    /// DataCount and TotalDataCount differ, and no second part can follow.
+    /// DataCount differs from TotalDataCount, although a mailslot write cannot have a second part.
     #[error("the mailslot write holds {0} bytes of a message of {1}")]
     Partial(u16, u16),
-    /// No NUL before DataOffset.
+    /// The mailslot name has no NUL before DataOffset.
     #[error("the message begins at byte {0}, before the mailslot's name ends")]
     BadOffset(u16),
 }
 
-/// The mark of SMB1, and SMB_COM_TRANSACTION.
+/// The SMB1 protocol identifier followed by SMB_COM_TRANSACTION.
 const TRANSACTION: &[u8] = b"\xFFSMB\x25";
 const WORD_COUNT: u8 = 17;
 const SETUP_COUNT: u8 = 3;
@@ -93,14 +96,14 @@ const OPCODE_WRITE: u16 = 1;
 const CLASS_UNRELIABLE: u16 = 2;
 const ONE_WAY: u16 = 2;
 const NT_TIMEOUT_MS: u32 = 1000;
-/// Where the mailslot's name begins.
+/// The offset of the mailslot name from the start of the SMB header.
 const NAME_AT: usize = 69;
-/// Flags 18, Flags2 0004, process FEFF.
+/// The header fields that the NT redirector sends: Flags 0x18, Flags2 0x0004, process id 0xFEFF.
 const REDIRECTOR_HEADER: [u8; 27] =
     *b"\0\0\0\0\x18\x04\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\xFF\xFE\0\0\0\0";
 
 impl<'a> MailslotWrite<'a> {
-    /// A message as a system of this style writes it. `name` has no NUL.
+    /// Creates a mailslot write with the envelope that `style` uses. `name` excludes the NUL.
     pub fn new(style: MailslotStyle, name: &'a [u8], data: &'a [u8]) -> MailslotWrite<'a> {
         let bare = MailslotEnvelope { class: CLASS_UNRELIABLE, ..MailslotEnvelope::default() };
         let name_end = NAME_AT + name.len() + 1;
@@ -122,7 +125,11 @@ impl<'a> MailslotWrite<'a> {
         MailslotWrite { name, data, envelope }
     }
 
-    /// Reads the user's data of a datagram.
+    /// Decodes the user data of a datagram.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`MailslotError`] if `bytes` is not a complete, well-formed mailslot write.
     pub fn decode(bytes: &'a [u8]) -> Result<MailslotWrite<'a>, MailslotError> {
         let mut reader = ByteReader::<MailslotError>::new(bytes);
         if reader.take(TRANSACTION.len()) != Ok(TRANSACTION) {
@@ -139,12 +146,13 @@ impl<'a> MailslotWrite<'a> {
         Ok(MailslotWrite { name: &before_data[..nul], data, envelope })
     }
 
-    /// How many bytes [`MailslotWrite::encode`] appends.
+    /// Returns the number of bytes that [`MailslotWrite::encode`] appends.
     pub fn encoded_len(&self) -> usize {
         self.data_offset() + self.data.len() + self.envelope.trailing.len()
     }
 
-    /// Appends its bytes, which are less than 64 KB as all that UDP carries.
+    /// Appends the encoded write to `out`. The write must be shorter than 64 KB, like any UDP
+    /// payload.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let words = |out: &mut Vec<u8>, words: &[u16]| {
             words.iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
@@ -180,7 +188,8 @@ impl Misread for MailslotError {
     }
 }
 
-/// What stands between the command and ByteCount: most of the envelope, DataCount and DataOffset.
+/// Reads the fields between the command and ByteCount. Returns the partly filled envelope,
+/// DataCount and DataOffset.
 fn read_words<'a>(
     reader: &mut ByteReader<'a, MailslotError>,
 ) -> Result<(MailslotEnvelope<'a>, u16, u16), MailslotError> {

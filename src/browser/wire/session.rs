@@ -2,35 +2,37 @@
 
 use winstorm_wire::{NetbiosName, ScopeId, first_level};
 
-/// Its TCP port.
+/// The TCP port of the session service.
 pub const PORT: u16 = 139;
 const HEADER_LEN: usize = 4;
 
-/// A packet of a session.
+/// A NetBIOS session service packet.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SessionPacket<'a> {
-    /// 00: a message of less than 128 KB.
+    /// Type 0x00: a session message of less than 128 KB.
     Message(&'a [u8]),
-    /// 81: the called and the calling name.
+    /// Type 0x81: a session request, with the called name and then the calling name.
     Request([(NetbiosName, ScopeId); 2]),
-    /// 82: the session stands.
+    /// Type 0x82: a positive session response.
     Accepted,
-    /// 83: it does not, for the reason of this code.
+    /// Type 0x83: a negative session response, with its error code.
     Refused(u8),
-    /// 85: nothing, to keep it alive.
+    /// Type 0x85: a session keep-alive.
     KeepAlive,
 }
 
-/// What stands in the stream is no packet that is known here.
+/// The error for a stream that does not start with a supported session packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("the stream holds no NetBIOS session packet")]
 pub struct NoSessionPacket;
 
 impl<'a> SessionPacket<'a> {
-    /// The first packet of a stream and its length; `None` while it is not all there.
+    /// Decodes the first packet in `stream` and returns it with its encoded length, or `None` if it
+    /// is still incomplete.
     ///
     /// # Errors
-    /// An unknown type, reserved flags, or a body that does not fit its type.
+    ///
+    /// Fails if the type is unknown, a reserved flag is set, or the body is invalid for the type.
     pub fn decode(stream: &'a [u8]) -> Result<Option<(SessionPacket<'a>, usize)>, NoSessionPacket> {
         let Some((&[kind, flags, high, low], rest)) = stream.split_first_chunk() else {
             return Ok(None);
@@ -57,7 +59,7 @@ impl<'a> SessionPacket<'a> {
         Ok(Some((packet, HEADER_LEN + body.len())))
     }
 
-    /// Appends it.
+    /// Appends the encoded packet to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
             SessionPacket::Message(bytes) => framed(0x00, out, |out| out.extend_from_slice(bytes)),
@@ -71,7 +73,7 @@ impl<'a> SessionPacket<'a> {
     }
 }
 
-/// Appends a header, and the body that `write` appends.
+/// Appends a session header of type `kind`, followed by the body that `write` produces.
 pub(super) fn framed(kind: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     out.extend_from_slice(&[0; HEADER_LEN]);

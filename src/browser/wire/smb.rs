@@ -1,5 +1,5 @@
-//! As much of SMB1 as browse lists need (MS-CIFS 2.2): the dialect NT LM 0.12 without Unicode and extended
-//! security, an anonymous session, `IPC$`, and transactions on `\PIPE\LANMAN`.
+//! The subset of SMB1 needed to fetch browse lists (MS-CIFS 2.2): the NT LM 0.12 dialect without
+//! Unicode or extended security, an anonymous session, `IPC$`, and transactions on `\PIPE\LANMAN`.
 
 pub mod compose;
 pub mod rap;
@@ -23,18 +23,18 @@ pub const TREE_CONNECT: u8 = 0x75;
 pub const ACCESS_DENIED: u32 = 0x0005_0001;
 /// ERRSRV, ERRnosupport.
 pub const NOT_SUPPORTED: u32 = 0xFFFF_0002;
-/// The dialect index that accepts none.
+/// The dialect index with which a server rejects all offered dialects.
 pub const NO_DIALECT: u16 = 0xFFFF;
 
 const MARK: &[u8] = b"\xFFSMB";
 const HEADER_LEN: usize = 32;
 const REPLY: u8 = 0x80;
-/// Paths have no case, and are canonical.
+/// Header flags: paths are case-insensitive and canonicalised.
 const FLAGS: u8 = 0x18;
-/// Long names are known.
+/// Header Flags2: long file names are supported.
 const FLAGS2: u16 = 0x0001;
 
-/// The bytes are no SMB1 message, or not the one that they say.
+/// The error for an SMB1 message that is malformed or lacks the fields that its command requires.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("the SMB1 message is damaged")]
 pub struct DamagedSmb;
@@ -48,41 +48,40 @@ impl Misread for DamagedSmb {
 
 type SmbReader<'a> = ByteReader<'a, DamagedSmb>;
 
-/// What matters of a header.
+/// The fields of an SMB header that winstorm uses.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct SmbHeader {
-    /// The command.
+    /// The SMB command code, such as [`NEGOTIATE`].
     pub command: u8,
-    /// 0, or an error.
+    /// An error code, or 0 for success.
     pub status: u32,
-    /// Whether a server sends it.
+    /// Whether the message is a response from a server.
     pub is_reply: bool,
-    /// TID.
+    /// The tree id (TID).
     pub tree: u16,
-    /// PID.
+    /// The process id (PID).
     pub process: u16,
-    /// UID.
+    /// The user id (UID).
     pub user: u16,
-    /// MID: what pairs a reply with its request.
+    /// The multiplex id (MID), which matches a response to its request.
     pub multiplex: u16,
 }
 
-/// A message; of several chained ones, the first.
+/// A decoded SMB message. Only the first command of a chain is represented.
 #[derive(Copy, Clone, Debug)]
 pub struct SmbMessage<'a> {
-    /// Its header.
     pub header: SmbHeader,
     words: &'a [u8],
     bytes: &'a [u8],
     whole: &'a [u8],
 }
 
-/// One message of the answer to a transaction.
+/// A single message of a transaction response, which may span several messages.
 #[derive(Copy, Clone, Debug)]
 pub struct TransactionPart<'a> {
-    /// The lengths of all parameters and all data.
+    /// The total lengths in bytes of the parameters and of the data.
     pub totals: [u16; 2],
-    /// Its share of each, and where that belongs.
+    /// This message's fragments of the parameters and of the data, each with its displacement.
     pub shares: [(&'a [u8], u16); 2],
 }
 
@@ -91,7 +90,8 @@ fn push_words(words: &[u16], out: &mut Vec<u8>) {
 }
 
 impl SmbHeader {
-    /// Appends a session message: this header, and blocks of words and bytes.
+    /// Appends a session message made of this header and `blocks`. Each block is a pair of
+    /// parameter words and data byte strings.
     pub fn encode(&self, blocks: &[(&[u16], &[&[u8]])], out: &mut Vec<u8>) {
         framed(0, out, |out| {
             out.extend_from_slice(MARK);
@@ -112,13 +112,16 @@ impl SmbHeader {
     }
 }
 
-/// Each fails with [`DamagedSmb`] where the message does not hold what is asked for.
 impl<'a> SmbMessage<'a> {
-    /// Reads the body of a session message.
+    /// Decodes the body of a session message.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DamagedSmb`] if the message is truncated or is not SMB1.
     pub fn decode(whole: &'a [u8]) -> Result<SmbMessage<'a>, DamagedSmb> {
         let mut reader = SmbReader::new(whole.strip_prefix(MARK).ok_or(DamagedSmb)?);
         let (command, status, is_reply) = (reader.u8()?, reader.u32()?, reader.u8()? & REPLY != 0);
-        // Flags2, the high half of the process, the signature, two reserved bytes.
+        // Skip Flags2, the high half of the process id, the signature and two reserved bytes.
         reader.take(14)?;
         let (tree, process, user, multiplex) =
             (reader.u16()?, reader.u16()?, reader.u16()?, reader.u16()?);
@@ -128,34 +131,54 @@ impl<'a> SmbMessage<'a> {
         Ok(SmbMessage { header, words, bytes: reader.take(count.into())?, whole })
     }
 
-    /// A parameter word by its place.
+    /// Returns the parameter word at index `place`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DamagedSmb`] if the message has too few words.
     pub fn word(&self, place: usize) -> Result<u16, DamagedSmb> {
         SmbReader::new(self.words.get(2 * place..).ok_or(DamagedSmb)?).u16()
     }
 
-    /// The bytes whose count stands in this word, and whose offset in the next.
+    /// Returns the bytes whose length is in the word at index `place` and whose offset is in the
+    /// following word.
     fn counted(&self, place: usize) -> Result<&'a [u8], DamagedSmb> {
         let (count, offset) = (usize::from(self.word(place)?), usize::from(self.word(place + 1)?));
         if count == 0 { Ok(&[]) } else { self.whole.get(offset..offset + count).ok_or(DamagedSmb) }
     }
 
-    /// Of a negotiation: the place of NT LM 0.12 among the dialects that are offered.
+    /// Returns the index of NT LM 0.12 among the dialects in a negotiate request, or `None` if it
+    /// is not offered.
     pub fn dialect(&self) -> Option<u16> {
         let mut offered = self.bytes.split_inclusive(|&byte| byte == 0);
         offered.position(|dialect| dialect == compose::DIALECT).map(|place| place as u16)
     }
 
-    /// Of a session set-up: the longest message that the client takes, and whether a tree connect is chained.
+    /// Returns a session setup request's maximum message size, and whether a tree connect is
+    /// chained to it.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DamagedSmb`] if the message has too few words.
     pub fn session_setup(&self) -> Result<(u16, bool), DamagedSmb> {
         Ok((self.word(2)?, self.word(0)? as u8 == TREE_CONNECT))
     }
 
-    /// Of a transaction: its parameters, and how much data may come back.
+    /// Returns a transaction request's parameters and the maximum number of data bytes in the
+    /// response.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DamagedSmb`] if a word is missing or the parameters lie outside the message.
     pub fn transaction(&self) -> Result<(&'a [u8], u16), DamagedSmb> {
         Ok((self.counted(9)?, self.word(3)?))
     }
 
-    /// Of the answer to one.
+    /// Interprets the message as one part of a transaction response.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`DamagedSmb`] if a word is missing or a fragment lies outside the message.
     pub fn transaction_part(&self) -> Result<TransactionPart<'a>, DamagedSmb> {
         let shares = [(self.counted(3)?, self.word(5)?), (self.counted(6)?, self.word(8)?)];
         Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], shares })

@@ -1,4 +1,5 @@
-//! What administrators and programs wish, as changes of the hive, or as the Windows error that refuses it.
+//! Translates requests from administrators and programs into hive changes, or into the Windows
+//! error that rejects them.
 
 use super::layout;
 use super::layout::checkpoint_name;
@@ -12,22 +13,24 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use winstorm_registry::{KeyPath, RegKey};
 
-/// Where the highest number stands that a deleted group or resource had. Windows needs none: its GUIDs are
-/// new each time.
+/// The name of the value that stores the highest number of any deleted group or resource. Windows
+/// does not need it, because its GUIDs are always new.
 const LAST_NUMBER: &str = "LastNumber";
 
 impl Database {
-    /// A new group, without resources, and its number.
+    /// Returns the ID of a new, empty group and the changes that create it.
     pub fn create_group(&self, group: &GroupConfig) -> (GroupId, Vec<DbChange>) {
         let last = self.groups().last().map(|(id, _)| id.0);
         let id = GroupId(self.unused("Groups", last));
         (id, layout::group_keys(self.instance(), id, group))
     }
 
-    /// A new resource, offline, and its number.
+    /// Returns the ID of a new, offline resource and the changes that create it.
     ///
     /// # Errors
-    /// 5013: there is no such group. 5002: a dependency is none of its group (Q171791).
+    ///
+    /// Returns error 5013 if the group does not exist, or 5002 if a dependency is not in the same
+    /// group (Q171791).
     pub fn create_resource(
         &self,
         resource: &ResourceConfig,
@@ -37,11 +40,15 @@ impl Database {
         Ok(created.remove(0))
     }
 
-    /// New resources, offline, and their numbers. The changes of each take those before it as made: whoever
-    /// proposes them, in this order, need not wait until one is applied before it proposes the next.
+    /// Returns the IDs of several new, offline resources and the changes that create each.
+    ///
+    /// Each resource's changes assume those before it, so they can be proposed in order without
+    /// waiting for each to be applied.
     ///
     /// # Errors
-    /// 5013: there is no such group. 5002: a dependency is none of its group (Q171791).
+    ///
+    /// Returns error 5013 if a group does not exist, or 5002 if a dependency is not in the same
+    /// group (Q171791).
     pub fn create_resources(
         &self,
         resources: &[ResourceConfig],
@@ -72,10 +79,12 @@ impl Database {
         Ok(created)
     }
 
-    /// Removes a resource with everything about it.
+    /// Returns the changes that delete a resource and all references to it.
     ///
     /// # Errors
-    /// 5007: there is none. 5020: it is the quorum. 5001: others depend on it.
+    ///
+    /// Returns error 5007 if the resource does not exist, 5020 if it is the quorum resource, or
+    /// 5001 if other resources depend on it.
     pub fn delete_resource(&self, resource: ResourceId) -> Result<Vec<DbChange>, ClusterError> {
         self.resource_key(resource).ok_or(errors::RESOURCE_NOT_FOUND)?;
         if self.quorum_resource() == Some(resource) {
@@ -95,10 +104,11 @@ impl Database {
         Ok(changes)
     }
 
-    /// Removes a group.
+    /// Returns the changes that delete a group.
     ///
     /// # Errors
-    /// 5013: there is none. 145: it has resources.
+    ///
+    /// Returns error 5013 if the group does not exist, or 145 if it still contains resources.
     pub fn delete_group(&self, group: GroupId) -> Result<Vec<DbChange>, ClusterError> {
         let key = self.group_key(group).ok_or(errors::GROUP_NOT_FOUND)?;
         if list(key, "Contains").next().is_some() {
@@ -109,15 +119,18 @@ impl Database {
         Ok(changes)
     }
 
-    /// The first number that none below this key has or had, if `last` is the highest there.
+    /// Returns the first number above all that are or were used below the key `above`. `last` is
+    /// the highest number in use.
     fn unused(&self, above: &str, last: Option<u16>) -> u16 {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let retired = retired.and_then(|number| u16::try_from(number).ok());
         last.max(retired).map_or(0, |last| last + 1)
     }
 
-    /// Remembers the highest number that was deleted, so that nobody gets it again: other nodes, and whoever
-    /// watches, may still mean the old one by it.
+    /// Returns the change that records the highest deleted number, if `gone` raises it.
+    ///
+    /// Numbers are never reused, because other nodes and observers may still associate them with
+    /// the deleted object.
     fn retire(&self, above: &str, gone: u16) -> Option<DbChange> {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let data = DbData::Number(gone.into());
@@ -125,28 +138,30 @@ impl Database {
         is_higher.then(|| DbChange::SetValue { key: above.into(), name: LAST_NUMBER.into(), data })
     }
 
-    /// Sets a common property of a resource.
+    /// Returns the change that sets a common property of a resource.
     pub fn set_resource(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
         let key = format!("Resources\\{}", self.resource_guid(resource));
         DbChange::SetValue { key, name: name.into(), data }
     }
 
-    /// Sets a private property of a resource.
+    /// Returns the change that sets a private property of a resource.
     pub fn set_parameter(&self, resource: ResourceId, name: &str, data: DbData) -> DbChange {
         let key = format!("Resources\\{}\\Parameters", self.resource_guid(resource));
         DbChange::SetValue { key, name: name.into(), data }
     }
 
-    /// Sets a common property of a group.
+    /// Returns the change that sets a common property of a group.
     pub fn set_group(&self, group: GroupId, name: &str, data: DbData) -> DbChange {
         let key = format!("Groups\\{}", self.group_guid(group));
         DbChange::SetValue { key, name: name.into(), data }
     }
 
-    /// Adds a key to a resource's checkpoints, and says under which number.
+    /// Returns the number of a new checkpoint for `key` and the changes that add it to the
+    /// resource.
     ///
     /// # Errors
-    /// 5007: there is no such resource. 183: the key is there already.
+    ///
+    /// Returns error 5007 if the resource does not exist, or 183 if the key is already in its list.
     pub fn add_checkpoint(
         &self,
         resource: ResourceId,
@@ -167,10 +182,12 @@ impl Database {
         Ok((number, vec![change]))
     }
 
-    /// Takes a key off a resource's checkpoints, and says which number it had.
+    /// Returns the number of the checkpoint for `key` and the changes that remove it from the
+    /// resource.
     ///
     /// # Errors
-    /// 5007: there is no such resource. 2: the key is not on its list.
+    ///
+    /// Returns error 5007 if the resource does not exist, or 2 if the key is not in its list.
     pub fn delete_checkpoint(
         &self,
         resource: ResourceId,
@@ -186,7 +203,8 @@ impl Database {
         Ok((found.0, vec![change]))
     }
 
-    /// SetClusterQuorumResource: the largest size of the quorum log, in bytes.
+    /// Returns the changes that set the maximum size of the quorum log in bytes, as
+    /// SetClusterQuorumResource does.
     pub fn set_quorum_log_max(&self, bytes: u32) -> Vec<DbChange> {
         vec![DbChange::SetValue {
             key: "Quorum".into(),
@@ -195,10 +213,12 @@ impl Database {
         }]
     }
 
-    /// Evicts a node: it goes from the list of nodes and from every list of owners (Q225092).
+    /// Returns the changes that evict a node, removing it from the node list and from the owner
+    /// lists (Q225092).
     ///
     /// # Errors
-    /// 5042: there is no such node.
+    ///
+    /// Returns error 5042 if the node does not exist.
     pub fn evict(&self, node: NodeId) -> Result<Vec<DbChange>, ClusterError> {
         if !self.nodes().contains(node) {
             return Err(errors::NODE_NOT_FOUND);
@@ -213,8 +233,8 @@ impl Database {
         let lists = [("Groups", "PreferredOwners"), ("Resources", "PossibleOwners")];
         for (above, value) in lists {
             for (name, key) in self.key(above).into_iter().flat_map(RegKey::keys) {
-                // A resource that only this node could run is left to nobody; an empty list would say
-                // everybody.
+                // If only the evicted node could run the resource, keep the entry so that no node
+                // can. An empty list would mean all nodes.
                 if above == "Resources" && list(key, value).eq([number.as_str()]) {
                     continue;
                 }
@@ -225,7 +245,8 @@ impl Database {
     }
 }
 
-/// The change that takes an entry off a list, if it is on it.
+/// Returns the change that removes `entry` from a list value, or `None` if the list does not
+/// contain it.
 fn without(path: &str, key: &RegKey, name: &str, entry: &str) -> Option<DbChange> {
     let is = |other: &&str| other.eq_ignore_ascii_case(entry);
     list(key, name).find(is)?;

@@ -1,9 +1,9 @@
-//! Names of keys: GUIDs made from the cluster's identity and a number, and read back.
+//! Key names: GUIDs derived from the cluster's identity and an object number, and their parsing.
 
 use crate::{GroupId, NetworkId, ResourceId};
 use winstorm_base::hash_path;
 
-/// What a GUID names.
+/// The kind of object that a GUID identifies.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum GuidKind {
     Cluster,
@@ -13,7 +13,8 @@ pub(super) enum GuidKind {
     Interface,
 }
 
-/// The GUID of a thing of the cluster with this identity. Its last four digits are the thing's number.
+/// Returns the GUID of an object in the cluster `instance`. The last four hex digits are the
+/// object's number.
 pub(super) fn guid(instance: &str, kind: GuidKind, number: u16) -> String {
     let high = hash_path(&format!("{instance}/{kind:?}/{number}"));
     let low = hash_path(&format!("{number}/{kind:?}/{instance}"));
@@ -27,7 +28,8 @@ pub(super) fn guid(instance: &str, kind: GuidKind, number: u16) -> String {
     )
 }
 
-/// The number of the thing a GUID names, if it is one of this cluster.
+/// Returns the object number in a GUID, or `None` if the GUID does not belong to this cluster and
+/// kind.
 fn number(instance: &str, kind: GuidKind, text: &str) -> Option<u16> {
     let digits = text.get(text.len().checked_sub(4)?..)?;
     let number = u16::from_str_radix(digits, 16).ok()?;

@@ -1,4 +1,4 @@
-//! How a cluster, its groups and its resources stand in the hive.
+//! The layout of a cluster, its groups and its resources in the hive.
 
 use super::guid::{GuidKind, guid};
 use crate::{
@@ -8,11 +8,11 @@ use crate::{
 use winstorm_base::SimDuration;
 use winstorm_registry::is_name;
 
-/// A number that means "none" or "for ever" in the database.
+/// The value that means "none" or "unlimited" in the database.
 pub(super) const NONE: u32 = u32::MAX;
 const HOUR_MS: u64 = 3_600_000;
 
-/// Every resource type, with the name under which the database knows it.
+/// The names of all resource types in the database.
 const TYPES: [&str; 9] = [
     "Physical Disk",
     "IP Address",
@@ -25,7 +25,7 @@ const TYPES: [&str; 9] = [
     "DHCP Service",
 ];
 
-/// The name of a resource's type.
+/// Returns the database name of a resource type.
 pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
     TYPES[match kind {
         ResourceKind::PhysicalDisk { .. } => 0,
@@ -40,7 +40,7 @@ pub(super) fn type_name(kind: &ResourceKind) -> &'static str {
     }]
 }
 
-/// Changes of one key.
+/// A builder for the changes that create one key and set its values.
 pub(super) struct KeyWriter {
     key: String,
     changes: Vec<DbChange>,
@@ -77,12 +77,11 @@ impl KeyWriter {
     }
 }
 
-/// The keys of the hive that belong to the cluster itself; beside them programs that know the cluster keep
-/// what they like.
+/// The top-level keys that belong to the cluster itself. Cluster-aware programs may create others.
 const SETUP_KEYS: [&str; 7] =
     ["Nodes", "Groups", "Resources", "ResourceTypes", "Networks", "NetworkInterfaces", "Quorum"];
 
-/// Whether a change may alter what the typed view says: those of programs' own keys do not.
+/// Returns `true` if a change may affect the typed view. Changes to programs' own keys do not.
 pub(in super::super) fn is_about_setup(change: &DbChange) -> bool {
     let (DbChange::CreateKey(key)
     | DbChange::DeleteKey(key)
@@ -92,7 +91,7 @@ pub(in super::super) fn is_about_setup(change: &DbChange) -> bool {
     top.is_empty() || SETUP_KEYS.iter().any(|name| is_name(name, top))
 }
 
-/// The hive as setup leaves it.
+/// Returns the changes that create the hive as Setup leaves it.
 pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     let instance = guid(&config.name, GuidKind::Cluster, 0);
     let value = |key: &str, name: &str, text: &str| DbChange::SetValue {
@@ -168,7 +167,7 @@ fn network_keys(
     changes
 }
 
-/// The keys of a group, without the list of what it contains.
+/// Returns the changes that create a group's key, without its `Contains` list.
 pub(super) fn group_keys(instance: &str, id: GroupId, group: &GroupConfig) -> Vec<DbChange> {
     let mut key = KeyWriter::new(format!("Groups\\{}", guid(instance, GuidKind::Group, id.0)));
     key.text("Name", &group.name);
@@ -180,7 +179,7 @@ pub(super) fn group_keys(instance: &str, id: GroupId, group: &GroupConfig) -> Ve
     let millis = group.failover_period.nanos() / 1_000_000;
     key.number("FailoverPeriod", u32::try_from(millis.div_ceil(HOUR_MS)).unwrap_or(NONE));
     if !millis.is_multiple_of(HOUR_MS) {
-        // Finer than the property can say, for studies.
+        // The real property counts whole hours. This extra value allows finer periods in studies.
         key.set("FailoverPeriodMs", DbData::Bytes(millis.to_le_bytes().to_vec()));
     }
     let (kind, start, end) = match group.failback {
@@ -194,7 +193,7 @@ pub(super) fn group_keys(instance: &str, id: GroupId, group: &GroupConfig) -> Ve
     key.done()
 }
 
-/// The keys of a resource.
+/// Returns the changes that create a resource's keys.
 pub(super) fn resource_keys(
     config: &ClusterConfig,
     instance: &str,
@@ -312,7 +311,7 @@ fn quorum_key(config: &ClusterConfig, instance: &str) -> Vec<DbChange> {
     key.done()
 }
 
-/// The name of the value in `RegSync` that holds the key with this number.
+/// Returns the name of the `RegSync` value for the checkpoint with this number.
 pub(super) fn checkpoint_name(number: u32) -> String {
     format!("{number:08}")
 }

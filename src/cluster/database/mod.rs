@@ -1,8 +1,8 @@
-//! The cluster database: the hive behind `HKLM\Cluster`, and its typed view.
+//! The cluster database: the hive mounted at `HKLM\Cluster`, and its typed view.
 //!
-//! Every member has a whole copy; it changes only by global updates, each applied all or not at all. The
-//! bytes of a copy are those of a saved registry key, so a node's registry can load them as they are; equal
-//! copies have equal bytes.
+//! Every member has a full copy, which changes only through global updates. Each update is applied
+//! atomically. A copy is serialized as a saved registry key, so a node's registry can load it
+//! directly, and equal copies have equal bytes.
 //!
 //! | key | values |
 //! | --- | --- |
@@ -17,8 +17,9 @@
 //! | `ResourceTypes\<type>` | DllName, poll intervals |
 //! | `Quorum` | Type, Resource, Path, MaxQuorumLogSize |
 //!
-//! Sources: Q243195, Q184880, KB 299631 and the SDK's pages of common properties for names; GUIDs are made
-//! from the cluster's first name and a number, so that the same scenario has the same keys.
+//! The names come from Q243195, Q184880, KB 299631 and the SDK pages on common properties. GUIDs
+//! are derived from the cluster's original name and a number, so a scenario always produces the
+//! same keys.
 
 mod change;
 mod guid;
@@ -33,17 +34,17 @@ use winstorm_registry::{
     Caller, Checks, KeyPath, RegKey, Registry, RegistryError, Restore, Value, is_name,
 };
 
-/// The service's own process and account, by which it saves and loads hives.
+/// The process and account under which the service saves and loads hives.
 const CALLER: Caller<'static> = Caller { process: "clussvc.exe", account: "SYSTEM" };
-/// Where the hive is mounted.
+/// The key below HKLM at which the hive is mounted.
 const HIVE: &str = "Cluster";
-/// The value that keeps the number of the last update in saved bytes.
+/// The name of the value that stores the last update's sequence number in a saved hive.
 const SEQUENCE: &str = "Sequence";
 
 /// A node's copy of the cluster database.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Database {
-    /// The number of the last global update applied to it.
+    /// The sequence number of the last global update applied.
     pub sequence: u64,
     hive: Registry,
 }
@@ -57,7 +58,7 @@ impl Default for Database {
 }
 
 impl Database {
-    /// As setup left it.
+    /// Creates the database as Setup leaves it.
     pub fn initial(config: &ClusterConfig) -> Database {
         let mut database = Database::default();
         let changes = layout::initial(config);
@@ -65,8 +66,9 @@ impl Database {
         database
     }
 
-    /// Takes in what stands below `HKLM\Cluster` in another registry, such as that of an export. What makes
-    /// this cluster the one it is stays ([`Database::keeps`]).
+    /// Imports the keys below `HKLM\Cluster` from another registry, such as an export.
+    ///
+    /// The keys and values that identify this cluster are not changed; see [`Database::keeps`].
     pub fn take_in(&mut self, other: &Registry) {
         let mut open = vec![hive_path()];
         while let Some(path) = open.pop() {
@@ -76,7 +78,7 @@ impl Database {
             if Database::keeps(below, None) {
                 continue;
             }
-            // Paths, names and data come from a registry.
+            // Errors are ignored because the paths, names and data come from a valid registry.
             let _ = self.hive.create(&path);
             for (name, value) in
                 key.values().filter(|(name, _)| !Database::keeps(below, Some(name)))
@@ -87,8 +89,10 @@ impl Database {
         }
     }
 
-    /// Whether a key below `HKLM\Cluster`, or one of its values, says which cluster this is, which nodes it
-    /// has and where its quorum is: no import changes that.
+    /// Returns `true` if an import must not change this key below `HKLM\Cluster`, or this value of
+    /// it.
+    ///
+    /// The cluster's identity, its nodes and the location of its quorum are protected.
     pub fn keeps(key: &str, value: Option<&str>) -> bool {
         let is_any = |names: &[&str]| {
             value.is_some_and(|value| names.iter().any(|name| is_name(name, value)))
@@ -101,19 +105,21 @@ impl Database {
         }
     }
 
-    /// Reads a hive: CLUSDB, a checkpoint of it, or a sponsor's copy.
+    /// Loads a hive from CLUSDB, a checkpoint or a sponsor's copy.
     ///
     /// # Errors
-    /// The bytes are no cluster hive, or a damaged one.
+    ///
+    /// Returns an error if the bytes are not a cluster hive or are damaged.
     pub fn load(bytes: &[u8]) -> Result<Database, RegistryError> {
         Database::load_with(bytes, Checks::All)
     }
 
-    /// Reads a hive as a version does that insists on less: torn bytes give what came before the tear
-    /// (Q216064).
+    /// Loads a hive with the given checks. With fewer checks, torn bytes yield the contents before
+    /// the tear (Q216064).
     ///
     /// # Errors
-    /// The bytes are no cluster hive, or a damaged one.
+    ///
+    /// Returns an error if the bytes are not a cluster hive, or have damage that `checks` detects.
     pub fn load_with(bytes: &[u8], checks: Checks) -> Result<Database, RegistryError> {
         let mut database = Database { sequence: 0, hive: Registry::new() };
         let how = Restore { checks, ..Restore::by(CALLER) };
@@ -127,7 +133,7 @@ impl Database {
         Ok(database)
     }
 
-    /// The hive's bytes.
+    /// Serializes the hive, including the sequence number.
     pub fn save(&self) -> Vec<u8> {
         let mut hive = self.hive.clone();
         let number = Value::binary(&self.sequence.to_le_bytes());
@@ -135,50 +141,54 @@ impl Database {
         hive.save(&hive_path(), CALLER).expect("the hive is there and below 4 GB")
     }
 
-    /// A digest of all keys and values; the number of the last update is not in it.
+    /// Returns a digest of all keys and values, excluding the sequence number.
     pub fn digest(&self) -> u64 {
         self.root().digest()
     }
 
-    /// Applies the changes of one update, all or none.
+    /// Applies the changes of one update atomically.
     ///
     /// # Errors
-    /// A key or value to remove does not exist, or a path, a name or data are none that a registry takes.
+    ///
+    /// Returns an error if a key or value to be removed does not exist, or if a path, name or value
+    /// is invalid in a registry.
     pub fn apply(&mut self, changes: &[DbChange]) -> Result<(), RegistryError> {
         match changes {
-            // A registry that refuses one is as it was.
+            // A registry is unchanged if it rejects a single change, so no copy is needed.
             [change] => change_hive(&mut self.hive, change),
             _ => self.changed(changes).map(|hive| self.hive = hive),
         }
     }
 
-    /// Whether [`Database::apply`] would take these changes; the database is left as it was.
+    /// Checks whether [`Database::apply`] would accept these changes, without applying them.
     ///
     /// # Errors
-    /// The same as those of [`Database::apply`].
+    ///
+    /// Returns the error that [`Database::apply`] would return.
     pub fn accepts(&self, changes: &[DbChange]) -> Result<(), RegistryError> {
         self.changed(changes).map(drop)
     }
 
-    /// A copy of the hive with these changes. It shares all keys that are not on the way to one.
+    /// Returns a copy of the hive with these changes applied. Keys that are not on the path to a
+    /// change are shared.
     fn changed(&self, changes: &[DbChange]) -> Result<Registry, RegistryError> {
         let mut hive = self.hive.clone();
         changes.iter().try_for_each(|change| change_hive(&mut hive, change))?;
         Ok(hive)
     }
 
-    /// The hive's own key.
+    /// Returns the root key of the hive.
     fn root(&self) -> &RegKey {
         self.hive.key(&hive_path()).expect("the hive is never without its key")
     }
 
-    /// A key of the hive.
+    /// Returns the key at `path` below the hive's root.
     fn key(&self, path: &str) -> Option<&RegKey> {
         path.split('\\').try_fold(self.root(), |key, name| key.key(name))
     }
 }
 
-/// Changes the cluster hive in a registry.
+/// Applies one change to the cluster hive in `registry`.
 pub(super) fn change_hive(registry: &mut Registry, change: &DbChange) -> Result<(), RegistryError> {
     match change {
         DbChange::CreateKey(key) => registry.create(&below_hive(key)?).map(drop),
@@ -196,7 +206,7 @@ fn hive_path() -> KeyPath {
     KeyPath::parse(HIVE).expect("a good path")
 }
 
-/// A path of the hive; the empty one is the hive's own key.
+/// Returns the full path of a key in the hive. An empty `path` means the hive's root.
 fn below_hive(path: &str) -> Result<KeyPath, RegistryError> {
     match path {
         "" => Ok(hive_path()),
@@ -205,7 +215,7 @@ fn below_hive(path: &str) -> Result<KeyPath, RegistryError> {
 }
 
 impl From<&Value> for DbData {
-    /// Data of a registry; those of kinds that the cluster database does not use become bytes.
+    /// Converts a registry value. Types that the cluster database does not use become raw bytes.
     fn from(value: &Value) -> DbData {
         match value {
             Value::Dword(number) => DbData::Number(*number),

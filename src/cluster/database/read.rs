@@ -1,5 +1,7 @@
-//! The typed view: what the keys of the hive mean. A value of the wrong kind counts as missing, a thing
-//! whose key's name is no GUID of this cluster does not exist.
+//! The typed view of the hive.
+//!
+//! A value of the wrong type is treated as missing. An object whose key name is not a GUID of this
+//! cluster is ignored.
 
 use super::guid;
 use super::guid::GuidKind;
@@ -13,28 +15,29 @@ use winstorm_base::SimDuration;
 use winstorm_registry::{KeyPath, RegKey, Value};
 
 impl Database {
-    /// The cluster's identity, from which its GUIDs are made.
+    /// Returns the cluster's instance ID, from which its GUIDs are derived.
     pub(super) fn instance(&self) -> &str {
         text(self.root(), "ClusterInstanceID").unwrap_or_default()
     }
 
-    /// The GUID of a group.
+    /// Returns the GUID of a group.
     pub fn group_guid(&self, group: GroupId) -> String {
         guid::guid(self.instance(), GuidKind::Group, group.0)
     }
 
-    /// The GUID of a resource: its key below `Resources`, and its folder on the quorum resource.
+    /// Returns the GUID of a resource, which names its key below `Resources` and its folder on the
+    /// quorum resource.
     pub fn resource_guid(&self, resource: ResourceId) -> String {
         guid::guid(self.instance(), GuidKind::Resource, resource.0)
     }
 
-    /// The nodes of the cluster: those that were not evicted.
+    /// Returns the nodes of the cluster that have not been evicted.
     pub fn nodes(&self) -> NodeSet {
         let nodes = self.key("Nodes").into_iter().flat_map(RegKey::keys);
         nodes.filter_map(|(name, _)| node(name)).collect()
     }
 
-    /// The groups by number.
+    /// Returns all groups, sorted by ID.
     pub fn groups(&self) -> Vec<(GroupId, GroupConfig)> {
         let keys = self.key("Groups").into_iter().flat_map(RegKey::keys);
         let named = keys.filter_map(|(name, key)| Some((guid::group(self.instance(), name)?, key)));
@@ -43,7 +46,8 @@ impl Database {
         groups
     }
 
-    /// The resources by number: those that belong to a group. Disks and networks are those of `config`.
+    /// Returns all resources that belong to a group, sorted by ID. Disks and networks are resolved
+    /// against `config`.
     pub fn resources(&self, config: &ClusterConfig) -> Vec<(ResourceId, ResourceConfig)> {
         let mut resources = Vec::new();
         for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
@@ -60,7 +64,8 @@ impl Database {
         resources
     }
 
-    /// One resource, if it belongs to a group. Disks and networks are those of `config`.
+    /// Returns a resource, or `None` if it is missing or belongs to no group. Disks and networks
+    /// are resolved against `config`.
     pub fn resource_config(
         &self,
         resource: ResourceId,
@@ -76,18 +81,18 @@ impl Database {
         self.resource(key, group?, config)
     }
 
-    /// The file of a registry checkpoint of a resource: its path on the quorum resource.
+    /// Returns the path of a checkpoint file on the quorum resource.
     pub fn checkpoint_file(&self, resource: ResourceId, number: u32) -> String {
         format!("MSCS\\{}\\{number:08}.CPT", self.resource_guid(resource))
     }
 
-    /// The file of the DLL of a resource type, as its key says.
+    /// Returns the DLL file name recorded for a resource type.
     pub fn dll_of_type(&self, kind: &ResourceKind) -> Option<&str> {
         let key = self.key("ResourceTypes")?.key(super::layout::type_name(kind))?;
         text(key, "DllName")
     }
 
-    /// Every checkpoint of every resource: the resource, the number of the file, the key.
+    /// Returns the resource, file number and key of every checkpoint.
     pub fn all_checkpoints(&self) -> Vec<(ResourceId, u32, KeyPath)> {
         let names = self.key("Resources").into_iter().flat_map(RegKey::keys).map(|(name, _)| name);
         let mut resources: Vec<ResourceId> =
@@ -98,14 +103,14 @@ impl Database {
         resources.into_iter().flat_map(of).collect()
     }
 
-    /// Whether somebody wished this resource online (or offline) of its own; `None` if it goes with its
-    /// group.
+    /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
+    /// `None` if it follows its group.
     pub fn wished(&self, resource: ResourceId) -> Option<bool> {
         let key = self.resource_key(resource)?;
         number(key, "PersistentState").map(|state| state != 0)
     }
 
-    /// The checkpointed keys of a resource, by the number of their file.
+    /// Returns the checkpointed keys of a resource, with their file numbers.
     pub fn checkpoints(&self, resource: ResourceId) -> Vec<(u32, KeyPath)> {
         let values = self.resource_key(resource).and_then(|key| key.key("RegSync"));
         let values = values.into_iter().flat_map(RegKey::values);
@@ -116,12 +121,12 @@ impl Database {
         keys.collect()
     }
 
-    /// The largest size of the quorum log, in bytes.
+    /// Returns the maximum size of the quorum log, in bytes.
     pub fn quorum_log_max(&self) -> Option<u32> {
         number(self.key("Quorum")?, "MaxQuorumLogSize")
     }
 
-    /// The quorum resource, if a resource is the quorum.
+    /// Returns the quorum resource, or `None` if the quorum is not a resource.
     pub fn quorum_resource(&self) -> Option<ResourceId> {
         guid::resource(self.instance(), text(self.key("Quorum")?, "Resource")?)
     }
@@ -212,7 +217,8 @@ impl Database {
     }
 }
 
-/// The disk with the signature of the parameters; a number that no disk has if there is none (event 1034).
+/// Returns the disk whose signature matches `parameters`, or an ID that no disk has if none matches
+/// (event 1034).
 fn disk(parameters: &RegKey, config: &ClusterConfig) -> DiskId {
     let signature = number(parameters, "Signature");
     let place = config.disks.iter().position(|disk| Some(disk.signature) == signature);
@@ -256,7 +262,8 @@ pub(super) fn number(key: &RegKey, name: &str) -> Option<u32> {
     key.value(name)?.as_dword()
 }
 
-/// A time in milliseconds; the largest number means that of the resource's type.
+/// Reads a duration in milliseconds. Returns `None` if the value is missing or `u32::MAX`, which
+/// selects the resource type's default.
 fn millis(key: &RegKey, name: &str) -> Option<SimDuration> {
     let millis = number(key, name).filter(|&millis| millis != NONE)?;
     Some(SimDuration::from_millis(u64::from(millis)))

@@ -1,4 +1,5 @@
-//! The typed view of the database: what is written reads back, and what cannot be applied changes nothing.
+//! Tests of the database's typed view: written values read back, and rejected changes have no
+//! effect.
 
 use crate::{
     ClusterConfig, ClusterError, ClusterProfile, Database, DbChange, DbData, DiskConfig, DiskId,
@@ -110,7 +111,7 @@ fn bytes_are_canonical_and_damage_is_an_error() {
         assert!(Database::load(&damaged).is_err(), "a flipped bit at {at}");
         assert!(Database::load(&bytes[..at]).is_err(), "cut at {at}");
     }
-    // NT 4.0 before SP5 takes what it can read.
+    // NT 4.0 before SP5 accepts whatever it can read.
     let torn =
         Database::load_with(&bytes[..bytes.len() / 2], winstorm_registry::Checks::None).unwrap();
     assert!(torn.groups().len() == 2 && torn.digest() != database.digest());
@@ -176,7 +177,7 @@ fn resources_and_groups_come_and_go() {
     database.apply(&database.delete_group(id).unwrap()).unwrap();
     let (now, first) = (&database, &Database::initial(&config));
     assert_eq!((now.groups(), now.resources(&config)), (first.groups(), first.resources(&config)));
-    // Whoever still means the old ones by their numbers does not get the new ones.
+    // IDs are not reused, so a stale ID never refers to a new object.
     let (group, changes) = database.create_group(&GroupConfig::new("Newer"));
     database.apply(&changes).unwrap();
     let new = resource("Share", ResourceKind::TimeService, group.0, &[]);
@@ -193,7 +194,7 @@ fn an_evicted_node_is_gone_from_every_list() {
     assert_eq!(database.nodes(), NodeSet::only(NodeId(1)));
     assert_eq!(database.groups()[1].1.preferred_owners, []);
     assert_eq!(database.resources(&config)[4].1.possible_owners, [NodeId(1)]);
-    // What only the evicted node could run, nobody can.
+    // No node can run a resource that only the evicted node could run.
     database.apply(&database.evict(NodeId(1)).unwrap()).unwrap();
     assert_eq!(database.resources(&config)[4].1.possible_owners, [NodeId(1)]);
 }
@@ -232,7 +233,8 @@ proptest! {
         let mut database = Database::initial(&config());
         for changes in updates {
             let before = database.clone();
-            // One by one on a copy: what a list does is what its changes do, up to the first that fails.
+            // Apply the changes one by one to a copy. The list must have the same effect, up to the
+            // first failure.
             let mut copy = database.clone();
             let fine = changes.iter().all(|change| copy.apply(std::slice::from_ref(change)).is_ok());
             let accepted = database.accepts(&changes);

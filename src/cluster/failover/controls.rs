@@ -1,5 +1,6 @@
-//! What administrators ask for (the cluster API), with the Windows errors that refuse it. A request about a
-//! group or a resource is carried out by its owner; asked elsewhere, it is sent there.
+//! Cluster API requests, and the Windows errors that reject them.
+//!
+//! A request about a group or resource is executed by its owner. Any other node forwards it there.
 
 use super::group::Activity;
 use super::resource::Hold;
@@ -14,11 +15,11 @@ use crate::{
 use std::collections::BTreeSet;
 use winstorm_registry::KeyPath;
 
-/// What a request comes to: an error, done, or done when these changes of the database are applied.
+/// The result of a request: an error, or the database changes, possibly none, that complete it.
 type ControlOutcome = Result<Vec<DbChange>, ClusterError>;
 
 impl Failover {
-    /// Answers a request.
+    /// Sends the result of a request to its origin.
     pub(super) fn answer(
         &mut self,
         origin: Requester,
@@ -35,7 +36,7 @@ impl Failover {
         }
     }
 
-    /// Carries a request out, or sends it to whoever can.
+    /// Executes a request, or forwards it to the node that can.
     pub(super) fn carry_out(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
         let Some(what) = for_owner(control) else {
             return self.carry_out_here(origin, control, step);
@@ -58,7 +59,7 @@ impl Failover {
                     return self.delete(origin, resource, step);
                 }
                 if let Control::AddCheckpoint { resource, key } = control {
-                    // The key that is saved is the owner's.
+                    // The key must be saved from the owner's registry.
                     let asker = Asker::Failover(self.expect_answer(ProposedFor::Answer(origin)));
                     let (resource, key) = (*resource, key.clone());
                     return step.notice(Notice::AddCheckpoint { asker, resource, key });
@@ -76,7 +77,7 @@ impl Failover {
         }
     }
 
-    /// Only the owner knows whether anything of a resource runs: one that does is not deleted.
+    /// Deletes a resource unless it is running, which only its owner knows.
     fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut Turn<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
@@ -96,7 +97,7 @@ impl Failover {
         }
     }
 
-    /// A request about nodes: any node can propose it.
+    /// Executes a request about nodes, which any node can propose.
     fn carry_out_here(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
         match *control {
             Control::PauseNode(node) | Control::ResumeNode(node) => {
@@ -116,7 +117,7 @@ impl Failover {
         }
     }
 
-    /// A request about a group of this node, or a resource in it.
+    /// Executes a request about a group that this node owns, or about a resource in it.
     fn carry_out_on(
         &mut self,
         id: GroupId,
@@ -219,7 +220,8 @@ impl Failover {
         Ok(Vec::new())
     }
 
-    /// A resource and all that follows from it along one direction of the dependencies.
+    /// Returns the transitive closure of `from` along one direction of the dependencies, including
+    /// `from`.
     fn closure(
         &self,
         from: ResourceId,
@@ -235,7 +237,8 @@ impl Failover {
         all
     }
 
-    /// An administrator's wish ends every pause and forgets earlier failures.
+    /// Clears the holds and restart history of resources, as an administrator's request to bring
+    /// them online does.
     fn forgive(&mut self, ids: &BTreeSet<ResourceId>) {
         for &id in ids {
             let resource = self.resource_mut(id);
@@ -247,7 +250,8 @@ impl Failover {
         }
     }
 
-    /// Changes of the database that remember a wish about resources, where it is another than there is.
+    /// Returns the database changes that set the persistent state of those resources for which it
+    /// differs.
     fn wishes(&self, ids: &BTreeSet<ResourceId>, online: bool) -> Vec<DbChange> {
         let differs = |id: &&ResourceId| {
             let resource = &self.resources[*id];
@@ -260,7 +264,8 @@ impl Failover {
         ids.iter().filter(differs).map(wish).collect()
     }
 
-    /// The same for a group; wishes of its resources that say otherwise are overruled.
+    /// Returns the database changes that set a group's persistent state and override conflicting
+    /// states of its resources.
     fn group_wish(&self, id: GroupId, online: bool) -> Vec<DbChange> {
         let group = &self.groups[&id];
         let mut changes = Vec::new();
@@ -280,7 +285,8 @@ fn wish(key: String, online: bool) -> DbChange {
     DbChange::SetValue { key, name: "PersistentState".into(), data: DbData::Number(online.into()) }
 }
 
-/// A request as it is sent to an owner; none if it is carried out wherever it is asked.
+/// Converts a request to the form that is sent to an owner, or returns `None` if any node can
+/// execute it.
 fn for_owner(control: &Control) -> Option<OwnerRequest> {
     let (task, id, to, key) = match control {
         Control::OnlineResource(id) => (OwnerTask::OnlineResource, id.0, None, ""),
@@ -298,7 +304,7 @@ fn for_owner(control: &Control) -> Option<OwnerRequest> {
     Some(OwnerRequest { task, id, to, key: key.into() })
 }
 
-/// What another node asks of this one; nothing if its key is none.
+/// Converts a request received from another node. Returns `None` if its key path is invalid.
 pub(super) fn control_of(what: OwnerRequest) -> Option<Control> {
     let (resource, group) = (ResourceId(what.id), GroupId(what.id));
     Some(match what.task {

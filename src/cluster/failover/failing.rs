@@ -1,5 +1,6 @@
-//! Failures: polls, time-outs, restarts within their threshold and period, and what follows beyond it
-//! (SDK: RestartAction, RestartThreshold, RetryPeriodOnFailure; Q197047, Q260527, Q242386).
+//! Resource failures: polling, timeouts, restarts within the threshold and period, and the action
+//! taken beyond them (SDK: RestartAction, RestartThreshold, RetryPeriodOnFailure; Q197047, Q260527,
+//! Q242386).
 
 use super::Failover;
 use super::group::Activity;
@@ -13,9 +14,10 @@ use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
 
 impl Failover {
-    /// Sets the deadline of the poll that will find the resource dead, if any will: polls come at whole
-    /// intervals since the resource went online. LooksAlive failing calls IsAlive at once; what IsAlive finds
-    /// decides.
+    /// Schedules the poll that will find the resource dead, if there will be one.
+    ///
+    /// Polls occur at whole intervals after the resource went online. A failed LooksAlive poll
+    /// triggers IsAlive immediately, and the result of IsAlive decides.
     pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         let resource = &self.resources[&id];
@@ -32,7 +34,7 @@ impl Failover {
         self.timers.set(Timer::Poll(id), at);
     }
 
-    /// A poll has found a resource dead.
+    /// Handles a poll that finds a resource dead.
     pub(super) fn polled(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.get(&id).is_some_and(|r| r.phase == ResourcePhase::Online && !r.health.1)
         {
@@ -40,14 +42,14 @@ impl Failover {
         }
     }
 
-    /// No word for PendingTimeout.
+    /// Fails a resource that has not reported for its PendingTimeout.
     pub(super) fn silent_too_long(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.contains_key(&id) {
             self.failed(id, step);
         }
     }
 
-    /// A resource failed: it is terminated, and what its policy says follows.
+    /// Handles a resource failure: terminates the resource and applies its restart policy.
     pub(super) fn failed(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         let phase = resource.phase;
@@ -64,16 +66,16 @@ impl Failover {
         }
         step.log(ClusterEvent::ResourceFailed { resource: id });
         self.wind_up(id, step);
-        // One that was on its way offline is where it was to go.
+        // A resource that was going offline needs no restart.
         if phase != ResourcePhase::Stopping {
             self.follow_policy(id, step);
         }
     }
 
-    /// Ends what is left of a failed resource.
+    /// Terminates whatever is left of a failed resource.
     fn wind_up(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources[&id].phase == ResourcePhase::Restoring {
-            // Its keys are still being restored: that ends by itself.
+            // A restore in progress cannot be cancelled, so abort once it completes.
             self.resource_mut(id).abort = true;
             self.tell(id, step);
         } else {
@@ -86,7 +88,8 @@ impl Failover {
         let profile = &step.config.profile;
         let resource = self.resource_mut(id);
         let threshold = resource.config.restart_threshold.unwrap_or(profile.restart_threshold);
-        // The SDK: so many restarts are tolerated. Q260527: so many failures lead to the failover.
+        // The SDK defines the threshold as the number of restarts allowed, and Q260527 as the
+        // number of failures that cause a failover.
         let tolerated = threshold.saturating_sub(u32::from(profile.threshold_counts_failures));
         let period = resource.config.restart_period.unwrap_or(profile.restart_period);
         let counted = within(&mut resource.restarts, period, step.now.time);
@@ -111,7 +114,7 @@ impl Failover {
         self.timers.set(Timer::Restart(id), step.now.time + step.config.profile.restart_delay);
     }
 
-    /// A resource stays failed; it is tried again after its retry period.
+    /// Leaves a resource failed until its retry period has passed.
     pub(super) fn give_up(&mut self, id: ResourceId, why: GaveUp, step: &mut Turn<'_>) {
         step.observe(Sighting::GaveUp { resource: id, why });
         self.retry_later(id, step);
@@ -125,7 +128,8 @@ impl Failover {
         }
     }
 
-    /// A resource failed too often: its group goes to another node, unless it did that too often.
+    /// Fails over the group of a resource that has failed too often, unless the group has exceeded
+    /// its failover threshold.
     fn fail_over(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let group_id = self.resources[&id].config.group;
         let now = step.now.time;
@@ -141,7 +145,7 @@ impl Failover {
         let next = self.next_owner(group, step.me, step.config);
         match next.filter(|_| allowed && steady) {
             Some(to) => {
-                // Should it stay after all, the resource is tried here again.
+                // If the group stays after all, the resource is restarted here.
                 self.restart_later(id, step);
                 self.leave(group_id, to, OwnerChange::FailedOver);
             }
@@ -149,7 +153,7 @@ impl Failover {
                 let failovers = |allowed| GaveUp::Failovers { allowed, within: period };
                 match steady {
                     true => self.give_up(id, used_up.map_or(GaveUp::NoOtherNode, failovers), step),
-                    // The group is on its way to another node already.
+                    // The group is already moving to another node.
                     false => self.retry_later(id, step),
                 }
                 if !allowed && step.config.profile.failover_threshold_takes_group_offline {
@@ -160,7 +164,7 @@ impl Failover {
         }
     }
 
-    /// The pause before a restart is over.
+    /// Clears a resource's hold after its restart delay, so that it can start.
     pub(super) fn release(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.hold = Hold::Free;
@@ -168,7 +172,7 @@ impl Failover {
         }
     }
 
-    /// A failed resource is tried again.
+    /// Retries a resource that was left failed.
     pub(super) fn retry(&mut self, id: ResourceId) {
         let Some(group) = self.resources.get(&id).map(|resource| resource.config.group) else {
             return;
@@ -177,7 +181,7 @@ impl Failover {
         self.release(id);
     }
 
-    /// A group that failed over too often is tried again.
+    /// Allows a group that failed over too often to start again.
     pub(super) fn release_group(&mut self, id: GroupId) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.given_up = false;
@@ -185,8 +189,11 @@ impl Failover {
         }
     }
 
-    /// A resource monitor has died: everything in it is started again in a new one (Q242386). One monitor
-    /// holds all resources of the node but those that asked for their own; disks are kept by their driver.
+    /// Handles the death of a resource monitor by restarting all its resources in a new one
+    /// (Q242386).
+    ///
+    /// One monitor hosts all resources of the node except those with a separate monitor. Disks stay
+    /// with the disk driver and are not affected.
     pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let alone = self.resources[&id].config.separate_monitor;
         let inside: Vec<ResourceId> = self
@@ -221,14 +228,14 @@ impl Failover {
     }
 }
 
-/// The first poll after `now`.
+/// Returns the time of the first poll after `now`.
 fn next_poll(since: SimTime, every: SimDuration, now: SimTime) -> SimTime {
     let every = every.nanos().max(1);
     let polls = now.since(since).nanos() / every + 1;
     since + SimDuration::from_nanos(every.saturating_mul(polls))
 }
 
-/// How many of these times are within a period that ends now; older ones are forgotten.
+/// Discards the times that are not within `period` before `now`, and returns how many remain.
 fn within(times: &mut VecDeque<SimTime>, period: SimDuration, now: SimTime) -> u32 {
     while times.front().is_some_and(|&time| now.since(time) >= period) {
         times.pop_front();

@@ -1,50 +1,51 @@
-//! One group as every member sees it, and what its owner is doing with it.
+//! The state of a group: the part that every member shares, and the part that only its owner uses.
 
 use crate::{GroupConfig, NodeId, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
 
-/// What the owner is doing with a group.
+/// The operation that the owner is performing on a group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Activity {
-    /// Its resources are where they should be, or on their way there.
+    /// The group stays here, and its resources are in or moving to their desired states.
     #[default]
     Steady,
-    /// Its resources go offline here, then it goes to another node.
+    /// The group's resources are going offline so that it can move to another node.
     Leaving { to: NodeId, reason: OwnerChange },
-    /// Everything is offline; the update that gives it away, with this number, is on its way.
+    /// All resources are offline, and the handover proposal with this number is pending.
     Handing { number: u32 },
-    /// The node stops, and nobody can take it: its resources go offline.
+    /// The node is stopping and no other node can take the group, so its resources are going
+    /// offline.
     Closing,
 }
 
-/// A group.
 #[derive(Debug)]
 pub(super) struct Group {
     pub config: GroupConfig,
-    /// Its key in the database, below `Groups`.
+    /// The name of the group's key below `Groups` in the database.
     pub guid: String,
-    /// Its resources, each after all it depends on.
+    /// The group's resources in dependency order.
     pub resources: Vec<ResourceId>,
-    /// Whether it holds the quorum resource, or is the Cluster Group: it goes where the quorum goes.
+    /// Whether the group moves with the quorum, because it contains the quorum resource or is the
+    /// Cluster Group.
     pub follows_quorum: bool,
     pub holds_quorum: bool,
 
-    // The same on every member after the same update.
-    /// Who owns it, unless it is vacant or that node is gone.
+    // Replicated state: equal on every member after the same update.
+    /// The owner node. Not meaningful if the group is vacant or that node has left.
     pub owner: Option<NodeId>,
-    /// How often it has changed its owner.
+    /// The number of times the owner has changed.
     pub generation: u32,
-    /// Its owner died and came back before anyone claimed the group.
+    /// Whether the owner died and rejoined before another node claimed the group.
     pub vacant: bool,
-    /// When resources made it fail over, within its period.
+    /// The times of the failovers caused by resource failures within the failover period.
     pub failovers: VecDeque<SimTime>,
 
-    // The owner's own.
+    // State local to the owner.
     pub activity: Activity,
-    /// A better node has come up: the group goes back when it may.
+    /// Whether a node has come up that the group may fail back to once its policy allows.
     pub failback_due: bool,
-    /// It failed over too often: everything is offline until the next retry.
+    /// Whether the group has failed over too often and stays offline until the next retry.
     pub given_up: bool,
 }
 

@@ -1,21 +1,22 @@
-//! The failover manager: resources and groups of the cluster, as one node deals with them.
+//! The failover manager: one node's handling of the cluster's resources and groups.
 //!
-//! **Who owns a group** is a table that only global updates change: `GroupOwner` carries how often the group
-//! had changed its owner when it was proposed, and counts only if that is still so. So of two claims, or of a
-//! claim and a move, the first in the order of updates wins on every member, and tables are equal where the
-//! same updates were applied. An owner takes everything offline before it proposes to give a group away; a
-//! group whose owner has left the membership is claimed by the member that a pure function of the table
-//! names ([`owners`]). A node that died and came back owns nothing: `NodeUp` makes its groups vacant, on
-//! every member at the same place in the order, so a claim that was on its way meanwhile does no harm.
+//! **Group ownership** is a table that only global updates change. A `GroupOwner` update carries
+//! the group's generation (its number of owner changes) at proposal time, and takes effect only if
+//! that is still current. Of two competing claims, or a claim and a move, the first in update order
+//! therefore wins on every member, and members that applied the same updates have equal tables. An
+//! owner takes all of a group's resources offline before it proposes a handover. A group whose
+//! owner has left is claimed by the member that a pure function of the table selects ([`owners`]).
+//! A node that died and rejoined owns nothing: `NodeUp` makes its groups vacant at the same point
+//! in the update order on every member, so a claim that was in flight is harmless.
 //!
-//! **What runs** is the owner's business. [`running`] compares what should be online (the wish in the
-//! database, dependencies, failures) with what is, and starts or stops what is ready for it. Nobody else
-//! decides by the state of a resource, so states are not told to other nodes: updates about them would
-//! cost a round through all members each, for nothing. Wishes are in the database (PersistentState),
-//! for the next owner.
+//! **Resource state** is local to the owner. [`running`] compares what should be online (given the
+//! persistent state in the database, dependencies and failures) with what is, and starts or stops
+//! the resources that are ready. No other node acts on a resource's state, so states are not
+//! replicated; each such update would cost a round through all members. The desired state
+//! (PersistentState) is stored in the database for the next owner.
 //!
-//! An idle cluster costs nothing here: polls that would find what the last one found are not made
-//! ([`ResourceEvent::Health`]), and deadlines stand in one ordered table ([`timers`]).
+//! An idle cluster costs nothing here: polls that would repeat the previous result are skipped
+//! ([`ResourceEvent::Health`]), and all deadlines are kept in one ordered table ([`timers`]).
 
 mod controls;
 mod failing;
@@ -41,32 +42,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use timers::{Timer, Timers};
 use winstorm_base::SimTime;
 
-/// What one node knows of groups and resources, and does with those it owns.
+/// A node's view of all groups and resources, and the state of those it owns.
 #[derive(Debug, Default)]
 pub(super) struct Failover {
     /// The members as of the updates and regroups seen so far.
     members: NodeSet,
-    /// Members that take no groups (PauseClusterNode).
+    /// The members that are paused and take no groups (PauseClusterNode).
     paused: NodeSet,
-    /// Members that have said that they stop.
+    /// The members that have announced that they are stopping.
     stopping: NodeSet,
     quorum_owner: Option<NodeId>,
     groups: BTreeMap<GroupId, Group>,
     resources: BTreeMap<ResourceId, Resource>,
     timers: Timers,
-    /// Groups to look at before the present call ends.
+    /// The groups to reconcile before the current call returns.
     dirty: BTreeSet<GroupId>,
-    /// What this node has proposed, by its number.
+    /// This node's outstanding proposals, by proposal number.
     proposals: BTreeMap<u32, ProposedFor>,
     last_proposal: u32,
-    /// Requests sent to another node, by their number.
+    /// The node that each forwarded request was sent to, by request ID.
     forwarded: BTreeMap<u32, NodeId>,
-    /// Every node of the cluster, up or not.
+    /// All nodes of the cluster, whether up or not.
     nodes: NodeSet,
     stop: Option<Stop>,
 }
 
-/// What an answered proposal means.
+/// The purpose of a proposal, which determines how its result is handled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ProposedFor {
     Claim(GroupId),
@@ -74,25 +75,27 @@ enum ProposedFor {
     Answer(Requester),
 }
 
-/// Who asked for something.
+/// The origin of a control request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Requester {
     Local { request: u32 },
     Remote { node: NodeId, request: u32 },
 }
 
-/// An orderly stop that is going on.
+/// The state of a graceful stop in progress.
 #[derive(Debug)]
 struct Stop {
     shutting_down: bool,
-    /// `AllOffline` was told.
+    /// Whether the `AllOffline` notice has been sent.
     done: bool,
 }
 
 impl Failover {
-    /// Reads groups, resources and their properties from the database, at the start and after each change
-    /// of it. New resources appear offline, deleted ones vanish, changed properties count from their next
-    /// use.
+    /// Loads groups, resources and their properties from the database. Called at startup and after
+    /// each database change.
+    ///
+    /// New resources start offline, deleted ones are dropped, and changed properties apply from
+    /// their next use.
     pub fn load(&mut self, database: &Database, step: &mut Turn<'_>) {
         let quorum = database.quorum_resource();
         let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
@@ -101,7 +104,7 @@ impl Failover {
             let resource =
                 self.resources.entry(id).or_insert_with(|| Resource::new(config.clone()));
             if resource.config.group != config.group && resource.phase != ResourcePhase::Idle {
-                // Moved to another group while it ran: it starts anew there.
+                // The resource moved to another group while it was running, so it restarts there.
                 self.drop_resource(id, step);
                 self.resources.insert(id, Resource::new(config.clone()));
             }
@@ -141,8 +144,10 @@ impl Failover {
         }
     }
 
-    /// Dependencies in both directions, and an order in which each resource follows all it depends on. What
-    /// is part of a cycle, or depends on what is not there, is left out of the order: it never starts.
+    /// Computes the dependencies in both directions and sorts each group's resources topologically.
+    ///
+    /// A resource that is part of a cycle or depends on a missing resource is left out of the order
+    /// and never starts.
     fn tie(&mut self, quorum: Option<ResourceId>) {
         let group_of = |id: ResourceId, resources: &BTreeMap<ResourceId, Resource>| {
             resources.get(&id).map(|resource| resource.config.group)
@@ -151,7 +156,8 @@ impl Failover {
         for (&id, resource) in &self.resources {
             let mut list = resource.config.depends_on.clone();
             let group = resource.config.group;
-            // The quorum starts first and stops last in its group: the others' checkpoints are kept on it.
+            // The quorum resource starts first and stops last in its group, because it stores the
+            // checkpoints of the others.
             match quorum {
                 Some(quorum) if quorum == id => list.clear(),
                 Some(quorum) if group_of(quorum, &self.resources) == Some(group) => {
@@ -191,7 +197,8 @@ impl Failover {
         }
     }
 
-    /// This node has formed the cluster: it owns every group and brings those online that it can.
+    /// Takes ownership of every group after this node has formed the cluster, and starts the
+    /// resources that it can.
     pub fn formed(&mut self, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
@@ -207,35 +214,36 @@ impl Failover {
         self.settle(step);
     }
 
-    /// What the database says of a resource.
+    /// Returns a resource's configuration as loaded from the database.
     pub fn resource_config(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.resources.get(&resource).map(|resource| &resource.config)
     }
 
-    /// The resources of a group.
+    /// Returns the resources of a group.
     pub fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
         let inside = self.resources.iter().filter(move |(_, r)| r.config.group == group);
         inside.map(|(&id, _)| id)
     }
 
-    /// The state of a resource as this node knows it: of one that another node's group holds, offline; `None`
-    /// if there is no such resource.
+    /// Returns the state of a resource on this node, or `None` if it does not exist. A resource in
+    /// another node's group is offline here.
     pub fn state(&self, resource: ResourceId) -> Option<ResourceState> {
         self.resources.get(&resource).map(Resource::state)
     }
 
-    /// The node that owns a resource's group, as this node knows it.
+    /// Returns the node that owns a resource's group as far as this node knows, or `None` if the
+    /// group is vacant or the resource is unknown.
     pub fn owner_of_resource(&self, resource: ResourceId) -> Option<NodeId> {
         let group = self.groups.get(&self.resources.get(&resource)?.config.group)?;
         group.owner.filter(|_| !self.is_vacant(group))
     }
 
-    /// Whether a node takes no groups for now.
+    /// Returns `true` if the node is paused and takes no groups.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.paused.contains(node)
     }
 
-    /// Owners, for a node that joins.
+    /// Serializes the ownership table for a joining node.
     pub fn snapshot(&self) -> Vec<u8> {
         let row = |(&id, group): (&GroupId, &Group)| {
             let Group { owner, generation, vacant, .. } = *group;
@@ -246,10 +254,11 @@ impl Failover {
             .to_bytes()
     }
 
-    /// What the sponsor told before the update `NodeUp` of this node, which is applied here with this.
+    /// Loads the sponsor's snapshot, which precedes this node's `NodeUp` update, and then applies
+    /// that update.
     pub fn joined(&mut self, snapshot: &[u8], step: &mut Turn<'_>) {
-        // A sponsor's bytes that make no sense leave every group without an owner; the table is then set
-        // right by the next change of each.
+        // If the snapshot cannot be decoded, every group is left without an owner until its next
+        // owner change corrects the table.
         if let Ok(table) = OwnerTable::decode(snapshot) {
             (self.members, self.paused, self.stopping) =
                 (table.members, table.paused, table.stopping);
@@ -265,7 +274,8 @@ impl Failover {
         self.node_up(step.me, step);
     }
 
-    /// Nodes have left: their groups need owners. `quorum_owner` takes the Cluster Group.
+    /// Handles a membership change by finding owners for the groups of the nodes that left.
+    /// `quorum_owner` takes the Cluster Group.
     pub fn members_changed(
         &mut self,
         members: NodeSet,
@@ -292,9 +302,11 @@ impl Failover {
         self.settle(step);
     }
 
-    /// The update `NodeUp` was applied, and not refused: the node is a member. Called on every member, at the
-    /// same place among the updates (the node itself calls `joined`): groups it owned before it died are
-    /// nobody's from here on, groups that prefer it may fail back.
+    /// Handles an accepted `NodeUp` update, which makes `node` a member.
+    ///
+    /// Every member calls this at the same point in the update order; the joining node does so
+    /// through `joined`. Groups that the node owned before it died become vacant, and groups that
+    /// prefer it may fail back.
     pub fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
         self.members.insert(node);
         self.paused.remove(node);
@@ -311,7 +323,7 @@ impl Failover {
         self.settle(step);
     }
 
-    /// A global update that concerns groups, resources or paused nodes.
+    /// Applies a global update that concerns group ownership or paused nodes.
     pub fn apply(&mut self, update: &Update, step: &mut Turn<'_>) {
         match *update {
             Update::GroupOwner { group, node, generation, reason } => {
@@ -328,7 +340,8 @@ impl Failover {
         self.settle(step);
     }
 
-    /// An update this node proposed for the failover manager is applied everywhere, or never will be.
+    /// Handles the result of a proposal by the failover manager: it has been applied on all
+    /// members, or never will be.
     pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
         match self.proposals.remove(&number) {
             Some(ProposedFor::Answer(origin)) => self.answer(origin, result, step),
@@ -339,7 +352,7 @@ impl Failover {
         self.settle(step);
     }
 
-    /// A resource DLL tells something.
+    /// Handles an event from a resource DLL.
     pub fn resource(&mut self, id: ResourceId, event: ResourceEvent, step: &mut Turn<'_>) {
         let Some(phase) = self.resources.get(&id).map(|resource| resource.phase) else { return };
         match event {
@@ -364,26 +377,28 @@ impl Failover {
         self.settle(step);
     }
 
-    /// An administrator asks for something about groups and resources. Requests that another node has to
-    /// carry out are sent there. Answered by `ClusterOutput::Answer` at once, or when it is accepted there.
+    /// Handles an administrator's request about groups and resources, forwarding it to the owner if
+    /// necessary.
+    ///
+    /// `ClusterOutput::Answer` is emitted immediately, or once the owner has accepted the request.
     pub fn control(&mut self, request: u32, control: &Control, step: &mut Turn<'_>) {
         self.carry_out(Requester::Local { request }, control, step);
         self.settle(step);
     }
 
-    /// The keys of a resource are restored: it may start.
+    /// Handles the completed restore of a resource's keys, after which the resource may start.
     pub fn restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.keys_restored(id, step);
         self.settle(step);
     }
 
-    /// The keys of a resource are saved.
+    /// Handles the completed save of a resource's keys.
     pub fn saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.keys_saved(id, step);
         self.settle(step);
     }
 
-    /// A disk is mounted here, or could not be.
+    /// Handles the result of an attempt to mount a disk on this node.
     pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut Turn<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Starting) else { return };
         match ok {
@@ -395,7 +410,7 @@ impl Failover {
         self.settle(step);
     }
 
-    /// A disk was given back.
+    /// Handles the completed release of a disk.
     pub fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let closed = self.stop.as_ref().is_some_and(|stop| stop.done);
         let phase = if closed { ResourcePhase::Online } else { ResourcePhase::Giving };
@@ -404,7 +419,7 @@ impl Failover {
         self.settle(step);
     }
 
-    /// A disk was lost.
+    /// Fails the resource of a disk whose reservation was lost.
     pub fn disk_lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Online) else { return };
         self.failed(id, step);
@@ -417,7 +432,7 @@ impl Failover {
         found.map(|(&id, _)| id)
     }
 
-    /// A message of another node's failover manager.
+    /// Handles a message from another node's failover manager.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         match FailoverMessage::decode(body) {
             Ok(FailoverMessage::Request { request, what }) => {
@@ -431,13 +446,13 @@ impl Failover {
                 }
             }
             Ok(FailoverMessage::Stopping) => self.stopping.insert(from),
-            // Members run the same version; what cannot be read was made by nobody.
+            // All members run the same version, so an undecodable message did not come from one.
             Err(_) => {}
         }
         self.settle(step);
     }
 
-    /// Acts on what is due.
+    /// Handles all expired timers.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         while let Some(timer) = self.timers.pop_due(step.now.time) {
             match timer {
@@ -456,12 +471,12 @@ impl Failover {
         }
     }
 
-    /// When it next wants to act.
+    /// Returns the earliest timer deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.timers.next()
     }
 
-    /// Looks at every group that something happened to, until nothing more follows.
+    /// Reconciles the dirty groups until none is left.
     fn settle(&mut self, step: &mut Turn<'_>) {
         loop {
             while let Some(id) = self.dirty.pop_first() {
@@ -474,22 +489,22 @@ impl Failover {
         }
     }
 
-    /// A group that is known to be there.
+    /// Returns a group that must exist.
     fn group_mut(&mut self, id: GroupId) -> &mut Group {
         self.groups.get_mut(&id).expect("only groups of the table are dealt with")
     }
 
-    /// A resource that is known to be there.
+    /// Returns a resource that must exist.
     fn resource_mut(&mut self, id: ResourceId) -> &mut Resource {
         self.resources.get_mut(&id).expect("only resources of the table are dealt with")
     }
 
-    /// Whether this node owns a group, as of the last update applied here.
+    /// Returns `true` if this node owns the group, as of the last update applied here.
     fn is_mine(&self, group: &Group, me: NodeId) -> bool {
         group.owner == Some(me) && !group.vacant
     }
 
-    /// Marks the resource's group to be looked at.
+    /// Marks the resource's group for reconciliation.
     fn touch(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get(&id)
             && self.groups.contains_key(&resource.config.group)
@@ -498,7 +513,7 @@ impl Failover {
         }
     }
 
-    /// Tells those who watch, if the resource's state is another than they know.
+    /// Emits the resource's state if it differs from the state last reported.
     fn tell(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         let state = resource.state();
@@ -509,7 +524,7 @@ impl Failover {
     }
 }
 
-/// The entry of the event log for a failure.
+/// Returns the event log entry for a failure cause.
 fn entry(resource: ResourceId, cause: FailureCause) -> ClusterEvent {
     match cause {
         FailureCause::NetbiosInterface => ClusterEvent::NetbiosInterfaceFailed { resource },

@@ -1,5 +1,5 @@
-//! Groups on their way from one node to another: given away by their owner (move, failover, failback, orderly
-//! stop), or claimed after their owner has gone.
+//! Moving groups between nodes. A group is either handed over by its owner (move, failover,
+//! failback or graceful stop) or claimed after its owner has left.
 
 use super::group::{Activity, Group};
 use super::owners::failback_wait;
@@ -10,16 +10,18 @@ use crate::step::{Asker, Notice, Turn};
 use crate::{Failback, GroupId, NodeId, OwnerChange, ResourceId, Sighting, Update};
 use winstorm_base::SimDuration;
 
-/// So long the second heir waits for the first, the third for the second: a node that is named by the table
-/// but cannot act must not keep a group from everybody. Ours.
+/// The additional wait of each successive candidate before it claims a vacant group, so that a
+/// first choice that cannot act does not block the others. Chosen for this model.
 const CLAIM_PATIENCE: SimDuration = SimDuration::from_secs(5);
-/// From an update that failed to the next try. Ours.
+/// The delay before a failed proposal is retried. Chosen for this model.
 const PROPOSE_AGAIN: SimDuration = SimDuration::from_secs(1);
-/// Failovers kept of a group; a threshold above it counts as none. Thresholds in use are ten and less.
+/// The maximum number of failover times kept per group. A higher threshold acts as no limit; real
+/// thresholds are ten or less.
 const FAILOVERS_MAX: usize = 1000;
 
 impl Failover {
-    /// Proposes an update; `proposal` says what its answer means.
+    /// Proposes an update and returns its proposal number. `proposal` determines how the result is
+    /// handled.
     pub(super) fn propose(
         &mut self,
         update: Update,
@@ -31,15 +33,15 @@ impl Failover {
         number
     }
 
-    /// The number under which the result of a proposal will come back.
+    /// Records an outstanding proposal and returns the number that its result will carry.
     pub(super) fn expect_answer(&mut self, proposal: ProposedFor) -> u32 {
         self.last_proposal = self.last_proposal.wrapping_add(1);
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
     }
 
-    /// The update that changes a group's owner is applied. It counts only if the group has changed its
-    /// owner as often as when it was proposed.
+    /// Applies an ownership update. The update is ignored if the group's generation has changed
+    /// since it was proposed.
     pub(super) fn owner_changed(
         &mut self,
         id: GroupId,
@@ -75,7 +77,7 @@ impl Failover {
         self.settle_vacancies(step);
     }
 
-    /// The group is another node's.
+    /// Cleans up after a group has passed to another node.
     fn lost(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = self.group_mut(id);
         let given = matches!(group.activity, Activity::Handing { .. });
@@ -92,10 +94,11 @@ impl Failover {
         }
     }
 
-    /// The group is this node's.
+    /// Takes over a group that has passed to this node.
     fn taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_some_and(|stop| stop.done) {
-            // Too late: whoever stays claims it when this node has left.
+            // This node has already finished stopping. A remaining node claims the group once it
+            // has left.
             self.group_mut(id).activity = Activity::Closing;
             return;
         }
@@ -103,13 +106,13 @@ impl Failover {
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
         group.given_up = false;
-        // The one that died may have been waiting for the window to open.
+        // The previous owner may have died while waiting for the failback window.
         group.failback_due = reason == OwnerChange::Claimed
             && matches!(group.config.failback, Failback::Window { .. });
         self.dirty.insert(id);
     }
 
-    /// Begins to give a group away.
+    /// Starts to hand a group over to the node `to`.
     pub(super) fn leave(&mut self, id: GroupId, to: NodeId, reason: OwnerChange) {
         let group = self.group_mut(id);
         group.activity = Activity::Leaving { to, reason };
@@ -118,14 +121,15 @@ impl Failover {
         self.dirty.insert(id);
     }
 
-    /// Goes on with what is done with a group this node owns.
+    /// Advances the current activity of a group that this node owns.
     pub(super) fn go_on(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
         let idle = self.is_idle(group);
         match group.activity {
             Activity::Steady if self.stop.is_some() => self.evacuate(id, step),
             Activity::Steady if idle && !self.can_host(group, step.me) => {
-                // It is here because nobody could have it (KB 313882); now somebody may.
+                // The group is here only because no node could host it (KB 313882). Check whether
+                // one can now.
                 if let Some(to) = self.next_owner(group, step.me, step.config) {
                     self.leave(id, to, OwnerChange::Moved);
                 }
@@ -147,20 +151,21 @@ impl Failover {
         }
     }
 
-    /// A group that was leaving has nowhere to go.
+    /// Cancels the move of a group that has no destination left.
     fn stay(&mut self, id: GroupId) {
         self.group_mut(id).activity = Activity::Steady;
         self.dirty.insert(id);
     }
 
-    /// Whether nothing of a group runs here.
+    /// Returns `true` if none of the group's resources is running on this node.
     pub(super) fn is_idle(&self, group: &Group) -> bool {
         let idle =
             |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == ResourcePhase::Idle);
         group.resources.iter().all(|id| idle(id) || self.stays(*id))
     }
 
-    /// Everything is offline: proposes the new owner. From here on this node does not count as the owner.
+    /// Proposes the new owner once all resources are offline. From here on, this node is no longer
+    /// reported as the owner.
     fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, step: &mut Turn<'_>) {
         step.observe(Sighting::GroupGiven(id));
         let generation = self.groups[&id].generation;
@@ -169,7 +174,8 @@ impl Failover {
         self.group_mut(id).activity = Activity::Handing { number };
     }
 
-    /// The update that gives a group away is answered. If it was applied the group is gone already.
+    /// Handles the result of a handover proposal. If the update was applied, the group has already
+    /// left; otherwise this node keeps it.
     pub(super) fn handover_answered(&mut self, id: GroupId, number: u32, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         if group.activity != (Activity::Handing { number }) {
@@ -183,7 +189,8 @@ impl Failover {
         self.dirty.insert(id);
     }
 
-    /// Looks for groups whose owner is gone, and claims those that are this node's to claim.
+    /// Claims the vacant groups for which this node is the first candidate, and schedules later
+    /// claims for the others.
     pub(super) fn settle_vacancies(&mut self, step: &mut Turn<'_>) {
         if !self.members.contains(step.me) {
             return;
@@ -204,12 +211,12 @@ impl Failover {
         }
     }
 
-    /// Whether nobody who is a member owns a group.
+    /// Returns `true` if no current member owns the group.
     pub(super) fn is_vacant(&self, group: &Group) -> bool {
         group.vacant || !group.owner.is_some_and(|owner| self.members.contains(owner))
     }
 
-    /// Claims a group for this node, if it is still nobody's and this node is among those who may have it.
+    /// Claims a group if it is still vacant and this node is a candidate for it.
     pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
@@ -225,16 +232,17 @@ impl Failover {
         self.propose(update, ProposedFor::Claim(id), step);
     }
 
-    /// A claim is answered.
+    /// Handles the result of a claim, scheduling another if the group is still vacant.
     pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
-        // Either it failed, or another came before it whose winner has died since.
+        // Either the claim failed, or an earlier claim won and its node has since died.
         if self.is_vacant(group) {
             self.timers.set(Timer::Claim(id), step.now.time + PROPOSE_AGAIN);
         }
     }
 
-    /// Goes back to a better node, if the policy and the hour allow it and nothing is on its way.
+    /// Fails a group back to a more preferred node, if the policy and the time of day allow it and
+    /// no resource is pending.
     fn fail_back(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
         let target = self.failback_target(group, step.me);

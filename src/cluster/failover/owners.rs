@@ -1,11 +1,13 @@
-//! Who owns a group next: pure functions of what every member knows (KB 299631, KB 313882).
+//! Selection of a group's next owner, as pure functions of the state that every member shares (KB
+//! 299631, KB 313882).
 
 use super::Failover;
 use super::group::Group;
 use crate::{ClusterConfig, Failback, GroupId, NodeId, NodeSet};
 use winstorm_base::{SimDuration, WallTime, hash_path};
 
-/// The nodes in the order in which a group prefers them: preferred owners, then the others by number.
+/// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes
+/// by ID.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
     let mut list: Vec<NodeId> = Vec::new();
     for &node in group.config.preferred_owners.iter() {
@@ -18,7 +20,7 @@ pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
     list
 }
 
-/// The list from the node after `from` on, once around.
+/// Returns `list` rotated to start at the node after `from`.
 pub(super) fn after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId> {
     let place = from.and_then(|from| list.iter().position(|&node| node == from));
     let Some(place) = place else { return list.to_vec() };
@@ -26,24 +28,25 @@ pub(super) fn after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId> {
 }
 
 impl Failover {
-    /// Whether a node can run every resource of a group: one that cannot run one of them cannot have the
-    /// group (Q224967).
+    /// Returns `true` if the node can run every resource of the group, which is required to own it
+    /// (Q224967).
     pub(super) fn can_host(&self, group: &Group, node: NodeId) -> bool {
         let mut resources = group.resources.iter().filter_map(|id| self.resources.get(id));
         resources.all(|resource| resource.can_run_on(node))
     }
 
-    /// Whether a group can be given to a node.
+    /// Returns `true` if the group can be given to the node now.
     pub(super) fn can_take(&self, group: &Group, node: NodeId) -> bool {
         self.takers().contains(node) && self.can_host(group, node)
     }
 
-    /// Members that take groups at all.
+    /// Returns the members that accept groups: those that are neither paused nor stopping.
     fn takers(&self) -> NodeSet {
         self.members.without(self.paused).without(self.stopping)
     }
 
-    /// Where a group goes from `from` because of a failed resource or an orderly stop.
+    /// Returns the node that a group moves to from `from` after a resource failure or at a graceful
+    /// stop.
     pub(super) fn next_owner(
         &self,
         group: &Group,
@@ -59,7 +62,8 @@ impl Failover {
         order.into_iter().find(|&node| node != from && self.can_take(group, node))
     }
 
-    /// Where an administrator's "best possible" moves a group: from the top of the list.
+    /// Returns the destination of an administrator's "best possible" move: the first suitable node
+    /// in the preference list.
     pub(super) fn best_owner(
         &self,
         group: &Group,
@@ -70,7 +74,7 @@ impl Failover {
         list.find(|&node| node != from && self.can_take(group, node))
     }
 
-    /// Who takes a group whose owner is gone, the first choice first.
+    /// Returns the candidates for a group whose owner has left, first choice first.
     pub(super) fn heirs(&self, id: GroupId, group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
         let order = after(&node_list(group, config), group.owner);
         let choose = |fits: &dyn Fn(NodeId) -> bool| -> Vec<NodeId> {
@@ -84,8 +88,8 @@ impl Failover {
             let at = hash_path(&path) % heirs.len() as u64;
             heirs.rotate_left(at as usize);
         }
-        // Nobody can have it in order: somebody has to know it. A node that could run it is better, even
-        // paused.
+        // Even if no node can take the group normally, one must own it. Prefer a node that could
+        // run it, even a paused one.
         if heirs.is_empty() {
             heirs = choose(&|node| staying.contains(node) && self.can_host(group, node));
         }
@@ -104,8 +108,8 @@ impl Failover {
         heirs
     }
 
-    /// The node to which a group should go back: the first preferred owner that can have it, if it stands
-    /// before the present one.
+    /// Returns the node that a group should fail back to: the first preferred owner that can take
+    /// it, if that precedes the current owner.
     pub(super) fn failback_target(&self, group: &Group, from: NodeId) -> Option<NodeId> {
         let mut preferred = group.config.preferred_owners.iter().copied();
         preferred
@@ -114,8 +118,8 @@ impl Failover {
     }
 }
 
-/// How long until a failback is allowed; zero for now, none for never. Hours are those of the cluster's
-/// local time.
+/// Returns the time until failback is allowed: zero if it is allowed now, or `None` if it never is.
+/// Hours are in the cluster's local time.
 pub(super) fn failback_wait(failback: Failback, wall: WallTime) -> Option<SimDuration> {
     const HOUR: u64 = 3600;
     match failback {

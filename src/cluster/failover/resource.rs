@@ -1,68 +1,67 @@
-//! One resource as its group's owner sees it.
+//! The state of a resource on the node that owns its group.
 
 use crate::{DiskId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState};
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
 
-/// Where a resource stands on this node.
+/// The lifecycle phase of a resource on this node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum ResourcePhase {
-    /// Nothing of it runs here.
+    /// The resource is not running here.
     #[default]
     Idle,
-    /// Its registry keys are being restored.
+    /// The resource's registry keys are being restored.
     Restoring,
-    /// Online was called, or its disk is being taken.
+    /// Online has been called, or the resource's disk is being reserved and mounted.
     Starting,
-    /// It runs.
+    /// The resource is running.
     Online,
-    /// Offline was called.
+    /// Offline has been called.
     Stopping,
-    /// Its registry keys are being saved.
+    /// The resource's registry keys are being saved.
     Saving,
-    /// Its disk is being given back.
+    /// The resource's disk is being released.
     Giving,
 }
 
-/// Why a resource that should be online is not started.
+/// The reason that a resource that should be online is not started.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Hold {
-    /// Nothing holds it.
+    /// The resource may start.
     #[default]
     Free,
-    /// The pause before its restart.
+    /// The resource is waiting for its restart delay.
     Delay,
-    /// It failed too often, or is not restarted at all.
+    /// The resource has failed too often, or its policy forbids restarts.
     GivenUp,
 }
 
-/// A resource.
 #[derive(Debug)]
 pub(super) struct Resource {
     pub config: ResourceConfig,
-    /// Its key in the database, below `Resources`.
+    /// The name of the resource's key below `Resources` in the database.
     pub guid: String,
-    /// The wish kept in the database; `None` if it goes with its group.
+    /// Whether the database sets the resource online or offline, or `None` if it follows its group.
     pub wished: Option<bool>,
-    /// Whether it is the quorum: its keys are not checkpointed, it starts first and stops last.
+    /// Whether this is the quorum resource, which has no checkpoints, starts first and stops last.
     pub is_quorum: bool,
-    /// What must be online before it, in its group.
+    /// The resources in the group that must be online before this one.
     pub needs: Vec<ResourceId>,
-    /// What needs it.
+    /// The resources that depend on this one.
     pub needed_by: Vec<ResourceId>,
     pub phase: ResourcePhase,
-    /// It failed, and was not started since.
+    /// Whether the resource has failed and has not been started since.
     pub failed: bool,
-    /// It was started, and is to stop as soon as the step it is in ends.
+    /// Whether the resource must stop as soon as its current startup step completes.
     pub abort: bool,
     pub hold: Hold,
-    /// The state those who watch were told last.
+    /// The state that was last reported.
     pub told: ResourceState,
-    /// When it was restarted, within its period.
+    /// The times of the restarts within the restart period.
     pub restarts: VecDeque<SimTime>,
-    /// What the next LooksAlive and IsAlive will find.
+    /// The results that the next LooksAlive and IsAlive polls will return.
     pub health: (bool, bool),
-    /// Since when it is online: its polls are counted from here.
+    /// The time at which the resource went online. Poll times are counted from it.
     pub online_at: SimTime,
 }
 
@@ -86,7 +85,7 @@ impl Resource {
         }
     }
 
-    /// The state that is shown.
+    /// Returns the externally visible state.
     pub fn state(&self) -> ResourceState {
         match self.phase {
             ResourcePhase::Restoring | ResourcePhase::Starting => ResourceState::OnlinePending,
@@ -99,12 +98,12 @@ impl Resource {
         }
     }
 
-    /// Whether it is on its way somewhere.
+    /// Returns `true` if the resource is going online or offline.
     pub fn is_pending(&self) -> bool {
         !matches!(self.phase, ResourcePhase::Idle | ResourcePhase::Online)
     }
 
-    /// The disk, if it is one.
+    /// Returns the disk if this is a physical disk resource.
     pub fn disk(&self) -> Option<DiskId> {
         match self.config.kind {
             ResourceKind::PhysicalDisk { disk, .. } => Some(disk),
@@ -112,7 +111,7 @@ impl Resource {
         }
     }
 
-    /// Whether a node can run it.
+    /// Returns `true` if the node is a possible owner of the resource.
     pub fn can_run_on(&self, node: NodeId) -> bool {
         let owners = &self.config.possible_owners;
         owners.is_empty() || owners.contains(&node)

@@ -1,6 +1,8 @@
-//! What runs on this node: what should be online is compared with what is, and what is ready for its next
-//! step takes it. Dependencies go online first, dependents offline first, all else at the same time (SDK:
-//! resource dependencies; Q171791). Keys are restored before Online and saved after Offline (Q174070).
+//! Starts and stops the resources on this node by reconciling their desired and actual states.
+//!
+//! Dependencies go online first, dependents go offline first, and independent resources proceed
+//! concurrently (SDK: resource dependencies; Q171791). Keys are restored before Online and saved
+//! after Offline (Q174070).
 
 use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
@@ -11,8 +13,8 @@ use crate::{ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, Resource
 use std::collections::BTreeSet;
 
 impl Failover {
-    /// Looks at a group this node owns: stops and starts what is ready for it, then goes on with what is
-    /// done with the group as a whole.
+    /// Reconciles a group that this node owns: stops and starts the resources that are ready, then
+    /// advances the group's activity.
     pub(super) fn look_at(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_mine(group, step.me)) else {
             return;
@@ -46,7 +48,8 @@ impl Failover {
         self.go_on(id, step);
     }
 
-    /// The resources of a group that should be online, and whose dependencies all are and should be.
+    /// Returns the resources of a group that should be online and whose dependencies all are, and
+    /// should be, online.
     fn sound(&self, group: &Group) -> BTreeSet<ResourceId> {
         let mut sound = BTreeSet::new();
         if group.activity != Activity::Steady || group.given_up {
@@ -65,8 +68,8 @@ impl Failover {
         sound
     }
 
-    /// The quorum of a node that stops, and gives its group to nobody, is given up by the node itself, after
-    /// the last checkpoint.
+    /// Returns `true` for the quorum resource of a stopping node that cannot hand its group over.
+    /// The node releases that resource itself, after the last checkpoint.
     pub(super) fn stays(&self, id: ResourceId) -> bool {
         let resource = &self.resources[&id];
         let group = self.groups.get(&resource.config.group);
@@ -79,12 +82,12 @@ impl Failover {
         self.resources[&id].needed_by.iter().all(idle)
     }
 
-    /// Resources that do or hold something on this node.
+    /// Returns the number of resources that are not idle on this node.
     fn monitored(&self) -> usize {
         self.resources.values().filter(|resource| resource.phase != ResourcePhase::Idle).count()
     }
 
-    /// Begins to bring a resource online.
+    /// Starts to bring a resource online.
     fn start(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let full = self.monitored() >= step.config.profile.resources_max as usize;
         let restore_first = !step.config.profile.planted.restore_after_online;
@@ -93,7 +96,7 @@ impl Failover {
         resource.abort = false;
         resource.health = (true, true);
         if full && step.config.profile.resources_max_enforced {
-            // Error 5076: the monitors have no room.
+            // Error 5076: the resource monitors are at capacity.
             resource.failed = true;
             self.give_up(id, GaveUp::NoRoom, step);
             self.tell(id, step);
@@ -107,18 +110,18 @@ impl Failover {
             self.call_online(id, step);
         }
         if full {
-            // Where nothing refuses, resources beyond the limit flap (Q277550).
+            // In versions that do not enforce the limit, resources beyond it flap (Q277550).
             self.failed(id, step);
         }
     }
 
-    /// The keys of a resource are restored.
+    /// Continues the startup of a resource whose keys have been restored.
     pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let Some(resource) = self.resources.get(&id) else { return };
         match resource.phase {
             ResourcePhase::Restoring if resource.abort => self.idle(id, step),
             ResourcePhase::Restoring => self.call_online(id, step),
-            // The planted mistake: they were restored after the start.
+            // Injected bug: the keys were restored after the resource started.
             ResourcePhase::Online if step.config.profile.planted.restore_after_online => {
                 step.notice(Notice::WatchKeys { resource: id });
             }
@@ -145,8 +148,8 @@ impl Failover {
         }
     }
 
-    /// A resource that goes online or offline has told that it is still busy: PendingTimeout is the longest
-    /// silence, not the longest time.
+    /// Restarts the pending timer after a progress report. PendingTimeout limits the time between
+    /// reports, not the total time.
     pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = &self.resources[&id];
         if matches!(resource.phase, ResourcePhase::Starting | ResourcePhase::Stopping)
@@ -162,7 +165,7 @@ impl Failover {
         self.timers.set(Timer::Pending(id), step.now.time + timeout);
     }
 
-    /// A resource is online.
+    /// Records that a resource is online, and starts to watch its keys and poll it.
     pub(super) fn went_online(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear(Timer::Pending(id));
         let resource = self.resource_mut(id);
@@ -179,7 +182,7 @@ impl Failover {
         self.touch(id);
     }
 
-    /// Begins to take a resource offline; nothing that depends on it runs any more.
+    /// Starts to take a resource offline. Its dependents must already be idle.
     fn stop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear(Timer::Poll(id));
         let kill = step.config.profile.service_kill;
@@ -187,10 +190,10 @@ impl Failover {
         let resource = self.resource_mut(id);
         let is_disk = resource.disk().is_some();
         match resource.phase {
-            // What was asked for has to be answered first.
+            // The outstanding operation must complete first.
             ResourcePhase::Restoring => resource.abort = true,
             ResourcePhase::Starting if is_disk => resource.abort = true,
-            // An Online that has not ended cannot be taken back in order.
+            // An unfinished Online call cannot be cancelled gracefully.
             ResourcePhase::Starting => self.terminate(id, step),
             ResourcePhase::Online if is_disk => self.save_keys(id, true, step),
             ResourcePhase::Online => {
@@ -209,12 +212,12 @@ impl Failover {
         }
     }
 
-    /// A resource has stopped in order.
+    /// Saves the keys of a resource that has stopped gracefully.
     pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.save_keys(id, true, step);
     }
 
-    /// A generic service that does not stop in time is killed: it has stopped, so to speak.
+    /// Kills a generic service that did not stop in time, and treats it as stopped.
     pub(super) fn kill(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources.get(&id).is_some_and(|resource| resource.phase == ResourcePhase::Stopping)
         {
@@ -223,7 +226,7 @@ impl Failover {
         }
     }
 
-    /// Stops a resource at once.
+    /// Stops a resource immediately.
     pub(super) fn terminate(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         if self.resources[&id].disk().is_none() {
             step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
@@ -245,7 +248,7 @@ impl Failover {
         self.tell(id, step);
     }
 
-    /// The keys of a resource are saved.
+    /// Continues the shutdown of a resource whose keys have been saved.
     pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         match self.resources.get(&id) {
             Some(resource) if resource.phase != ResourcePhase::Saving => {}
@@ -255,7 +258,7 @@ impl Failover {
         }
     }
 
-    /// Gives the disk of a resource back.
+    /// Releases the disk of a resource.
     pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let known = step.config.disks.len();
         let resource = self.resource_mut(id);
@@ -269,7 +272,7 @@ impl Failover {
         }
     }
 
-    /// Nothing of a resource runs here any more.
+    /// Records that a resource has fully stopped on this node.
     pub(super) fn idle(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Idle;
@@ -278,7 +281,7 @@ impl Failover {
         self.touch(id);
     }
 
-    /// Ends everything of a resource without waiting for anything.
+    /// Stops a resource and resets its state without waiting for any reply.
     pub(super) fn cut_off(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.timers.clear_resource(id);
         let known = step.config.disks.len();
@@ -304,7 +307,7 @@ impl Failover {
         self.tell(id, step);
     }
 
-    /// A resource is deleted.
+    /// Stops and removes a deleted resource.
     pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
         self.cut_off(id, step);
         self.resources.remove(&id);

@@ -1,4 +1,4 @@
-//! The service stops: in order, past its time, or at once.
+//! Stopping the service: gracefully, after the shutdown time limit, or immediately.
 
 use super::group::{Activity, Group};
 use super::resource::ResourcePhase;
@@ -12,8 +12,11 @@ use crate::{
 };
 
 impl Failover {
-    /// The service stops: groups move to other members, or go offline. Ends in `AllOffline`. When the
-    /// system shuts down there is a time for all of it, and what is left then is cut off (Q252974).
+    /// Starts a graceful stop, in which groups move to other members or go offline. Completes with
+    /// an `AllOffline` notice.
+    ///
+    /// During system shutdown there is a time limit, after which the remaining resources are forced
+    /// to stop (Q252974).
     pub fn stop(&mut self, shutting_down: bool, step: &mut Turn<'_>) {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
@@ -31,18 +34,18 @@ impl Failover {
         self.settle(step);
     }
 
-    /// Tells members that this node takes no groups any more: two that stop at the same time would hand
-    /// theirs to each other.
+    /// Tells `members` that this node takes no more groups. Otherwise two nodes that stop together
+    /// would hand their groups to each other.
     pub(super) fn tell_stopping(&mut self, members: NodeSet, step: &mut Turn<'_>) {
         for to in members.without(NodeSet::only(step.me)).iter() {
             step.send(to, RpcKind::Failover, &FailoverMessage::Stopping);
         }
     }
 
-    /// Finds a place for a group of this node that stops.
+    /// Moves a group off this stopping node, or takes it offline if no node can take it.
     pub(super) fn evacuate(&mut self, id: GroupId, step: &mut Turn<'_>) {
         let group = &self.groups[&id];
-        // The quorum goes last: the checkpoints of the others are saved on it.
+        // The quorum's group goes last, because the other groups save their checkpoints on it.
         let waits = group.holds_quorum && self.others_left(id, step.me);
         if waits || self.timers.is_set(Timer::Handover(id)) {
             return;
@@ -56,17 +59,17 @@ impl Failover {
         }
     }
 
-    /// Whether another group has not left this node, or is not offline here.
+    /// Returns `true` if any other group has neither left this node nor gone offline.
     fn others_left(&self, id: GroupId, me: NodeId) -> bool {
         self.groups.iter().any(|(&other, group)| other != id && !self.is_settled(group, me))
     }
 
-    /// Whether a stopping node has nothing more to do with a group.
+    /// Returns `true` if a stopping node has no work left for the group.
     fn is_settled(&self, group: &Group, me: NodeId) -> bool {
         !self.is_mine(group, me) || (group.activity == Activity::Closing && self.is_idle(group))
     }
 
-    /// Goes on with an orderly stop: the quorum's group when it is its turn, and the end.
+    /// Advances a graceful stop: moves the quorum's group once the others are done, then finishes.
     pub(super) fn go_on_stopping(&mut self, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
@@ -99,8 +102,10 @@ impl Failover {
         step.notice(Notice::AllOffline);
     }
 
-    /// The time for an orderly shutdown is over. What is still on its way is cut off, disks with writes
-    /// under way are given up as they are, and the others take the groups (Q252974).
+    /// Handles the expiry of the shutdown time limit (Q252974).
+    ///
+    /// The remaining resources are forced to stop, disks are released with their writes unfinished,
+    /// and other nodes claim the groups.
     pub(super) fn budget_over(&mut self, step: &mut Turn<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
@@ -117,8 +122,8 @@ impl Failover {
         }
     }
 
-    /// The service ends at once: everything is terminated, and nothing of this run is remembered. Disks are
-    /// given up by their driver.
+    /// Terminates all resources immediately and resets all state. The disk driver gives up the
+    /// disks.
     pub fn halt(&mut self, step: &mut Turn<'_>) {
         for (&id, resource) in &self.resources {
             if resource.phase != ResourcePhase::Idle && resource.disk().is_none() {

@@ -1,33 +1,33 @@
-//! Named deadlines in one table.
+//! The failover manager's timers, kept in one ordered table.
 
 use crate::{GroupId, ResourceId};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::SimTime;
 
-/// What a deadline is for.
+/// The purpose of a deadline.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Timer {
-    /// A resource on its way online or offline has been silent too long.
+    /// A resource that is going online or offline has not reported for too long.
     Pending(ResourceId),
-    /// The next poll that would find a resource other than it was.
+    /// The next poll that will find a change in the resource's health.
     Poll(ResourceId),
-    /// The pause before a restart is over.
+    /// The restart delay has passed.
     Restart(ResourceId),
-    /// A failed resource is tried again.
+    /// A resource that was left failed is retried.
     Retry(ResourceId),
-    /// A generic service did not stop while the system shuts down (Q252974).
+    /// A generic service did not stop in time during system shutdown (Q252974).
     Kill(ResourceId),
     /// A group's failback window opens.
     Failback(GroupId),
-    /// Nobody better has claimed a group.
+    /// No higher-ranked candidate has claimed a vacant group.
     Claim(GroupId),
-    /// A group that could not be handed over is tried again.
+    /// A failed handover is retried.
     Handover(GroupId),
-    /// The time for an orderly shutdown is over.
+    /// The time limit for a graceful shutdown has passed.
     Budget,
 }
 
-/// The table.
+/// A set of deadlines, indexed both by timer and by time.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     at: BTreeMap<Timer, SimTime>,
@@ -35,7 +35,7 @@ pub(super) struct Timers {
 }
 
 impl Timers {
-    /// Sets a deadline, in the place of an earlier one.
+    /// Sets a timer, replacing its previous deadline.
     pub fn set(&mut self, timer: Timer, at: SimTime) {
         self.clear(timer);
         self.at.insert(timer, at);
@@ -52,7 +52,7 @@ impl Timers {
         self.at.contains_key(&timer)
     }
 
-    /// Takes back every deadline of a resource.
+    /// Cancels all timers of a resource.
     pub fn clear_resource(&mut self, id: ResourceId) {
         for timer in [Timer::Pending, Timer::Poll, Timer::Restart, Timer::Retry, Timer::Kill] {
             self.clear(timer(id));
@@ -63,7 +63,7 @@ impl Timers {
         self.queue.first().map(|(at, _)| *at)
     }
 
-    /// Takes a deadline that has come.
+    /// Removes and returns the earliest timer if it has expired.
     pub fn pop_due(&mut self, now: SimTime) -> Option<Timer> {
         let &(at, timer) = self.queue.first().filter(|(at, _)| *at <= now)?;
         self.queue.remove(&(at, timer));

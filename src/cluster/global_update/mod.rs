@@ -1,18 +1,20 @@
-//! Global updates: one order of changes for all members (US6163855; FTCS-28 1998).
+//! Global updates: a single order of changes for all members (US6163855; FTCS-28 1998).
 //!
-//! One member is the *locker*: it grants the right to update to one *sender* at a time, with the number of
-//! the update. The sender brings the update to the locker first, applies it itself, then brings it to every
-//! other member in the order of their numbers, one after the other, and gives the right back. A change of
-//! the database is sent by the node that holds the quorum, whoever asks for it: it is in the quorum log
-//! before anyone applies it (US6449734), and a log that cannot be written refuses the change.
+//! One member is the *locker*. It grants the update lock, with the update's sequence number, to one
+//! *sender* at a time. The sender delivers the update to the locker first, applies it itself,
+//! delivers it to each other member in node order, and then releases the lock. Database changes are
+//! always sent by the node that holds the quorum, whichever node requested them. They are written
+//! to the quorum log before any node applies them (US6449734), and are refused if the log cannot be
+//! written.
 //!
-//! When members leave, every survivor reports to the locker (the lowest numbered one if the old locker is
-//! gone) its last update and the one it is sending. What any of them has, all get; then the right is free
-//! again and senders whose update is not among those ask anew. So an update that one survivor has applied
-//! reaches all of them, in the same order, whoever died: sender, locker or both.
+//! When members leave, every survivor reports its last update, and the one it is sending, to the
+//! locker. If the old locker is gone, the lowest-numbered member takes over. The locker distributes
+//! every reported update to all members and frees the lock, and senders whose updates were not
+//! reported request the lock again. An update that one survivor has applied therefore reaches all
+//! of them in the same order, whether the sender, the locker or both died.
 //!
-//! Rests on three promises of the messages: in order, none lost between members, none delivered from a node
-//! that has left.
+//! The protocol relies on three guarantees of the transport: messages arrive in order, none is lost
+//! between members, and none is delivered from a node that has left.
 
 mod repair;
 
@@ -24,11 +26,11 @@ use crate::wire::{
 use crate::{ClusterError, HaltReason, NodeId, NodeSet, Sighting, Update};
 use std::collections::{BTreeMap, VecDeque};
 
-/// Updates a node may have waiting. Beyond it new ones are refused (error 170, busy): an administrator's
-/// script, not the service, fills it.
+/// The maximum number of queued proposals on a node. Further ones are refused with error 170
+/// (busy). Only an administrator's script, not the service itself, can fill the queue.
 const PROPOSALS_MAX: usize = 4096;
 
-/// An update this node wants.
+/// An update that this node has proposed.
 #[derive(Clone, Debug)]
 struct WantedUpdate {
     number: u32,
@@ -36,28 +38,29 @@ struct WantedUpdate {
     update: Update,
 }
 
-/// What this node is doing as a sender.
+/// This node's state as a sender.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 enum Sending {
     #[default]
     No,
-    /// It has asked the locker.
+    /// The node has requested the lock from the locker.
     Requested { origin: UpdateOrigin, update: Update },
-    /// The change is being written into the quorum log.
+    /// The change is being written to the quorum log.
     Logging(Numbered),
-    /// These have still to apply it, the locker first.
+    /// The update is being delivered. `left` holds the nodes that have yet to receive it, starting
+    /// with the locker.
     Spreading { what: Numbered, left: VecDeque<NodeId>, waiting_for: NodeId },
 }
 
-/// The locker's side.
+/// The update lock, as the locker keeps it.
 #[derive(Clone, Debug, Default)]
 struct Lock {
-    /// The sender, and its number of the request that was granted.
+    /// The sender that holds the lock, and its number for the granted request.
     holder: Option<(NodeId, u32)>,
     queue: VecDeque<(NodeId, u32)>,
 }
 
-/// A node's part in the global updates.
+/// A node's state in the global update protocol.
 #[derive(Debug, Default)]
 pub(super) struct GlobalUpdates {
     start: u32,
@@ -65,42 +68,42 @@ pub(super) struct GlobalUpdates {
     locker: Option<NodeId>,
     sequence: u64,
     last: Option<Numbered>,
-    /// The newest update of each node.
+    /// The newest applied update from each originating node.
     seen: BTreeMap<NodeId, UpdateOrigin>,
     proposals: VecDeque<WantedUpdate>,
     next_number: u32,
-    /// The first proposal is with the quorum's holder.
+    /// The quorum owner to which the first queued proposal was forwarded.
     asked: Option<NodeId>,
-    /// Changes of the database that others want, on the node that holds the quorum.
+    /// On the quorum owner, the database changes that other nodes have forwarded.
     guests: VecDeque<(UpdateOrigin, Update)>,
     sending: Sending,
-    /// The number of its newest request to the locker: what is granted to an older one is void.
+    /// The number of this node's latest lock request. Grants for older requests are ignored.
     request: u32,
     lock: Lock,
-    /// Reports to this node as the locker, by who sent them.
+    /// The repair reports that this node has received as the locker, by sender.
     reports: BTreeMap<NodeId, RepairReport>,
     repairing: bool,
-    /// The epoch of the regroup that ended last.
+    /// The epoch of the last completed regroup.
     epoch: u64,
-    /// Members that have still to say that they have what the repair brought them.
+    /// The members that have not yet acknowledged the updates sent to them by the repair.
     catching_up: NodeSet,
-    /// Answers of the quorum log that are still to come and concern nobody any more.
+    /// The number of outstanding quorum log replies that are obsolete and must be ignored.
     stale_logs: u32,
     quorum_owner: Option<NodeId>,
 }
 
 impl GlobalUpdates {
-    /// Of a service that starts for the `start`th time.
+    /// Creates the state for the `start`th start of the service.
     pub fn new(start: u32) -> GlobalUpdates {
         GlobalUpdates { start, ..GlobalUpdates::default() }
     }
 
-    /// The number of the last update applied here.
+    /// Returns the sequence number of the last update applied on this node.
     pub fn sequence(&self) -> u64 {
         self.sequence
     }
 
-    /// This node has formed a cluster whose last update has this number.
+    /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
     pub fn formed(&mut self, sequence: u64, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         self.locker = Some(step.me);
@@ -108,16 +111,18 @@ impl GlobalUpdates {
         self.next_proposal(step);
     }
 
-    /// What a joiner has to know: the locker, the last number, and whose updates are in it.
+    /// Serializes the state that a joining node needs: the locker, the last sequence number, and
+    /// the newest update from each node.
     pub fn snapshot(&self) -> Vec<u8> {
         let seen = self.seen.values().copied().collect();
         UpdateOrder { locker: self.locker, sequence: self.sequence, seen }.to_bytes()
     }
 
-    /// Takes a sponsor's snapshot.
+    /// Loads a sponsor's snapshot.
     ///
     /// # Errors
-    /// The bytes are none.
+    ///
+    /// Returns an error if `snapshot` cannot be decoded.
     pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> Decoded<()> {
         let order = UpdateOrder::decode(snapshot)?;
         (self.members, self.locker, self.sequence) = (members, order.locker, order.sequence);
@@ -125,20 +130,21 @@ impl GlobalUpdates {
         Ok(())
     }
 
-    /// The node that holds the quorum: changes of the database go through it.
+    /// Sets the node that holds the quorum, through which all database changes are sent.
     pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         if self.quorum_owner != owner {
             self.quorum_owner = owner;
             if owner.is_some_and(|owner| owner != step.me) {
                 self.guests.clear();
             }
-            // Who asked the former holder asks again: what it had applied is recognised by its origin.
+            // Resend any proposal that went to the previous owner. If it was already applied, its
+            // origin identifies it as a duplicate.
             self.asked = None;
             self.next_proposal(step);
         }
     }
 
-    /// Wants an update. Ends in `Proposed`.
+    /// Queues an update for proposal. Completes with a `Proposed` notice.
     pub fn propose(&mut self, asker: Asker, update: Update, step: &mut Turn<'_>) {
         if self.proposals.len() >= PROPOSALS_MAX {
             let result = Err(errors::BUSY);
@@ -149,7 +155,7 @@ impl GlobalUpdates {
         self.next_proposal(step);
     }
 
-    /// Whether this node waits for something it proposed.
+    /// Returns `true` if this node has no proposal queued or in progress.
     #[cfg(test)]
     pub fn is_idle(&self) -> bool {
         self.proposals.is_empty() && self.sending == Sending::No
@@ -159,7 +165,7 @@ impl GlobalUpdates {
         UpdateOrigin { node: me, start: self.start, number }
     }
 
-    /// Begins with the next update, if nothing is on its way.
+    /// Starts the next update, unless one is in progress.
     fn next_proposal(&mut self, step: &mut Turn<'_>) {
         if self.repairing || self.sending != Sending::No || !self.members.contains(step.me) {
             return;
@@ -181,7 +187,7 @@ impl GlobalUpdates {
                 self.asked = Some(node);
                 send(node, UpdateMessage::Ask { origin, update: first.update }, step);
             }
-            // Nobody holds the quorum now, or the holder was asked already.
+            // Either no node holds the quorum now, or the proposal has already been forwarded.
             _ => {}
         }
     }
@@ -197,9 +203,9 @@ impl GlobalUpdates {
         }
     }
 
-    /// The locker's side: a member wants to update.
+    /// Handles a member's lock request on the locker.
     fn requested(&mut self, by: NodeId, number: u32, step: &mut Turn<'_>) {
-        // Who asks anew has no use for what it asked for before.
+        // A new request supersedes the member's previous one.
         if self.lock.holder.is_some_and(|(holder, _)| holder == by) {
             self.lock.holder = None;
         }
@@ -229,10 +235,10 @@ impl GlobalUpdates {
         }
     }
 
-    /// The sender's side: it is this node's turn.
+    /// Handles the grant of the lock on the sender.
     fn granted(&mut self, number: u32, sequence: u64, step: &mut Turn<'_>) {
         if self.repairing || number != self.request {
-            // Granted before the locker learned that members have left: void.
+            // The grant predates the locker's notice that members left, so it is void.
             return;
         }
         let Sending::Requested { origin, update } = self.sending.clone() else { return };
@@ -254,7 +260,7 @@ impl GlobalUpdates {
         }
     }
 
-    /// The quorum log has the change, or cannot take it.
+    /// Handles the result of writing the change to the quorum log.
     pub fn logged(&mut self, sequence: u64, logged: Result<(), ClusterError>, step: &mut Turn<'_>) {
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
@@ -288,7 +294,7 @@ impl GlobalUpdates {
         self.spread_on(step);
     }
 
-    /// Brings the update to the next node.
+    /// Delivers the update to the next node, or finishes it if none is left.
     fn spread_on(&mut self, step: &mut Turn<'_>) {
         loop {
             let Sending::Spreading { what, left, waiting_for } = &mut self.sending else { return };
@@ -310,7 +316,8 @@ impl GlobalUpdates {
         }
     }
 
-    /// This node's turn as a sender is over.
+    /// Ends this node's turn as the sender: releases the lock, reports the result and starts the
+    /// next proposal.
     fn sent(
         &mut self,
         origin: UpdateOrigin,
@@ -331,7 +338,7 @@ impl GlobalUpdates {
         }
     }
 
-    /// Tells whoever wanted the update.
+    /// Reports the result to the node that proposed the update.
     fn finish(
         &mut self,
         origin: UpdateOrigin,
@@ -365,13 +372,15 @@ impl GlobalUpdates {
         self.seen.get(&origin.node).is_some_and(|&seen| seen >= origin)
     }
 
-    /// Applies an update unless it has been: every member does, in this order.
+    /// Applies an update unless it has already been applied. Every member applies updates in
+    /// sequence order.
     fn apply(&mut self, what: Numbered, step: &mut Turn<'_>) {
         if what.sequence <= self.sequence {
             return;
         }
         if what.sequence != self.sequence + 1 {
-            // A gap cannot be: one update is on its way at a time, and a repair closes what was open.
+            // A gap should be impossible: only one update is in flight at a time, and a repair
+            // completes any open one.
             return step.notice(Notice::Halt(HaltReason::UpdateFailed));
         }
         self.sequence = what.sequence;
@@ -386,14 +395,15 @@ impl GlobalUpdates {
         self.last = Some(what);
     }
 
-    /// A message of another node's global updates. Anything that is none is ignored.
+    /// Handles a global update message from another node. Undecodable messages are ignored.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
-        // Nobody but a damaged or foreign node sends what cannot be read.
+        // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
         match message {
             UpdateMessage::Ask { origin, update } => {
                 if self.is_sending(origin) {
-                    // Applied here, but not yet everywhere: the answer comes when it is.
+                    // The update has not been applied everywhere yet. The answer is sent once it
+                    // has.
                 } else if self.is_seen(origin) && !self.repairing {
                     self.finish(origin, Ok(()), step);
                 } else if !self.guests.iter().any(|(guest, _)| *guest == origin) {

@@ -1,4 +1,4 @@
-//! What happens to updates that were on their way when members left.
+//! Repair of the updates that were in flight when members left.
 
 use super::{GlobalUpdates, Lock, Sending, send};
 use crate::step::Turn;
@@ -6,8 +6,10 @@ use crate::wire::{Numbered, RepairReport, UpdateMessage};
 use crate::{NodeSet, Sighting, Update};
 
 impl GlobalUpdates {
-    /// A regroup has ended: what was on its way is brought to its end, or begun anew. Its `epoch` tells its
-    /// repair from that of the one before, which may have had the same members.
+    /// Starts the repair after a regroup, which completes or restarts the updates in flight.
+    ///
+    /// `epoch` distinguishes this repair from the previous one, which may have had the same
+    /// members.
     pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut Turn<'_>) {
         let was_locker = self.locker;
         self.members = members;
@@ -25,8 +27,8 @@ impl GlobalUpdates {
         let mut known: Vec<Numbered> = self.last.clone().into_iter().collect();
         match std::mem::replace(&mut self.sending, Sending::No) {
             Sending::Logging(Numbered { origin, update, .. }) => {
-                // Maybe in the log, and nowhere else: it is asked for anew, and replay takes the later of
-                // two records with one number.
+                // The change may be in the log and nowhere else, so request the lock again. Replay
+                // keeps the later of two records with the same sequence number.
                 self.stale_logs += 1;
                 self.sending = Sending::Requested { origin, update };
             }
@@ -50,7 +52,8 @@ impl GlobalUpdates {
         }
     }
 
-    /// The locker's side: once every member has reported, all get what any of them has.
+    /// On the locker, once every member has reported, sends each member the reported updates that
+    /// it lacks.
     pub(super) fn repair(&mut self, step: &mut Turn<'_>) {
         let reported =
             |node| self.reports.get(&node).is_some_and(|report| report.epoch == self.epoch);
@@ -90,7 +93,8 @@ impl GlobalUpdates {
         self.caught_up(step);
     }
 
-    /// The locker's side: nobody is told that an update is done before all have it.
+    /// On the locker, ends the repair once all members have caught up. No update is reported as
+    /// done before then.
     pub(super) fn caught_up(&mut self, step: &mut Turn<'_>) {
         if !self.catching_up.is_empty() {
             return;
@@ -102,7 +106,8 @@ impl GlobalUpdates {
         self.repaired(step);
     }
 
-    /// The right to update is free again: what this node wanted, and nobody has, is asked for anew.
+    /// Resumes normal operation after a repair. This node's update is proposed again if no member
+    /// has it.
     pub(super) fn repaired(&mut self, step: &mut Turn<'_>) {
         self.repairing = false;
         let was = std::mem::replace(&mut self.sending, Sending::No);

@@ -1,5 +1,7 @@
-//! Several nodes, messages with delays, and nodes that die at any moment: what one survivor has applied, all
-//! have, in one order, and what was promised is there.
+//! Tests with several nodes, delayed messages, and nodes that die at any moment.
+//!
+//! Every update that one survivor has applied must reach all survivors in the same order, and no
+//! acknowledged update may be lost.
 
 use super::*;
 use crate::unit_tests::lab::{Around, Lab, cluster};
@@ -12,24 +14,24 @@ type UpdateLab = Lab<AroundUpdates>;
 struct AroundUpdates {
     nodes: Vec<GlobalUpdates>,
     alive: NodeSet,
-    /// Messages on their way, by sender and receiver, in order.
+    /// The messages in flight, in order, keyed by sender and receiver.
     wires: BTreeMap<(NodeId, NodeId), VecDeque<Vec<u8>>>,
-    /// Log answers that are due, by node.
+    /// The pending quorum log replies, by node.
     logging: Vec<VecDeque<u64>>,
-    /// What each node applied.
+    /// The updates that each node has applied.
     applied: Vec<Vec<(u64, Update)>>,
-    /// Proposed and answered well, by node.
+    /// The proposals that succeeded, by node.
     done: Vec<Vec<u32>>,
     refused: Vec<u32>,
     halted: bool,
-    /// Nodes that have still to hear who the members are.
+    /// The membership changes that each node has yet to be notified of.
     to_tell: Vec<VecDeque<NodeSet>>,
 }
 
 impl Around for AroundUpdates {
     type Later = std::convert::Infallible;
 
-    /// No time passes here: chance alone says what is next.
+    /// Time does not advance here; the next event is chosen at random.
     fn happen(_: &mut UpdateLab, _: Self::Later) {}
 }
 
@@ -82,7 +84,8 @@ impl UpdateLab {
         }
     }
 
-    /// One thing that could happen next, chosen at random. False if nothing can.
+    /// Performs one of the possible next events, chosen at random. Returns `false` if there is
+    /// none.
     fn any_step(&mut self) -> bool {
         let mut choices: Vec<(u8, NodeId, NodeId)> = Vec::new();
         for (&(from, to), queue) in &self.wires {
@@ -116,11 +119,11 @@ impl UpdateLab {
             }
             _ => {
                 let members = self.to_tell[i].pop_front().expect("members");
-                // From now on it hears nothing more of those who have left.
+                // From now on the node receives nothing from the members that left.
                 self.wires
                     .retain(|&(from, to), _| to != NodeId(i as u8 + 1) || members.contains(from));
                 self.act(to, |gum, step| {
-                    // Every set of members is told once: its bits can stand for an epoch.
+                    // Each member set occurs only once, so its bits can serve as the epoch.
                     gum.members_changed(members, members.bits(), step);
                     gum.set_quorum_owner(members.lowest(), step);
                 });
@@ -129,10 +132,11 @@ impl UpdateLab {
         true
     }
 
-    /// A node dies; messages it has sent may still arrive until the others know.
+    /// Kills a node. Messages that it has sent may still arrive until the others learn of its
+    /// death.
     fn kill(&mut self, node: NodeId) {
         self.alive.remove(node);
-        // What it sent last may never have left it.
+        // The node's last messages may never have been transmitted.
         for (_, queue) in self.around.wires.range_mut((node, NodeId(0))..=(node, NodeId::MAX)) {
             let keeps = self.chance.below(queue.len() as u64 + 1) as usize;
             queue.truncate(keeps);
@@ -154,7 +158,8 @@ impl UpdateLab {
         self.act(node, |gum, step| gum.propose(Asker::Control(number), update, step));
     }
 
-    /// Runs with proposals and deaths until everything is quiet; says what was wrong.
+    /// Runs with random proposals and node deaths until nothing is left to do. The error describes
+    /// a violated invariant.
     fn play(&mut self, proposals: u32, kills: u32) -> Result<(), String> {
         let (mut left, mut to_kill) = (proposals, kills);
         loop {

@@ -1,27 +1,30 @@
-//! Reliable messages to one node, in order: what the cluster's datagram protocol does under RPC (KB 258750).
+//! Reliable, ordered messages to one node, modelling the cluster's datagram protocol beneath RPC
+//! (KB 258750).
 //!
-//! A message is cut into segments, which are numbered from 1. The receiver acknowledges all up to a number,
-//! and single ones beyond it, on the back of its own segments or after a short while alone. What is not
-//! acknowledged is sent again, after a time that doubles each time, for ever: whether a node is dead is the
-//! heartbeats' business. A channel lives as long as the two incarnations it joins are members together.
+//! A message is split into segments numbered from 1. The receiver sends cumulative and selective
+//! acknowledgements, either piggybacked on its own segments or alone after a short delay.
+//! Unacknowledged segments are retransmitted indefinitely with exponential back-off, because
+//! detecting dead nodes is left to the heartbeats. A channel lasts as long as the two incarnations
+//! that it connects are both members.
 
 use crate::ClusterProfile;
 use crate::wire::{FRAGMENT_MAX, Segment};
 use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::SimTime;
 
-/// Segments on their way at once: as many as one acknowledgement can tell apart.
+/// The maximum number of segments in flight, which is the range that one selective acknowledgement
+/// covers.
 const WINDOW: u64 = 64;
-/// Bytes that may wait for one node. Database snapshots are some 200 KB, so beyond it the node has not
-/// answered for long: it counts as lost.
+/// The maximum number of bytes queued for one node. A database snapshot is about 200 KB, so a node
+/// with a longer queue has not answered for a long time and counts as lost.
 pub(super) const QUEUE_MAX: usize = 64 << 20;
-/// Longest message taken from a node. A longer one is dropped.
+/// The maximum length of a received message in bytes. Longer messages are dropped.
 const MESSAGE_MAX: usize = 64 << 20;
 
-/// Reliable messages to and from one node.
+/// A reliable message channel to and from one node.
 #[derive(Debug, Default)]
 pub(super) struct Channel {
-    /// The number of the next new segment less one.
+    /// The sequence number of the last segment created.
     sent: u64,
     unacked: VecDeque<MessagePiece>,
     queue: VecDeque<ChannelMessage>,
@@ -29,7 +32,7 @@ pub(super) struct Channel {
     received: u64,
     early: BTreeMap<u64, MessagePiece>,
     partial: Vec<u8>,
-    /// The message that comes is too long: the rest of it is dropped too.
+    /// Whether the incoming message is too long, so that the rest of it is dropped too.
     too_long: bool,
     ack_due: Option<SimTime>,
 }
@@ -38,7 +41,7 @@ pub(super) struct Channel {
 struct ChannelMessage {
     kind: u8,
     body: Vec<u8>,
-    /// What is cut off already.
+    /// The number of bytes of `body` that have already been split into segments.
     offset: usize,
 }
 
@@ -54,7 +57,7 @@ struct MessagePiece {
 }
 
 impl Channel {
-    /// Queues a message. False if too much is waiting: it is not taken.
+    /// Queues a message. Returns `false`, and drops the message, if the queue is full.
     pub fn push(&mut self, kind: u8, body: Vec<u8>) -> bool {
         if self.queued + body.len() > QUEUE_MAX {
             return false;
@@ -64,13 +67,13 @@ impl Channel {
         true
     }
 
-    /// When something is to be sent again, or acknowledged.
+    /// Returns the time of the next retransmission or acknowledgement.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let unacked = self.unacked.iter().filter(|piece| !piece.acked).map(|piece| piece.due);
         unacked.chain(self.ack_due).min()
     }
 
-    /// Sends what is due.
+    /// Passes each segment or acknowledgement that is due to `send`.
     pub fn poll(
         &mut self,
         now: SimTime,
@@ -97,7 +100,7 @@ impl Channel {
         }
     }
 
-    /// Takes a segment from the node, and leaves the messages that are complete by it.
+    /// Handles a received segment and appends the messages that it completes to `complete`.
     pub fn receive(
         &mut self,
         segment: &Segment<'_>,
@@ -111,7 +114,7 @@ impl Channel {
             return;
         }
         let in_order = sequence == self.received + 1;
-        // The second of two acknowledges at once; so does what shows the sender a loss.
+        // Acknowledge every second segment immediately, as well as any segment that reveals a loss.
         let at_once = !in_order || self.ack_due.is_some() || !self.early.is_empty();
         self.ack_due = Some(if at_once { now } else { now + profile.rpc_ack_delay });
         if sequence <= self.received {
@@ -163,13 +166,13 @@ impl Channel {
             if place < 64 && segment.also >> place & 1 != 0 {
                 piece.acked = true;
             } else if piece.sequence < highest && piece.attempts == 1 {
-                // Later ones have come: this one is lost.
+                // Later segments have arrived, so this one was lost.
                 piece.due = now;
             }
         }
     }
 
-    /// Cuts segments from the queue while there is room for them.
+    /// Splits queued messages into segments while the window has room.
     fn fill(&mut self, now: SimTime) {
         let first = self.unacked.front().map_or(self.sent + 1, |piece| piece.sequence);
         while self.sent + 1 < first + WINDOW {

@@ -1,16 +1,16 @@
-//! The largest set of nodes that all hear each other: who survives the pruning (FTCS-28 1998).
+//! Finds the largest set of nodes that can all communicate, which are the nodes that survive
+//! pruning (FTCS-28 1998).
 //!
-//! Of several largest sets the one that comes first in the order of its nodes' numbers is taken, so that
-//! everyone who looks at the same matrix finds the same set.
+//! Ties are broken by node order, so every node finds the same set from the same matrix.
 
 use crate::{NodeId, NodeSet};
 
-/// Branches of the search; beyond them the best set so far is taken. Matrices of real clusters, where nearly
-/// everyone hears everyone, need a handful; only one made up to be hard comes here.
+/// The maximum number of search branches, after which the best set so far is used. The nearly
+/// complete matrices of real clusters need only a few; only a contrived matrix reaches the limit.
 const BRANCHES_MAX: u32 = 100_000;
 
-/// The largest clique of the graph with these rows (of both directions: see [`symmetric`]) among `nodes`
-/// that holds all of `needed`.
+/// Returns the largest clique among `nodes` that contains all of `needed`. `rows` must be
+/// [`symmetric`].
 pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
     let within = needed.iter().fold(nodes, |left, node| left.and(row(rows, node)).or(needed));
     let mut search = Search { rows, best: NodeSet::EMPTY, branches: 0 };
@@ -18,7 +18,8 @@ pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> Node
     search.best
 }
 
-/// Row i, column j: i hears j and j hears i. Everyone hears himself.
+/// Returns the matrix in which row i contains j if i and j receive from each other. Every row
+/// contains its own node.
 pub(super) fn symmetric(rows: &[NodeSet]) -> Vec<NodeSet> {
     let both = |i: usize| {
         let me = NodeId(i as u8 + 1);
@@ -28,7 +29,7 @@ pub(super) fn symmetric(rows: &[NodeSet]) -> Vec<NodeSet> {
     (0..rows.len()).map(both).collect()
 }
 
-/// All nodes that can be reached from one over these rows.
+/// Returns all nodes that are reachable from `from`.
 pub(super) fn component(rows: &[NodeSet], from: NodeId) -> NodeSet {
     let mut found = NodeSet::only(from);
     loop {
@@ -51,10 +52,11 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Looks for the best clique that holds `chosen` and some of `open`, all of whom hear all of `chosen`.
+    /// Searches for the best clique that contains `chosen` and a subset of `open`. Every node in
+    /// `open` is connected to all of `chosen`.
     fn expand(&mut self, chosen: NodeSet, open: NodeSet) {
         let (mut chosen, mut open) = (chosen, open);
-        // Whoever hears all the others belongs to every largest clique.
+        // A node connected to all other candidates belongs to every largest clique.
         for node in open.iter() {
             let mut heard = row(self.rows, node);
             heard.insert(node);
@@ -84,7 +86,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Every set tried: the largest, the first of those in the order of numbers.
+    /// Finds the largest clique by brute force, breaking ties by node order.
     fn by_force(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
         let is_clique = |set: NodeSet| {
             set.iter()
@@ -125,7 +127,7 @@ mod tests {
     fn a_full_matrix_of_64_needs_one_branch_and_a_hard_one_ends() {
         let all = NodeSet::from_bits(u64::MAX);
         assert_eq!(largest(&symmetric(&[all; 64]), all, NodeSet::EMPTY), all);
-        // 32 pairs that do not hear each other: 2^32 largest cliques.
+        // 32 disconnected pairs give 2^32 largest cliques.
         let pairs: Vec<NodeSet> =
             (0..64).map(|i: u8| all.without(NodeSet::only(NodeId((i ^ 1) + 1)))).collect();
         let found = largest(&symmetric(&pairs), all, NodeSet::EMPTY);

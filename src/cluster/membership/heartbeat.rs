@@ -1,8 +1,9 @@
-//! Heartbeats: every member's every interface to every other member's on each internal network (KB 892422).
+//! Heartbeats, which each member sends to every other member on each internal network (KB 892422).
 //!
-//! Never on networks for clients, even if they are the last that work (Q176320). An interface not heard for
-//! some periods is lost (event 1123) until it is heard again (1122); a node whose interfaces are all silent
-//! for longer is taken for dead (1126), and a regroup decides.
+//! Client-only networks never carry heartbeats, even if no other network works (Q176320). An
+//! interface that is silent for a few periods is lost (event 1123) until it is heard from again
+//! (1122). A node whose interfaces are all silent for longer is presumed dead (1126), and a regroup
+//! decides the outcome.
 
 use super::{LastHeard, MemberMode, Membership, address, index};
 use crate::step::Turn;
@@ -25,16 +26,16 @@ impl Membership {
         }
         self.hear(from, network, step);
         if self.members.contains(from) && epoch > self.epoch && self.regroup.is_none() {
-            // It has been through a regroup that this node has missed.
+            // The sender has completed a regroup that this node missed.
             self.start_regroup(epoch + 1, step);
         }
     }
 
-    /// Tells a node that behaves like a member and is none that it must stop.
+    /// Tells a non-member that behaves like a member that it must halt.
     pub(super) fn poison(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let from = NodeId(header.from);
         let known = self.peers[index(from)].incarnation;
-        // An earlier incarnation's datagram is late; its node has started anew and knows.
+        // A datagram from an earlier incarnation is merely late; its node has already restarted.
         let late = known != 0 && header.incarnation <= known;
         if self.mode != MemberMode::Member || late || self.silenced {
             return;
@@ -49,7 +50,7 @@ impl Membership {
         }
     }
 
-    /// A node was heard on a network.
+    /// Records that a packet from `node` arrived on `network`.
     pub(super) fn hear(&mut self, node: NodeId, network: NetworkId, step: &mut Turn<'_>) {
         let place = index(node) * step.config.networks.len() + network.0 as usize;
         let heard = &mut self.heard[place];
@@ -62,7 +63,7 @@ impl Membership {
         }
     }
 
-    /// Sends this node's heartbeats, and begins a regroup if somebody was silent for too long.
+    /// Sends this node's heartbeats, and starts a regroup if a member has been silent for too long.
     pub(super) fn heartbeat_tick(&mut self, step: &mut Turn<'_>) {
         let dead = self.send_heartbeats(step);
         if !dead.is_empty() && self.regroup.is_none() {
@@ -71,7 +72,8 @@ impl Membership {
         }
     }
 
-    /// Sends this node's heartbeats, and looks who is silent: all that the network driver does by itself.
+    /// Sends this node's heartbeats and returns the members that have been silent for too long. The
+    /// network driver does this even while the service hangs.
     pub fn send_heartbeats(&mut self, step: &mut Turn<'_>) -> NodeSet {
         self.schedule_heartbeat(step);
         let (config, now) = (step.config, step.now.time);
@@ -106,7 +108,7 @@ impl Membership {
         dead
     }
 
-    /// A datagram for a node whose service hangs: the network driver takes note of heartbeats.
+    /// Handles a datagram while the service hangs. The network driver still records heartbeats.
     pub fn driver_datagram(
         &mut self,
         network: NetworkId,
@@ -126,12 +128,13 @@ impl Membership {
         }
     }
 
-    /// When the network driver next sends heartbeats.
+    /// Returns the time at which the network driver next sends heartbeats.
     pub fn driver_deadline(&self) -> Option<SimTime> {
         self.heartbeat_due
     }
 
-    /// The next heartbeat is due at this node's own place within the period, so that not all send at once.
+    /// Schedules the next heartbeat at this node's own offset within the period, so that the nodes
+    /// do not all send at once.
     pub(super) fn schedule_heartbeat(&mut self, step: &Turn<'_>) {
         let alone = self.members.len() < 2;
         if alone || self.silenced || self.mode != MemberMode::Member {
@@ -146,7 +149,8 @@ impl Membership {
         self.heartbeat_due = Some(SimTime(if next > now { next } else { next + period }));
     }
 
-    /// A node has become a member: it has as long as everybody to be heard.
+    /// Restarts the silence timers of a new member, so that it has the full timeout to be heard
+    /// from.
     pub(super) fn expect(&mut self, node: NodeId, step: &Turn<'_>) {
         let networks = step.config.networks.len();
         let lost_after = step.config.profile.heartbeat;

@@ -1,16 +1,18 @@
-//! Join: a node looks for a member of its cluster on all internal networks, and is taken in through it.
+//! The join protocol: a node searches all internal networks for a cluster member, which sponsors
+//! its admission.
 //!
-//! | joiner | sponsor | members |
+//! | joiner | sponsor | other members |
 //! | --- | --- | --- |
-//! | probe, to every node | offer: ready or busy | |
-//! | join | checks; announces it | know its incarnation; one join at a time (5041) |
+//! | probes every node | offers: ready or busy | |
+//! | requests to join | checks and announces the joiner | record its incarnation; one join at a time (5041) |
 //! | loads the snapshot | sends the snapshot | |
-//! | loaded | proposes the update `NodeUp` | apply it |
-//! | applies it: a member | | |
+//! | reports it as loaded | proposes the `NodeUp` update | apply the update |
+//! | applies the update and is a member | | |
 //!
-//! A join is always tried before a cluster is formed (Q217147). Who gets no offer in time may form one; one
-//! that only paused or unreachable nodes know of does not hold it up. Members that fail meanwhile, or a
-//! sponsor that dies, end the attempt, and the joiner begins anew with another incarnation.
+//! A node always tries to join before it forms a cluster (Q217147). A node that gets no offer in
+//! time may form one; a cluster that consists only of paused or unreachable nodes does not block
+//! it. If a member or the sponsor fails during the join, the attempt ends and the joiner starts
+//! over with a new incarnation.
 
 use super::{MemberMode, Membership, index};
 use crate::step::{Asker, Notice, Turn};
@@ -21,19 +23,19 @@ use crate::wire::{
 use crate::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Sighting, Update};
 use winstorm_base::SimTime;
 
-/// What a joiner is doing.
+/// The joiner's state during a join.
 #[derive(Debug)]
 pub(super) struct Joining {
     stage: JoinStage,
-    /// When this stage has lasted too long.
+    /// The time at which the current phase times out.
     until: SimTime,
-    /// When the next probe or request is sent.
+    /// The time at which the next probe or join request is sent.
     next: SimTime,
-    /// A cluster is there, but it cannot take this node yet: until when it is asked.
+    /// How long to keep probing a cluster that has answered "busy". `None` if none has.
     busy_until: Option<SimTime>,
-    /// Attempts that have failed.
+    /// The number of failed attempts so far.
     failed: u32,
-    /// Members of the snapshot.
+    /// The members listed in the snapshot.
     members: NodeSet,
 }
 
@@ -46,16 +48,16 @@ enum JoinStage {
         sequence: u64,
     },
     Loaded(NodeId),
-    /// Before the next attempt.
+    /// Backing off before the next attempt.
     Resting,
 }
 
-/// What a sponsor is doing.
+/// The sponsor's state during a join.
 #[derive(Debug)]
 pub(super) struct Sponsoring {
     pub joiner: NodeId,
     incarnation: u64,
-    /// Members that have not answered the announcement.
+    /// Members that have not yet answered the announcement.
     waiting: NodeSet,
     stage: SponsorStage,
     until: SimTime,
@@ -68,7 +70,7 @@ enum SponsorStage {
     Proposed,
 }
 
-/// A join through another member.
+/// A join in progress that another member sponsors.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct PendingJoin {
     joiner: NodeId,
@@ -78,7 +80,7 @@ pub(super) struct PendingJoin {
 }
 
 impl Joining {
-    /// The sponsor, once there is one.
+    /// Returns the sponsor, or `None` if none has been chosen yet.
     pub fn sponsor(&self) -> Option<NodeId> {
         match self.stage {
             JoinStage::Asked(sponsor)
@@ -89,10 +91,12 @@ impl Joining {
     }
 }
 
-// The joiner.
+// The joiner's side.
 impl Membership {
-    /// Looks for a sponsor. Ends in `SnapshotArrived`, `NoSponsor` or `JoinRefused`. `SnapshotArrived` comes
-    /// again if the attempt fails later.
+    /// Starts searching for a sponsor.
+    ///
+    /// The outcome is a `SnapshotArrived`, `NoSponsor` or `JoinRefused` notice. `SnapshotArrived`
+    /// is raised again if the attempt fails later and is retried.
     pub fn join(&mut self, step: &mut Turn<'_>) {
         self.seek(0, step);
     }
@@ -112,7 +116,8 @@ impl Membership {
         self.join_deadline(step);
     }
 
-    /// The snapshot is loaded: the sponsor may admit this node (it proposes `NodeUp`).
+    /// Reports to the sponsor that the snapshot is loaded, so that it can propose `NodeUp` for this
+    /// node.
     pub fn loaded(&mut self, sequence: u64, step: &mut Turn<'_>) {
         let Some(joining) = &mut self.joining else { return };
         let JoinStage::Loading { sponsor, sequence: arrived } = joining.stage else { return };
@@ -138,7 +143,7 @@ impl Membership {
             return;
         }
         if state == OFFER_BUSY {
-            // Rather wait for a cluster that is there than form another.
+            // Prefer waiting for an existing cluster to forming a second one.
             let busy_until = *joining.busy_until.get_or_insert(now + profile.join_timeout);
             joining.until = (now + profile.join_wait).min(busy_until);
         } else if state == OFFER_READY {
@@ -162,13 +167,14 @@ impl Membership {
             return;
         }
         let Some(joining) = &self.joining else { return };
-        // Before a sponsor is chosen anyone may refuse; then only he.
+        // Any node may refuse until a sponsor is chosen; after that, only the sponsor.
         if joining.sponsor().is_none_or(|sponsor| sponsor.0 == header.from) {
             self.attempt_failed(error, step);
         }
     }
 
-    /// An attempt to join has failed.
+    /// Handles a failed join attempt: gives up if the error is permanent or no tries are left, and
+    /// otherwise backs off.
     fn attempt_failed(&mut self, error: ClusterError, step: &mut Turn<'_>) {
         let Some(joining) = &self.joining else { return };
         if joining.stage == JoinStage::Resting {
@@ -193,7 +199,7 @@ impl Membership {
             self.reset();
             return step.notice(Notice::JoinRefused { error });
         }
-        // Joiners that got in each other's way come back one after the other.
+        // Back off by node index, so that joiners that collided retry one after the other.
         let rest = step.config.profile.join_probe * (1 + index(step.me) as u64);
         let until = step.now.time + rest;
         self.begin(step);
@@ -255,7 +261,8 @@ impl Membership {
 
     fn applicant(&self, step: &Turn<'_>) -> Applicant {
         let version = step.config.profile.version as u32 + 1;
-        // A version works with itself and the one before it (rolling upgrades).
+        // Each version is compatible with itself and its predecessor, which allows rolling
+        // upgrades.
         let version_lowest = version.saturating_sub(1).max(1);
         Applicant { version_highest: version, version_lowest, account: self.account }
     }
@@ -285,7 +292,7 @@ impl Membership {
     }
 }
 
-// The sponsor, and the other members.
+// The side of the sponsor and the other members.
 impl Membership {
     pub(super) fn on_probe(
         &mut self,
@@ -298,7 +305,8 @@ impl Membership {
             return;
         }
         if self.stale.contains(node) {
-            // All that comes of a connection which the sponsor thinks is still there (Q238009).
+            // The sponsor still believes in an earlier connection to this node, so every call fails
+            // (Q238009).
             return self.refuse(header, errors::CALL_FAILED, step);
         }
         if self.evicted.contains(node) {
@@ -347,7 +355,7 @@ impl Membership {
         self.refuse(header, error, step);
     }
 
-    /// Takes a joiner on: the members hear of it before it is told anything.
+    /// Starts sponsoring `joiner`. The members are notified before the joiner is sent anything.
     fn sponsor(
         &mut self,
         joiner: NodeId,
@@ -368,7 +376,7 @@ impl Membership {
         self.announced(step);
     }
 
-    /// All members know of the joiner: on with it.
+    /// Requests the snapshot once every member has answered the announcement.
     fn announced(&mut self, step: &mut Turn<'_>) {
         let Some(join) = &mut self.sponsoring else { return };
         if join.stage == SponsorStage::Announced && join.waiting.is_empty() {
@@ -378,7 +386,7 @@ impl Membership {
         }
     }
 
-    /// What the joiner asked for.
+    /// Sends the snapshot to `joiner`, unless this node has stopped sponsoring it.
     pub fn send_snapshot(
         &mut self,
         joiner: NodeId,
@@ -398,14 +406,15 @@ impl Membership {
         self.send_join(joiner, &message, step);
     }
 
-    /// The join through this node failed (error 5083): the joiner is to begin again.
+    /// Ends the join that this node sponsors because its update failed (error 5083). The joiner
+    /// must start over.
     pub fn join_failed(&mut self, joiner: NodeId, error: ClusterError, step: &mut Turn<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.joiner == joiner) {
             self.end_join(error, step);
         }
     }
 
-    /// Ends a join that is not proposed yet.
+    /// Aborts the sponsored join unless its `NodeUp` update has already been proposed.
     pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut Turn<'_>) {
         if self.sponsoring.as_ref().is_some_and(|join| join.stage != SponsorStage::Proposed) {
             self.end_join(error, step);
@@ -425,8 +434,10 @@ impl Membership {
         }
     }
 
-    /// The update `NodeUp` was applied: `node` is a member (maybe this node itself, which then hears from
-    /// the members of the snapshot). A join that a regroup has ended meanwhile is void.
+    /// Makes `node` a member after its `NodeUp` update has been applied.
+    ///
+    /// If `node` is this node, it starts expecting heartbeats from the members in the snapshot.
+    /// Does nothing if a regroup has ended the join in the meantime.
     pub fn admit(&mut self, node: NodeId, step: &mut Turn<'_>) {
         if node == step.me {
             let Some(joining) = self.joining.take() else { return };
@@ -462,7 +473,7 @@ impl Membership {
                 let Some(join) = &mut self.sponsoring else { return };
                 if join.joiner == from && join.stage == SponsorStage::Snapshot {
                     join.stage = SponsorStage::Proposed;
-                    // The update ends, one way or the other.
+                    // No timeout is needed: the update always either succeeds or fails.
                     join.until = SimTime::MAX;
                     let update = Update::NodeUp { node: from, after: sequence };
                     step.notice(Notice::Propose { asker: Asker::Node(u32::from(from.0)), update });
@@ -492,7 +503,8 @@ impl Membership {
         }
     }
 
-    /// A member announces a joiner: welcome, or why it cannot be.
+    /// Handles a sponsor's announcement of a joiner. Returns `JOIN_IN_PROGRESS` if this node cannot
+    /// accept the join now.
     fn announcement(
         &mut self,
         joiner: NodeId,
@@ -520,7 +532,8 @@ impl Membership {
         Ok(())
     }
 
-    /// A regroup has ended: a joiner that is no member by it is none.
+    /// Ends any join in progress after a regroup, and drops a joiner that the regroup did not make
+    /// a member.
     pub(super) fn forget_joiner(&mut self, step: &mut Turn<'_>) {
         if let Some(join) = self.pending.take() {
             self.forget_attempt(join.joiner, join.incarnation);
@@ -531,7 +544,7 @@ impl Membership {
         }
     }
 
-    /// This attempt to join is over; a later one of the same node may be under way.
+    /// Forgets one join attempt, without disturbing a later attempt by the same node.
     fn forget_attempt(&mut self, joiner: NodeId, incarnation: u64) {
         let known = self.peers.get(index(joiner)).is_some_and(|p| p.incarnation == incarnation);
         if known && !self.members.contains(joiner) {
@@ -539,8 +552,11 @@ impl Membership {
         }
     }
 
-    /// A member that probes with a new incarnation has died and started again: no need to wait until its
-    /// old one is missed. A joiner that does has given up its former attempt.
+    /// Detects a restart from the incarnation in a probe or join request.
+    ///
+    /// A member with a new incarnation has died and restarted, so the regroup starts without
+    /// waiting for missed heartbeats. A joiner with a new incarnation has abandoned its previous
+    /// attempt.
     fn notice_restart(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let node = NodeId(header.from);
         let former =
@@ -569,7 +585,7 @@ impl Membership {
         let to = NodeId(header.from);
         let mut answer = self.header(to, step);
         answer.to_incarnation = header.incarnation;
-        // The answer to another cluster must be one that it reads.
+        // Use the sender's instance, so that a node of another cluster accepts the answer.
         answer.instance = header.instance;
         let packet = Packet { header: answer, body: ClusterBody::Refusal { error } };
         for network in step.config.internal_networks() {
@@ -577,7 +593,8 @@ impl Membership {
         }
     }
 
-    /// A reliable message of a node that is not known: a joiner whose join has ended is told so.
+    /// Handles a reliable message from an unknown node by informing the sender that its join is no
+    /// longer in progress.
     pub(super) fn on_stray_segment(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
         let known = self.peers[index(NodeId(header.from))].incarnation;
         if self.mode == MemberMode::Member

@@ -1,16 +1,16 @@
-//! Membership: heartbeats, the regroup, join and leave, and reliable messages between nodes.
+//! Membership: heartbeats, regroup, join and leave, and reliable messages between nodes.
 //!
-//! | file | does |
+//! | module | purpose |
 //! | --- | --- |
-//! | `heartbeat` | heartbeats per interface, interfaces lost and heard again, nodes lost |
-//! | `regroup` | the stages after a node was lost: who survives, pruning, clean-up (FTCS-28 1998) |
-//! | `clique` | the largest set of nodes that hear each other |
-//! | `join` | a node looks for a sponsor, and a sponsor takes it in |
+//! | `heartbeat` | heartbeats per interface; detection of lost and recovered interfaces, and of lost nodes |
+//! | `regroup` | the stages after a node is lost: survival, pruning and cleanup (FTCS-28 1998) |
+//! | `clique` | the largest set of nodes that can all communicate |
+//! | `join` | how a node finds a sponsor, and how the sponsor admits it |
 //! | `channel` | reliable, ordered messages to one node (KB 258750) |
 //!
-//! Every start of the service, and every new attempt to join, is another *incarnation* of the node. What
-//! comes from or is meant for another incarnation is not taken. Whoever is no member and behaves like one is
-//! told so, and stops (error 5907).
+//! Every start of the service, and every new attempt to join, is a new *incarnation* of the node.
+//! Messages from or for another incarnation are rejected. A non-member that behaves like a member
+//! is sent a poison message and halts (error 5907).
 
 mod channel;
 mod clique;
@@ -29,67 +29,68 @@ use regroup::{QuorumStanding, RegroupState};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, hash_path};
 
-/// What a node knows of the others.
+/// A node's view of the cluster's membership.
 #[derive(Debug, Default)]
 pub(super) struct Membership {
     mode: MemberMode,
-    /// The members as installed; empty while it is none.
+    /// The installed member set. Empty while this node is not a member.
     members: NodeSet,
-    /// The members of which the other parts were told last.
+    /// The member set that the other parts were last notified of.
     noticed: NodeSet,
-    /// This start of the service; grows with every start.
+    /// The current incarnation, which increases with every start of the service.
     incarnation: u64,
-    /// The last regroup this node has been through.
+    /// The epoch of the last regroup that this node completed.
     epoch: u64,
     peers: Vec<Peer>,
-    /// By node, then by network.
+    /// The reception state of each peer interface, indexed by node and then by network.
     heard: Vec<LastHeard>,
-    /// Networks on which this node's adapter does not work.
+    /// The networks on which this node's adapter is down.
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
     rpc_due: Option<SimTime>,
-    /// The system shuts down: no more heartbeats, no more regroups (Q252974).
+    /// Whether the system is shutting down, which stops heartbeats and regroups (Q252974).
     silenced: bool,
     regroup: Option<Box<RegroupState>>,
     arbitration: QuorumStanding,
     /// The owner of the quorum resource, as far as this node knows.
     quorum_owner: Option<NodeId>,
-    /// Members that have announced their leave.
+    /// The members that have announced that they are leaving.
     left: NodeSet,
-    /// Members that are known to be gone: they were seen to start anew, or do not take messages.
+    /// The members known to be gone, because they restarted or do not accept messages.
     dead: NodeSet,
-    /// Who counts for a majority node set; `None` for all nodes.
+    /// The nodes that count in a majority node set, or `None` for all nodes.
     voters: Option<NodeSet>,
     evicted: NodeSet,
     account: u32,
     joining: Option<Joining>,
     sponsoring: Option<Sponsoring>,
     pending: Option<PendingJoin>,
-    /// Joiners that this sponsor cannot take any more (Q238009).
+    /// The joiners that this sponsor can no longer admit (Q238009).
     stale: NodeSet,
 }
 
-/// What this node is.
+/// This node's relation to the cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum MemberMode {
-    /// In no cluster.
+    /// The node is not in a cluster.
     #[default]
     Down,
-    /// It looks for a sponsor, or is being taken in.
+    /// The node is looking for a sponsor or being admitted.
     Joining,
-    /// A member.
+    /// The node is a member.
     Member,
 }
 
-/// What is kept of another node.
+/// The state kept for another node.
 #[derive(Debug, Default)]
 struct Peer {
-    /// The incarnation with which it is a member or joins; zero if it does neither.
+    /// The incarnation with which the peer is a member or is joining, or zero if neither.
     incarnation: u64,
     channel: Channel,
 }
 
-/// When a node was last heard on a network.
+/// The time at which a peer was last heard from on a network, and whether that interface counts as
+/// lost.
 #[derive(Copy, Clone, Debug)]
 struct LastHeard {
     at: SimTime,
@@ -97,22 +98,22 @@ struct LastHeard {
 }
 
 impl Membership {
-    /// The members as this node sees them; empty before it has joined or formed.
+    /// Returns the members as this node sees them. Empty until it has joined or formed a cluster.
     pub fn members(&self) -> NodeSet {
         self.members
     }
 
-    /// The epoch of the regroup that ended last, or of the beginning of the cluster.
+    /// Returns the epoch of the last completed regroup, or the cluster's initial epoch.
     pub fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// Whether a regroup runs.
+    /// Returns `true` if a regroup is in progress.
     pub fn is_in_regroup(&self) -> bool {
         self.regroup.is_some()
     }
 
-    /// This node has formed a cluster: it is its only member, and holds the quorum.
+    /// Makes this node the only member and the quorum owner of a cluster that it has formed.
     pub fn formed(&mut self, epoch: u64, step: &mut Turn<'_>) {
         self.begin(step);
         self.mode = MemberMode::Member;
@@ -123,44 +124,48 @@ impl Membership {
         step.observe(Sighting::Members(self.members));
     }
 
-    /// The node that owns the quorum resource, as every node knows from the global updates. A partition
-    /// prefers to keep the owner, and it is the owner that defends the quorum for it.
+    /// Sets the owner of the quorum resource, which every node knows from the global updates.
+    ///
+    /// A partition prefers to keep the owner, which defends the quorum on its behalf.
     pub fn quorum_owner(&mut self, owner: Option<NodeId>) {
         self.quorum_owner = owner;
     }
 
-    /// The nodes that count for a majority node set, if not all (the list of `forcequorum`, KB 258078).
+    /// Sets the nodes that count in a majority node set, or `None` for all (the `forcequorum` list,
+    /// KB 258078).
     pub fn set_voters(&mut self, voters: Option<NodeSet>) {
         self.voters = voters;
     }
 
-    /// This node was evicted: it cannot join any more (Q171451).
+    /// Records that `node` was evicted and can no longer join (Q171451).
     pub fn evict(&mut self, node: NodeId) {
         self.evicted.insert(node);
     }
 
-    /// Stands for the token of the service account with which the service was started. A sponsor refuses
-    /// nodes with another one (Q317232).
+    /// Sets the value that identifies the service account's token at startup. A sponsor refuses
+    /// nodes with a different one (Q317232).
     pub fn set_account(&mut self, token: u32) {
         self.account = token;
     }
 
-    /// Tells all members that this node's system shuts down: they need not wait for it to defend anything
-    /// (KB 309186).
+    /// Tells all members that this node's system is shutting down, so that they need not wait for
+    /// it in an arbitration (KB 309186).
     pub fn announce_shutdown(&mut self, step: &mut Turn<'_>) {
         for node in self.members.without(NodeSet::only(step.me)).iter() {
             self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, step);
         }
     }
 
-    /// Stops the heartbeats: the system shuts down (Q252974). The others will do without this node.
+    /// Stops the heartbeats because the system is shutting down (Q252974). The other nodes will
+    /// remove this one.
     pub fn stop_heartbeats(&mut self) {
         self.silenced = true;
         self.heartbeat_due = None;
         self.regroup = None;
     }
 
-    /// Tells all members that this node leaves, and forgets them. Waits for nobody.
+    /// Tells all members that this node is leaving, and resets the state without waiting for
+    /// replies.
     pub fn leave(&mut self, step: &mut Turn<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
         let told = self.members.or(sponsor.into_iter().collect());
@@ -170,10 +175,10 @@ impl Membership {
         self.reset();
     }
 
-    /// Adapter state as the version can see it.
+    /// Records an adapter's link state, if this version can detect it.
     pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut Turn<'_>) {
         if !step.config.profile.detects_link_failure {
-            // NT 4.0 looks at its own stack only, and that does not mind a pulled cable (Q257925).
+            // NT 4.0 checks only its own stack, which does not notice a pulled cable (Q257925).
             return;
         }
         self.down.retain(|&other| other != network);
@@ -182,7 +187,8 @@ impl Membership {
         }
     }
 
-    /// Sends reliably and in order to a member or to a node that joins; to anyone else nothing is sent.
+    /// Sends a message reliably and in order to a member or a joining node. Messages to other nodes
+    /// are dropped.
     pub fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, step: &mut Turn<'_>) {
         self.send_kind(to, kind.code(), body, step);
     }
@@ -200,7 +206,7 @@ impl Membership {
         }
     }
 
-    /// A datagram has come.
+    /// Handles a received datagram.
     pub fn datagram(
         &mut self,
         network: NetworkId,
@@ -265,7 +271,7 @@ impl Membership {
         }
     }
 
-    /// Acts on what is due.
+    /// Runs the heartbeat, regroup, retransmission and join timers that are due.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         if self.heartbeat_due.is_some_and(|due| due <= now) {
@@ -281,13 +287,13 @@ impl Membership {
                     self.flush(node, step);
                 }
             }
-            // Also if what was due is forgotten meanwhile.
+            // Reschedule even if the channel that was due has been reset in the meantime.
             self.schedule_messages();
         }
         self.join_deadline(step);
     }
 
-    /// When it next wants to act.
+    /// Returns the earliest timer deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let regroup = self.regroup.as_ref().map(|regroup| regroup.next_tick);
         let timers = [self.heartbeat_due, self.rpc_due, regroup, self.join_due()];
@@ -311,10 +317,10 @@ impl Membership {
         }
     }
 
-    /// A new incarnation that knows nobody.
+    /// Starts a new incarnation that knows no peers.
     fn begin(&mut self, step: &Turn<'_>) {
         self.reset();
-        // Time goes on between two starts of a service, so no incarnation comes twice.
+        // Time advances between two starts of the service, so no incarnation repeats.
         self.incarnation = step.now.time.nanos().max(self.incarnation + 1);
         let nodes = step.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
@@ -322,7 +328,7 @@ impl Membership {
         self.heard = vec![never; nodes * step.config.networks.len()];
     }
 
-    /// In no cluster any more.
+    /// Discards all cluster state, keeping only what outlasts a membership.
     fn reset(&mut self) {
         let kept = Membership {
             incarnation: self.incarnation,
@@ -335,20 +341,20 @@ impl Membership {
         *self = kept;
     }
 
-    /// The service of this node must end.
+    /// Resets the state and requests that the service halt.
     fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
         self.reset();
         step.notice(Notice::Halt(reason));
     }
 
-    /// Nothing of this node is taken any more, until it joins.
+    /// Forgets a peer. Its messages are rejected until it joins again.
     fn forget(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(index(node)) {
             *peer = Peer::default();
         }
     }
 
-    /// A node with which reliable messages can be exchanged from now on, by its incarnation.
+    /// Opens a reliable channel to this incarnation of `node`, unless one exists.
     fn know(&mut self, node: NodeId, incarnation: u64) {
         if let Some(peer) = self.peers.get_mut(index(node))
             && peer.incarnation != incarnation
@@ -357,7 +363,8 @@ impl Membership {
         }
     }
 
-    /// Whether this comes from the incarnation that is known, and is meant for this one.
+    /// Returns `true` if the packet comes from the sender's known incarnation and is addressed to
+    /// this node's current one.
     fn is_current(&self, header: &ClusterHeader) -> bool {
         let known = self.peers.get(index(NodeId(header.from))).map_or(0, |peer| peer.incarnation);
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
@@ -373,7 +380,8 @@ impl Membership {
         }
     }
 
-    /// Sends to a node on one network, if both have an adapter there and this node's works.
+    /// Sends a packet to a node on one network, if both nodes have an adapter there and this node's
+    /// is up.
     fn send_on(&self, network: NetworkId, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
         let header = self.header(to, step);
         self.send_packet(network, &Packet { header, body }, step);
@@ -386,7 +394,7 @@ impl Membership {
         step.out.push(super::ClusterOutput::Send { network, to, bytes });
     }
 
-    /// Sends to a node on all internal networks.
+    /// Sends a packet to a node on all internal networks.
     fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
         let config = step.config;
         for network in config.internal_networks() {
@@ -394,8 +402,8 @@ impl Membership {
         }
     }
 
-    /// Sends what is due of the reliable messages to a node, over the internal network with the highest
-    /// priority that works (Q174794).
+    /// Sends the segments that are due to a node, over the working internal network with the
+    /// highest priority (Q174794).
     fn flush(&mut self, to: NodeId, step: &mut Turn<'_>) {
         let header = self.header(to, step);
         let route = self.route(to, step);
@@ -446,7 +454,7 @@ fn is_internal(step: &Turn<'_>, network: NetworkId) -> bool {
     step.config.internal_networks().any(|internal| internal == network)
 }
 
-/// Stands for the identity that setup gave the cluster.
+/// Returns a value that represents the identity that Setup gave the cluster.
 fn instance(step: &Turn<'_>) -> u32 {
     hash_path(&step.config.name) as u32
 }

@@ -1,21 +1,23 @@
-//! The regroup: who is still there, and who goes on (FTCS-28 1998; stages after the Tandem patents).
+//! The regroup protocol, which decides which nodes are alive and which of them continue as the
+//! cluster (FTCS-28 1998; the stages follow the Tandem patents).
 //!
-//! | stage | left when | then |
+//! | stage | ends when | result |
 //! | --- | --- | --- |
-//! | activate | every candidate was heard, after one own tick at least, or time is up | this node's row is final |
-//! | closing | all rows are final; the tie-breaker has proposed; the arbitration, if one is needed, is won | this node accepts |
-//! | pruning | every node of the proposal has accepted it | the new membership is installed here |
-//! | clean-up 1 | every node of it has installed it | the other parts are told |
-//! | clean-up 2 | every node of it has told its parts | done |
+//! | activate | after at least one local tick, every candidate has been seen or time is up | this node's row is final |
+//! | closing | all rows are final, the tie-breaker has proposed, and any arbitration is won | this node accepts |
+//! | pruning | every node in the proposal has accepted it | this node installs the new membership |
+//! | cleanup 1 | every node in the proposal has installed it | the other components are notified |
+//! | cleanup 2 | every node in the proposal has notified its components | done |
 //!
-//! At every tick a node sends its stage, its row and all it has heard of the others' to all candidates. The
-//! tie-breaker, the lowest numbered node of those that can reach each other, proposes the largest set whose
-//! nodes all hear each other, with the quorum's owner in it if he is there. Whoever is outside halts.
+//! At every tick, a node sends all candidates its stage, its row of the connectivity matrix and
+//! what it knows of the other rows. The tie-breaker is the lowest-numbered node among those that
+//! can reach each other. It proposes the largest fully connected set, which includes the quorum
+//! owner if that node is reachable. Nodes outside the set halt.
 //!
-//! A node accepts one proposal in an epoch, and installs a membership only when all nodes of it have
-//! accepted it: so two memberships installed in one epoch are the same or have no node in common, and of
-//! the latter the quorum lets one live. When anything else fails meanwhile, a regroup with a higher epoch
-//! begins, and overrules this one everywhere.
+//! A node accepts one proposal per epoch, and installs a membership only when all of its nodes have
+//! accepted it. Two memberships installed in the same epoch are therefore identical or disjoint,
+//! and the quorum lets only one of two disjoint ones survive. A further failure starts a regroup
+//! with a higher epoch, which supersedes the current one on every node.
 
 use super::{MemberMode, Membership, clique, index};
 use crate::step::{Notice, Turn};
@@ -23,26 +25,26 @@ use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, e
 use crate::{ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind, Sighting, Survival};
 use winstorm_base::{SimDuration, SimTime};
 
-/// A regroup while it runs.
+/// The state of a regroup in progress.
 #[derive(Debug)]
 pub(super) struct RegroupState {
     pub epoch: u64,
     stage: RegroupStage,
-    /// Since when it is in this stage.
+    /// The time at which the current stage was entered.
     since: SimTime,
     pub next_tick: SimTime,
-    /// Whom each node hears.
+    /// The connectivity matrix: for each node, the nodes it receives from.
     rows: Vec<NodeSet>,
     frozen: NodeSet,
     owners: NodeSet,
     won: NodeSet,
-    /// Members before, as anyone of those heard knows them.
+    /// The previous members, merged from the views of all nodes that have reported.
     previous: NodeSet,
     left: NodeSet,
-    /// Nodes that others know as members already, and this node does not yet.
+    /// Nodes that others already count as members but this node does not yet.
     extra: NodeSet,
     proposal: Option<Proposal>,
-    /// What each node said last.
+    /// The latest report from each node.
     reports: Vec<Report>,
 }
 
@@ -53,7 +55,7 @@ struct Report {
     set: u64,
 }
 
-/// Whether this node has to win, or has won, the quorum in the regroup that runs.
+/// The state of this node's quorum arbitration in the current regroup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum QuorumStanding {
     #[default]
@@ -62,7 +64,7 @@ pub(super) enum QuorumStanding {
     Won,
 }
 
-/// What follows from a look at a stage.
+/// The result of evaluating a regroup stage.
 enum StageOutcome {
     Stay,
     Enter(RegroupStage),
@@ -70,7 +72,7 @@ enum StageOutcome {
     Restart,
 }
 
-/// What the survival rules say.
+/// The result of applying the survival rules to a partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum SurvivalVerdict {
     Survives,
@@ -79,7 +81,7 @@ pub(super) enum SurvivalVerdict {
 }
 
 impl Membership {
-    /// The arbitration it asked for has ended.
+    /// Handles the result of the arbitration that the regroup requested.
     pub fn arbitrated(&mut self, won: bool, step: &mut Turn<'_>) {
         if self.arbitration != QuorumStanding::Pending {
             return;
@@ -91,7 +93,8 @@ impl Membership {
             regroup.won.insert(step.me);
             regroup.owners.insert(step.me);
         } else if regroup.proposal.is_some_and(|proposal| proposal.arbiter == step.me.0) {
-            // Others of this partition may reach the disk: they go on without this node.
+            // Other nodes of this partition may be able to reach the disk, so let them continue
+            // without this node.
             for node in self.members.without(NodeSet::only(step.me)).iter() {
                 self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
             }
@@ -99,18 +102,19 @@ impl Membership {
         }
     }
 
-    /// The members that a regroup which runs is about to keep; otherwise all.
+    /// Returns the members that the current regroup proposes to keep, or all members if there is no
+    /// proposal.
     pub fn partition(&self) -> NodeSet {
         let proposal = self.regroup.as_ref().and_then(|regroup| regroup.proposal);
         proposal.map_or(self.members, |proposal| NodeSet::from_bits(proposal.set))
     }
 
-    /// The epoch of the regroup that runs, or ran last.
+    /// Returns the epoch of the current regroup, or of the last one if none is running.
     pub(super) fn epoch_now(&self) -> u64 {
         self.regroup.as_ref().map_or(self.epoch, |regroup| regroup.epoch)
     }
 
-    /// Begins a regroup, in the place of one that runs.
+    /// Starts a regroup, replacing any that is in progress.
     pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut Turn<'_>) {
         if self.mode != MemberMode::Member || self.silenced {
             return;
@@ -165,7 +169,8 @@ impl Membership {
             return;
         }
         if packet.epoch > self.epoch_now() {
-            // Whoever is beyond closing has done without this node's row: once more, for all.
+            // A sender that is past the closing stage has decided without this node's row, so
+            // restart the regroup for all nodes.
             let opening = packet.stage < RegroupStage::Pruning;
             self.start_regroup(packet.epoch + u64::from(!opening), step);
         }
@@ -186,7 +191,7 @@ impl Membership {
         }
     }
 
-    /// What a node says of the regroup that it has been through last.
+    /// Builds the packet that reports this node's last completed regroup.
     fn status(&self) -> Regroup {
         Regroup {
             epoch: self.epoch,
@@ -202,7 +207,7 @@ impl Membership {
         }
     }
 
-    /// The regroup's clock has ticked.
+    /// Advances the regroup as far as possible and sends its state to the candidates.
     pub(super) fn regroup_tick(&mut self, step: &mut Turn<'_>) {
         while let Some(mut regroup) = self.regroup.take() {
             let outcome = self.look(&mut regroup, step);
@@ -232,7 +237,7 @@ impl Membership {
         }
     }
 
-    /// What follows in the stage this regroup is in.
+    /// Evaluates the current stage of `regroup`.
     fn look(&mut self, regroup: &mut RegroupState, step: &mut Turn<'_>) -> StageOutcome {
         let waited = step.now.time.since(regroup.since);
         let timeout = step.config.profile.regroup_stage_timeout;
@@ -276,7 +281,8 @@ impl Membership {
             if ready && let Some(proposal) = self.propose(regroup, step) {
                 let halts = proposal.set == 0;
                 regroup.proposal = Some(proposal);
-                // The others hear of the end before this node halts.
+                // Stay for one more tick, so that the others learn the outcome before this node
+                // halts.
                 return if halts {
                     StageOutcome::Stay
                 } else {
@@ -313,7 +319,7 @@ impl Membership {
         StageOutcome::Stay
     }
 
-    /// The tie-breaker's proposal, if this node is the tie-breaker.
+    /// Returns a membership proposal if this node is the tie-breaker.
     fn propose(&self, regroup: &RegroupState, step: &Turn<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
         let reached = clique::component(&both, step.me);
@@ -350,7 +356,7 @@ impl Membership {
             let all = step.config.node_ids().collect::<NodeSet>().without(self.evicted);
             let voters = self.voters.unwrap_or(all);
             let majority = set.and(voters).len() > voters.len() / 2;
-            // A set that loses nobody cannot have become two.
+            // A set that has lost no node cannot have split in two.
             let whole = set.covers(regroup.previous);
             return if majority || whole {
                 SurvivalVerdict::Survives
@@ -359,7 +365,7 @@ impl Membership {
             };
         }
         match step.config.profile.survival {
-            // Nobody has left without a word, and the owner is here.
+            // No node has vanished unannounced, and the quorum owner is in the set.
             Survival::QuorumOwner if lost.is_empty() && holder => SurvivalVerdict::Survives,
             Survival::QuorumOwner => SurvivalVerdict::Arbitrates,
             Survival::PreviousMajority => {
@@ -368,7 +374,7 @@ impl Membership {
         }
     }
 
-    /// What a stage begins with.
+    /// Enters `stage` and performs its entry actions.
     fn enter(&mut self, stage: RegroupStage, step: &mut Turn<'_>) {
         let Some(regroup) = &mut self.regroup else { return };
         regroup.stage = stage;
@@ -419,7 +425,8 @@ impl Membership {
 }
 
 impl RegroupState {
-    /// What another node says in the same regroup. `hears`: its datagrams count.
+    /// Merges another node's packet for the same regroup. If `hears` is `false`, the sender is not
+    /// added to this node's row.
     fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &Turn<'_>) {
         let told = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in told {
@@ -446,7 +453,7 @@ impl RegroupState {
         self.reports[index(from)] = Report { at: step.now.time, stage: packet.stage, set };
     }
 
-    /// What this node tells the candidates.
+    /// Builds the packet that this node sends to the candidates.
     fn packet(&self) -> Regroup {
         let told = (1u8..).map(NodeId).zip(&self.rows).filter(|(_, row)| !row.is_empty());
         Regroup {
@@ -463,7 +470,8 @@ impl RegroupState {
         }
     }
 
-    /// Whether the rows of all who hear, or are heard by, anyone of this partition will not change any more.
+    /// Returns `true` if the rows of all nodes connected to this partition, in either direction,
+    /// are final.
     fn is_matrix_final(&self, me: NodeId) -> bool {
         let mut either = self.rows.clone();
         for (node, row) in (1u8..).map(NodeId).zip(&self.rows) {
@@ -481,7 +489,7 @@ impl RegroupState {
         report.is_some_and(|report| report.stage >= RegroupStage::Pruning && report.set == set)
     }
 
-    /// Whether all others of the new membership have come to this stage with it.
+    /// Returns `true` if all other nodes of the proposal have accepted it and reached `stage`.
     fn all_at(&self, stage: RegroupStage, me: NodeId) -> bool {
         let Some(proposal) = self.proposal else { return false };
         let others = NodeSet::from_bits(proposal.set).without(NodeSet::only(me));
@@ -491,7 +499,7 @@ impl RegroupState {
         })
     }
 
-    /// Whether a node of the new membership has said nothing for too long.
+    /// Returns `true` if a node of the proposal has been silent for too long.
     fn is_someone_silent(&self, step: &Turn<'_>) -> bool {
         let set = self.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
         let limit = step.config.profile.regroup_silence;
@@ -502,8 +510,11 @@ impl RegroupState {
     }
 }
 
-/// The rules of the research system, which counts nodes (FTCS-28 1998): nothing lost; more than half; half
-/// with the tie-breaker; of two nodes one, if it wins the quorum.
+/// Applies the node-counting survival rules of the research system (FTCS-28 1998).
+///
+/// A partition survives if it has lost no node, holds more than half of the previous members, or
+/// holds exactly half including the tie-breaker. One node out of two survives if it wins the
+/// quorum.
 pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> SurvivalVerdict {
     let stayed = set.and(previous);
     let half = stayed.len() * 2 == previous.len();

@@ -1,4 +1,4 @@
-//! What goes into the cluster service of a simulated node, and what is done with what comes out.
+//! Feeds inputs to the cluster service of a simulated node, and carries out its outputs.
 
 use super::service::{ClusterHost, Due, OWN_REQUEST};
 use crate::model::news::{ClusterNews, entry};
@@ -11,7 +11,8 @@ use winstorm_base::{Machine, Outbox};
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{Desk, LogEntry, What};
 
-/// Answers in a row without time passing; more is a machine that asks for ever.
+/// The maximum number of consecutive answers without time passing. More indicates a state machine
+/// that issues requests endlessly.
 const ANSWERS_MAX: u32 = 1_000_000;
 
 impl ClusterHost {
@@ -29,7 +30,8 @@ impl ClusterHost {
             match item {
                 ClusterOutput::Send { network, to, bytes } => {
                     if let Some((card, _)) = self.card(network) {
-                        // An adapter that was given another address speaks as a stranger.
+                        // An adapter whose address was changed sends from an address that the peers
+                        // do not know.
                         let source = SocketAddrV4::new(desk.place_of(card).2, PORT);
                         let header = PacketHeader::udp(source, SocketAddrV4::new(to, PORT));
                         desk.send(card, &header, out.bytes(bytes));
@@ -103,8 +105,8 @@ impl ClusterHost {
         desk.tell_news(ClusterNews::Observed(observation));
     }
 
-    /// Passes on what the service waits for, until there is nothing more. While it stands still only its disk
-    /// driver is told anything.
+    /// Delivers the queued answers to the service until none is left. While the service is hung,
+    /// only its disk driver receives any.
     pub(super) fn drain(&mut self, desk: &mut Desk<'_>) {
         let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
             ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
@@ -123,7 +125,7 @@ impl ClusterHost {
         }
     }
 
-    /// Something that had a time of its own has come.
+    /// Handles a scheduled item that has come due.
     pub(super) fn comes_due(&mut self, what: Due, desk: &mut Desk<'_>) {
         match what {
             Due::Answer(answer) => self.answers.push_back(answer),
@@ -136,7 +138,7 @@ impl ClusterHost {
     }
 
     pub(super) fn end_all_resources(&mut self, desk: &mut Desk<'_>) {
-        // Addresses first: a node that is no member any more releases no names.
+        // Terminate addresses first, because a node that is no longer a member releases no names.
         let addresses: Vec<ResourceId> = self.attached().map(|(r, _, _)| r).collect();
         let all = (0..self.dlls.len() as u16).rev().map(ResourceId);
         for resource in addresses.into_iter().chain(all) {

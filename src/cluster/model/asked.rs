@@ -1,4 +1,4 @@
-//! What administrators do to simulated clusters and their services, and what those who watch see.
+//! Administrative actions on simulated clusters and their services, and read access for observers.
 
 use super::service::ClusterHost;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
@@ -8,9 +8,9 @@ use winstorm_base::{ActorId, Scheduler};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{Desk, Host, HostId, Life, World};
 
-/// What a host is to those who watch clusters.
+/// Gives observers access to a host's cluster service.
 pub trait ClusteredHost {
-    /// The cluster service and its resources, on a node.
+    /// Returns the cluster service and its resources, or `None` if the host is not a cluster node.
     fn cluster(&self) -> Option<&ClusterHost>;
 }
 
@@ -20,16 +20,19 @@ impl ClusteredHost for Host {
     }
 }
 
-/// What people do with clusters. Nothing comes of it at a host that is no node; what is done to the service
-/// needs a node that is on.
+/// Administrative actions on clusters.
+///
+/// Actions have no effect on a host that is not a cluster node. Actions on the service require the
+/// node to be powered on.
 pub trait ClusterWorld {
-    /// Makes hosts the nodes of a cluster: its number, which its bus has too. `actor` receives what the bus
-    /// does by itself.
+    /// Creates a cluster of hosts and returns its index, which is also that of its bus. `actor`
+    /// receives the bus's own events.
     fn add_cluster(&mut self, spec: ClusterSpec, actor: ActorId, sched: &mut Kernel) -> usize;
-    /// The clusters, in order.
+    /// Returns the clusters in index order.
     fn clusters(&self) -> &[ClusterSite];
-    /// An administrator asks the service on a node for something: answered by
-    /// [`ClusterNews::Answer`](super::ClusterNews::Answer). Whether there is one to ask.
+    /// Sends a control request to the service on a node, which replies with
+    /// [`ClusterNews::Answer`](super::ClusterNews::Answer). Returns `false` if there is no service
+    /// to receive it.
     fn ask_cluster(
         &mut self,
         id: HostId,
@@ -37,23 +40,23 @@ pub trait ClusterWorld {
         control: &Control,
         sched: &mut Kernel,
     ) -> bool;
-    /// Somebody starts the cluster service. Nothing if it runs.
+    /// Starts the cluster service. Does nothing if it is running.
     fn start_cluster_service(&mut self, id: HostId, switches: StartSwitches, sched: &mut Kernel);
-    /// Somebody stops it in order.
+    /// Stops the cluster service gracefully.
     fn stop_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
-    /// Its process ends. The service control manager may start it again.
+    /// Kills the cluster service's process. The service control manager may restart it.
     fn kill_cluster_service(&mut self, id: HostId, sched: &mut Kernel);
-    /// It stands still, or goes on: nothing but its drivers does anything meanwhile.
+    /// Hangs or resumes the cluster service. Only its drivers run during a hang.
     fn hang_cluster_service(&mut self, id: HostId, hung: bool, sched: &mut Kernel);
-    /// The resource monitor a resource runs in dies, and all code in it.
+    /// Kills the resource monitor that hosts `resource`, along with all code in it.
     fn kill_monitor(&mut self, id: HostId, resource: ResourceId, sched: &mut Kernel);
-    /// The adapter of a node on a network fails, or works again.
+    /// Fails or repairs a node's adapter on `network`.
     fn set_adapter(&mut self, id: HostId, network: NetworkId, works: bool, sched: &mut Kernel);
-    /// The account of a cluster's services gets a new password: services that are started from now on have
-    /// another token than those that run (Q317232).
+    /// Changes the password of the cluster's service account. Services started afterwards have a
+    /// different token from those already running (Q317232).
     fn change_password(&mut self, cluster: usize);
-    /// Somebody changes a node's own copy of the database: `change` is given its bytes, and gives those that
-    /// are there from now on; nothing is no file.
+    /// Rewrites a node's local copy of the database. `change` receives the current bytes and
+    /// returns the new ones, or `None` to delete the file.
     fn rewrite_clusdb(
         &mut self,
         id: HostId,
@@ -121,7 +124,7 @@ impl ClusterWorld for World {
         let path = own_path(CLUSDB);
         match change(disk.read_file(&path).ok().flatten().unwrap_or_default()) {
             Some(bytes) => {
-                // A full or failed disk takes nothing from anybody.
+                // A full or failed disk rejects this write like any other.
                 let _ = disk.replace_file(&path, &bytes);
             }
             None => disk.remove_file(&path),

@@ -1,4 +1,4 @@
-//! What must hold of clusters.
+//! The scenario conditions that can be asserted about clusters.
 
 use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
 use super::grammar::WHICH;
@@ -27,10 +27,10 @@ use winstorm_scenario::{
 };
 use winstorm_sim::{HostId, Life, What, World};
 
-/// Losses that a verdict names one by one.
+/// The maximum number of losses that a verdict lists individually.
 const LOSSES_MAX: usize = 3;
 
-/// Those most used come first.
+/// The cluster condition keywords, most commonly used first.
 pub static CONDITIONS: &[Word<Condition>] = &[
     word(
         key("group_online", Either(ONLINE), ONLINE_DOC),
@@ -128,7 +128,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
             let now = |site: &ClusterSite, world: &World| up(site, world).next().is_some();
             let condition = level(build, cluster, says, now, |_, _| None);
-            // That nodes are not up can be said of nodes that never were.
+            // List no hosts, because this condition is meaningful even for nodes that never
+            // started.
             Some(Condition { about: Vec::new(), ..condition })
         },
     ),
@@ -202,17 +203,17 @@ pub static CONDITIONS: &[Word<Condition>] = &[
     ),
 ];
 
-/// Documented faults that a scenario expects to break rules of a cluster.
+/// The documented faults that a scenario expects to violate a cluster's invariants.
 pub struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 const ONLINE_DOC: &str = "Groups are online: they have resources, and all of them are.";
 const CHECKPOINT_DOC: &str = "Checkpoints are as their owner has them.";
 const SEEN_DOC: &str = "A documented fault, such as Q289863, has broken a rule.";
-/// A table, or a name alone.
+/// The value of `group_online`: a table, or group names alone.
 const ONLINE: &[Kind] = &[Table(&GROUP_ONLINE), Refs("group")];
-/// A list of articles, or a table with the cluster too.
+/// The value of `violation_only`: a list of articles, or a table that also names the cluster.
 const VIOLATION_ONLY: &[Kind] = &[List(&Text), Table(&VIOLATIONS)];
-/// An article, or a table with the cluster too.
+/// The value of `violation_seen`: an article, or a table that also names the cluster.
 const SEEN: &[Kind] = &[Text, Table(&VIOLATION)];
 
 static GROUP_ONLINE: Spec = spec(
@@ -283,7 +284,7 @@ static VIOLATION: Spec = spec(
     &[WHICH, must("by", Text, "The documented fault that broke it, such as Q289863.")],
 );
 
-/// Something of a cluster that is true or false at every moment.
+/// Builds a condition on a cluster that is either true or false at each instant.
 fn level(
     build: &Build<'_>,
     cluster: ClusterRef,
@@ -303,7 +304,7 @@ fn level(
     })
 }
 
-/// Something of a cluster that is judged by what was seen in a stretch of time.
+/// Builds a condition on a cluster that is evaluated from observations over a time interval.
 fn stretch(
     build: &Build<'_>,
     cluster: ClusterRef,
@@ -326,12 +327,12 @@ fn stretch(
     )
 }
 
-/// What was found in all of a stretch of time.
+/// Appends the time interval to the description of a finding.
 fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
     format!("{what} from {from} to {until}")
 }
 
-/// The number of the article that documents a fault.
+/// Parses the number of the Knowledge Base article that documents a fault.
 fn documented(build: &mut Build<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
@@ -388,7 +389,7 @@ fn group_is_online(build: &mut Build<'_>, node: &Item) -> Option<Condition> {
     }))
 }
 
-/// A group that two live nodes own, and these nodes.
+/// Returns a group that more than one live node owns, together with those nodes.
 fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>)> {
     let owns = |host: &HostId, group| {
         let host = world.host(*host);
@@ -402,7 +403,7 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>
     groups.find(|(_, owners)| owners.len() > 1)
 }
 
-/// Nodes that are up, and members as they themselves see it.
+/// Returns the nodes that are running and consider themselves members.
 fn up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
     (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
         let host = world.host(host);
@@ -444,7 +445,8 @@ fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Conditio
     Some(Condition { about: Vec::new(), ..condition })
 }
 
-/// Whether the checkpoint files of a resource hold what its owner's registry holds.
+/// Returns whether a resource's checkpoint files match its owner's registry, or `None` if there is
+/// nothing to compare.
 fn checkpoint_equals(
     site: &ClusterSite,
     id: ResourceId,
@@ -520,7 +522,7 @@ fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     Some(condition)
 }
 
-/// No rule is broken, but by these documented faults.
+/// Builds the condition that no invariant is violated, except by the documented faults in `except`.
 fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
     let name = &build.plan.cluster(cluster).name;
     let but = if except.is_empty() { "" } else { " but by " };
@@ -528,7 +530,8 @@ fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> 
     breach(build, cluster, says, except, false)
 }
 
-/// A rule is broken by one of these documented faults, if that is `wanted`; else none is by anything else.
+/// Builds a condition on invariant violations. If `wanted` is set, one of the documented faults in
+/// `by` must cause a violation; otherwise nothing else may cause one.
 fn breach(
     build: &Build<'_>,
     of: ClusterRef,

@@ -1,5 +1,5 @@
-//! What administrators and programs change in the configuration of a cluster: new resources, properties,
-//! values in the cluster registry.
+//! Scenario steps that change a cluster's configuration: new resources, properties and values in
+//! the cluster registry.
 
 use super::ClusterWorld;
 use super::explain::{describe_group, describe_resource};
@@ -95,7 +95,7 @@ static CLUSTER_REGISTRY_KEYS: Spec = spec(
     ],
 );
 
-/// Properties of every resource that can be set, as the SDK writes them.
+/// The settable properties of every resource, spelled as in the SDK.
 const RESOURCE_PROPERTIES: [&str; 10] = [
     "LooksAlivePollInterval",
     "IsAlivePollInterval",
@@ -108,9 +108,9 @@ const RESOURCE_PROPERTIES: [&str; 10] = [
     "SeparateMonitor",
     "PersistentState",
 ];
-/// Properties of an IP Address that can be set (SDK: its private properties).
+/// The settable properties of an IP Address resource (its private properties in the SDK).
 const ADDRESS_PROPERTIES: [&str; 1] = ["EnableNetBIOS"];
-/// Properties of a group that can be set.
+/// The settable properties of a group.
 const GROUP_PROPERTIES: [&str; 7] = [
     "FailoverThreshold",
     "FailoverPeriod",
@@ -120,11 +120,12 @@ const GROUP_PROPERTIES: [&str; 7] = [
     "PersistentState",
     "PreferredOwners",
 ];
-/// Those of them that are a type's own, and no common properties (SDK: resource common properties).
+/// The properties that are private to a resource type, as opposed to the SDK's resource common
+/// properties.
 const OWN: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
 
 fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
-    /// Something in a cluster that has properties.
+    /// A cluster object that has properties.
     #[derive(Copy, Clone)]
     enum Object {
         Group(GroupId),
@@ -187,7 +188,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
     }))
 }
 
-/// A program that knows the cluster, or an administrator, changes the cluster hive.
+/// Builds the step in which a cluster-aware program or an administrator changes the cluster hive.
 fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
     let cluster = cluster_named(build, table.get("cluster"), span);
     let path = table.get("key").and_then(|n| build.registry_key(n));
@@ -223,7 +224,8 @@ fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<
     Some(ask(build, cluster, through, what, Control::ChangeDatabase(vec![change]), |_| None))
 }
 
-/// The group of a step, and the resources of it that others come to depend on.
+/// Reads a step's cluster, group and `depends_on` resources. The dependencies are `None` if any of
+/// them is invalid.
 fn place_of(
     build: &mut Build<'_>,
     table: &Table,
@@ -242,7 +244,7 @@ fn place_of(
     Some((cluster, group, found.collect()))
 }
 
-/// A share of NT 4.0 depends on a network name (Q171791).
+/// Reports an error if a file share on NT 4.0 does not depend on a network name (Q171791).
 fn share_needs_a_name(
     build: &mut Build<'_>,
     cluster: ClusterRef,
@@ -304,7 +306,8 @@ fn create_shares(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Ste
     Some(create(build, cluster, list.collect()))
 }
 
-/// Creates resources of one group, one after the other, and brings them online if their group is.
+/// Builds a step that creates resources of one group in order, and brings them online if the group
+/// is online.
 fn create(build: &Build<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
     let first = resources.first().map_or("?", |r| r.name.as_str());
     let group = resources.first().map_or(GroupId(0), |r| r.group);
@@ -320,8 +323,8 @@ fn create(build: &Build<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>
             let database = service.database();
             let mut created = database.create_resources(&resources, service.config()).ok()?;
             for (id, changes) in &mut created {
-                // The wish comes with the resource: whoever owns the group starts it as soon as it knows of
-                // it.
+                // Set the persistent state together with the resource, so that the group's owner
+                // starts it as soon as it learns of it.
                 let online = DbData::Number(1);
                 changes.push(database.set_resource(*id, "PersistentState", online));
             }

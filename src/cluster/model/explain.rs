@@ -1,4 +1,5 @@
-//! Clusters as they are set up, in words: nodes, networks, disks, then group by group what is in it.
+//! Text descriptions of a cluster's configuration: nodes, networks, disks and the contents of each
+//! group.
 
 use super::grammar::SWITCHES;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan};
@@ -12,7 +13,7 @@ use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
 use winstorm_scenario::{Cells, Words, changes};
 
-/// The row of a cluster.
+/// Returns the table row that describes a cluster.
 pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
     let config = &cluster.config;
     let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
@@ -36,7 +37,7 @@ pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
     vec![cluster.name.clone(), lines.join("\n")]
 }
 
-/// The row of a group.
+/// Returns the table row that describes the group at index `place`.
 pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
     let group = &cluster.config.groups[place];
     let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
@@ -160,7 +161,7 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
     }
 }
 
-/// The host that is this node.
+/// Returns the name of a node's host.
 pub fn describe_node<'a>(words: &'a Words<'_>, cluster: &ClusterPlan, node: NodeId) -> &'a str {
     let place = usize::from(node.0).wrapping_sub(1);
     cluster.hosts.get(place).map_or("?", |host| words.host(*host))
@@ -205,7 +206,7 @@ pub fn start_switches(switches: &StartSwitches) -> String {
     Vec::from_iter(alone.chain(switches.force_quorum.map(|_| "forcequorum"))).join(", ")
 }
 
-/// A version and its service pack: `NT 4.0 SP6`.
+/// Formats a version and its service pack, such as `NT 4.0 SP6`.
 pub(super) fn in_words(profile: &ClusterProfile) -> String {
     let version = version_word(profile.version);
     match profile.service_pack {
@@ -214,7 +215,7 @@ pub(super) fn in_words(profile: &ClusterProfile) -> String {
     }
 }
 
-/// A version: `NT 4.0`.
+/// Returns the display name of a version, such as `NT 4.0`.
 pub(super) fn version_word(version: ClusterVersion) -> &'static str {
     match version {
         ClusterVersion::Nt40 => "NT 4.0",

@@ -1,4 +1,5 @@
-//! What can break in a cluster: adapters on its networks, the shared bus and its disks, resource monitors.
+//! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
+//! monitors.
 
 use super::explain::{describe_disks, describe_resource};
 use super::now::owner_of;
@@ -20,7 +21,7 @@ use winstorm_sim::Life;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
 use winstorm_sim::shared::{BusFault, Initiator, MediaError, Signature};
 
-/// Those most used come first.
+/// The cluster fault keywords, most commonly used first.
 pub static FAULTS: &[Word<Fault>] = &[
     word(
         key(
@@ -61,7 +62,8 @@ pub static FAULTS: &[Word<Fault>] = &[
                     pull_cables(cluster, hit, true, stage);
                     Undo::by(move |hit, stage| {
                         if off_already(&hit.hosts, stage.world).is_none() {
-                            // Somebody has switched the node on meanwhile, and it did miss its disks.
+                            // The node was powered on during the fault, so the fault did have an
+                            // effect.
                             hit.in_vain = None;
                         }
                         pull_cables(cluster, hit, false, stage);
@@ -133,7 +135,7 @@ pub static FAULTS: &[Word<Fault>] = &[
     ),
 ];
 
-/// A table, or a name alone.
+/// The value of `cut_network`: a table, or a network name alone.
 const CUT_KINDS: &[Kind] = &[Table(&CUT), Ref("network")];
 
 static CUT: Spec = spec(
@@ -153,7 +155,7 @@ static SLOWER: Spec = spec(
     ],
 );
 
-/// What a fault holds of a host whose adapter it cuts.
+/// The key under which a fault holds a host's cut adapter.
 const ADAPTER: &str = "adapter";
 
 fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
@@ -199,7 +201,7 @@ fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
     Some(Fault { hosts: Some(nodes), ..fault })
 }
 
-/// What a fault holds of a host whose cable to the shared disks is out.
+/// The key under which a fault holds a host's pulled cable to the shared disks.
 const CABLE: &str = "cable";
 
 fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Stage<'_>) {
@@ -215,8 +217,10 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Sta
     }
 }
 
-/// A fault of shared disks, all of one cluster: what it is called while it lasts, and what happens to each
-/// disk at its begin, and at its end.
+/// Builds a fault on shared disks of one cluster.
+///
+/// `what` is the key under which the fault is held while it lasts. `fault` returns the bus fault to
+/// apply to each disk when the fault begins (`true`) or ends (`false`).
 fn disks(
     build: &mut Build<'_>,
     node: &Item,
@@ -225,7 +229,7 @@ fn disks(
 ) -> Option<Fault> {
     let (cluster, disks) = all_named(build, "disk", node, disk_named)?;
     let says = format!("{} {says}", describe_disks(&build.words(), cluster, &disks));
-    // A disk is nobody's: what lasts of it is counted at the first node.
+    // A shared disk belongs to no host, so its holds are counted at the first node.
     let first = *build.plan.cluster(cluster).hosts.first()?;
     Some(Fault::new(says, move |_, stage| {
         let disks = disks.clone();
@@ -234,7 +238,7 @@ fn disks(
                 if !stage.hold(first, what, disk.0.into(), begins) {
                     continue;
                 }
-                // As they stand on the bus now.
+                // Look up the current signature, which may have changed since setup.
                 let bus = stage.world.bus(cluster.index());
                 let disk = bus.signatures().nth(usize::from(disk.0));
                 if let Some(fault) = disk.and_then(|disk| fault(disk, begins)) {

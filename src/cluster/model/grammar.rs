@@ -1,4 +1,5 @@
-//! The keys of clusters: nodes, networks, disks, groups, resources, and what their version does.
+//! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
+//! behaviour.
 
 use super::words::PARAMETERS;
 use crate::{NetworkRole, RestartAction};
@@ -8,14 +9,14 @@ use winstorm_scenario::grammar::{Brought, Key, Spec, key, must, spec};
 use winstorm_scenario::language::DISK_PARAMETERS;
 use winstorm_scenario::parameters::EnumKind;
 
-/// Versions a cluster can behave like.
+/// The names of the Windows versions that a cluster can emulate.
 pub const CLUSTER_PROFILES: &[&str] = &[
     "nt40", "nt40-sp3", "nt40-sp4", "nt40-sp5", "nt40-sp6", "w2k", "w2k-sp0", "w2k-sp1", "w2k-sp2",
     "w2k-sp3", "w2k-sp4", "w2k3", "w2k3-sp0", "w2k3-sp1", "w2k3-sp2",
 ];
-/// Switches of the cluster service that stand alone (KB 258078).
+/// The cluster service's start switches that take no argument (KB 258078).
 pub const SWITCHES: [&str; 3] = ["fixquorum", "noquorumlogging", "resetquorumlog"];
-/// What a resource can be. `dns` is known so that it can be refused with its reason.
+/// The resource types. `dns` is listed only so that it can be rejected with an explanation.
 const TYPES: &[&str] = &[
     "physical-disk",
     "ip-address",
@@ -29,7 +30,7 @@ const TYPES: &[&str] = &[
     "dns",
 ];
 
-/// What clusters add to the language.
+/// The keys that clusters contribute to the scenario language.
 pub(super) static KEYS: &[Brought] = &[
     Brought {
         to: "a scenario",
@@ -114,7 +115,7 @@ static GROUP: Spec = spec(
     ],
 );
 
-/// Keys that every resource takes.
+/// The keys that every resource accepts.
 pub const RESOURCE_KEYS: &[Key] = &[
     must("type", Word(TYPES), "What it is."),
     key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
@@ -129,7 +130,7 @@ pub const RESOURCE_KEYS: &[Key] = &[
     key("checkpoints", List(&Text), "Registry keys that follow it, relative to HKLM (Q174070)."),
 ];
 
-/// Keys that only some types take.
+/// The keys that only some resource types accept.
 pub const RESOURCE_PROPERTIES: &[Key] = &[
     key("disk", Ref("disk"), "The disk of a physical-disk."),
     key("skip_chkdsk", Switch, "Whether a dirty volume is not checked. Default false."),
@@ -151,6 +152,6 @@ pub const RESOURCE_PROPERTIES: &[Key] = &[
 pub(super) static RESOURCE: Spec =
     Spec { more: RESOURCE_PROPERTIES, ..spec("a resource", RESOURCE_KEYS) };
 
-/// The key of a word that names its cluster.
+/// The key with which a keyword selects its cluster.
 pub(super) const WHICH: Key =
     key("cluster", Ref("cluster"), "Which cluster. Default: the only one.");

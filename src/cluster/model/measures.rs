@@ -1,5 +1,7 @@
-//! What clusters did. CLUSTER is left out in a world with one; GROUP is a group's name, in lower case and
-//! with dashes.
+//! Cluster metrics, and the names of the cluster invariants.
+//!
+//! In metric names, CLUSTER is omitted if there is only one cluster. GROUP is the group's name in
+//! lower case with dashes.
 
 use super::ClusterNews;
 use super::plan::{ClusterPlan, ClusterPlanExt};
@@ -16,46 +18,46 @@ use winstorm_sim::{Happening, News, What};
 
 macro_rules! rules {
     ($($(#[$holds:meta])* $rule:ident = $name:literal,)*) => {
-        /// What must never happen in a cluster: each rule says what holds, and its name stands for RULE.
+        /// The names of the cluster invariants, which take the place of RULE in metric names.
         pub mod rule {
             $($(#[$holds])* pub const $rule: &str = $name;)*
         }
 
-        /// The names of all rules.
+        /// The names of all cluster invariants.
         pub const RULES: &[&str] = &[$(rule::$rule),*];
     };
 }
 
 rules! {
-    /// Code of one group never runs on two nodes that are up.
+    /// A group's code never runs on two live nodes.
     ONE_OWNER = "one-owner",
-    /// The quorum disk is never held by two nodes that are up.
+    /// The quorum disk is never held by two live nodes.
     ONE_HOLDER = "one-holder",
-    /// Nobody writes on a disk that another node has mounted since.
+    /// No node writes to a disk that another node has mounted since.
     ONE_WRITER = "one-writer",
-    /// A global update of one number is the same on every node, and none is left out.
+    /// Every node applies the same global update for a given sequence number, and none is skipped.
     UPDATE_ORDER = "update-order",
-    /// A node that forms has every change that was confirmed while a node was down, and who goes on
-    /// gives no number of one to another.
+    /// A forming node has every change that was confirmed while a node was down, and no node reuses
+    /// the sequence number of such a change.
     NOTHING_COMMITTED_LOST = "nothing-committed-lost",
-    /// A key that was given up in order comes back as it was saved last.
+    /// A key that was released gracefully is restored as it was last saved.
     SAVED_IS_RESTORED = "saved-is-restored",
-    /// A restored key is as it was saved once, never a mixture.
+    /// A restored key equals one saved version, never a mixture of versions.
     RESTORED_WAS_SAVED = "restored-was-saved",
-    /// The file it comes from is the one that was written last, or was being written.
+    /// A key is restored from the file that was written last or was being written.
     NEWEST_IS_RESTORED = "newest-is-restored",
-    /// Code starts after its keys are restored: an edit made before is gone.
+    /// A resource's code starts only after its keys are restored, so earlier local edits are gone.
     RESTORED_BEFORE_START = "restored-before-start",
-    /// A key that could not be restored is as it was.
+    /// A failed restore leaves the key unchanged.
     FAILED_RESTORE_CHANGES_NOTHING = "failed-restore-changes-nothing",
-    /// What was deleted leaves no checkpoint: neither an entry nor a file.
+    /// A deletion leaves neither a checkpoint entry nor a checkpoint file behind.
     NOTHING_LEFT_BEHIND = "nothing-left-behind",
-    /// One node at most watches a checkpoint.
+    /// At most one node watches a checkpointed key.
     ONE_WATCHER = "one-watcher",
-    /// A key whose file is lost is as the node has it.
+    /// If a key's checkpoint file is lost, the key keeps the node's local contents.
     NOTHING_COMES_FROM_NOTHING = "nothing-comes-from-nothing",
-    /// A change of a watched key is saved after the delay, whatever was saved meanwhile; of a key that
-    /// was deleted there is nothing to save: its checkpoint stays, and brings it back.
+    /// A change to a watched key is saved after the delay, regardless of other saves in the
+    /// meantime. A deleted key is not saved: its checkpoint remains and restores it.
     CHANGES_ARE_SAVED = "changes-are-saved",
 }
 
@@ -110,20 +112,20 @@ measures! {
         "How many of the breaches this documented fault explains.";
 }
 
-/// What a witness finds of the cluster of a node.
+/// A finding of the oracle about a node's cluster.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum OfCluster {
-    /// The node has taken a group, which is `awaited` if it is to be online and is not.
+    /// The node has taken a group. `awaited` is set if the group should be online but is not.
     Taken { group: GroupId, awaited: bool },
-    /// A group has this owner.
+    /// The group has a new owner, or none.
     Owner(GroupId, Option<NodeId>),
-    /// It has got online, or is not any more.
+    /// The group has come online (`true`) or is no longer online (`false`).
     Online(GroupId, bool),
-    /// A node goes on without changes of a key that were made within this span.
+    /// A node continues without some changes to a key, which were made over `span`.
     Lost { changes: u64, span: SimDuration },
-    /// A rule was broken; this article may explain it.
+    /// The named invariant was violated, with the article that may explain the violation.
     Broken(&'static str, Option<&'static str>),
-    /// The run is over, and a group is to be online.
+    /// The run has ended while the group should be online.
     StillWanted(GroupId),
 }
 
@@ -131,12 +133,12 @@ impl News for OfCluster {}
 
 #[derive(Clone, Default)]
 struct MeasuredGroup {
-    /// Since when it is not online, if it ever was.
+    /// The time at which the group stopped being online. `None` if it is online or never was.
     down: Option<SimTime>,
     downtime: Distribution,
-    /// When a node took it, until it is online.
+    /// The time at which a node took the group. Cleared once the group is online.
     taken: Option<SimTime>,
-    /// From which second on which node had it; 0 for none.
+    /// The ownership history: time in seconds and node number, with 0 for no owner.
     owners: Vec<(f64, u8)>,
 }
 
@@ -148,13 +150,14 @@ struct MeasuredCluster {
     arbitrate: Distribution,
     online: Distribution,
     recovery_point: Distribution,
-    /// A member fell silent, and nobody has begun a regroup since.
+    /// The time at which a member fell silent, if no regroup has started since.
     silent_since: Option<SimTime>,
-    /// The members as each node sees them.
+    /// Each node's view of the membership.
     members: BTreeMap<NodeId, NodeSet>,
     arbitrating: BTreeMap<NodeId, SimTime>,
     counts: Counts,
-    /// How often each rule was broken, and each documented fault seen: only those that were.
+    /// The number of violations of each invariant that was violated. `quirks` counts them by
+    /// documented fault.
     rules: BTreeMap<&'static str, u64>,
     quirks: BTreeMap<&'static str, u64>,
 }
@@ -165,7 +168,8 @@ struct ClusterMeasures {
     clusters: Vec<MeasuredCluster>,
 }
 
-/// By host: its cluster and its number, for nodes. `None` without any.
+/// Returns the cluster index and node ID of each host that is a node, indexed by host. Returns
+/// `None` if the plan has no clusters.
 pub(super) fn nodes_of(plan: &Plan) -> Option<Vec<Option<(usize, NodeId)>>> {
     plan.clusters().first()?;
     let mut nodes = vec![None; plan.hosts.len()];
@@ -197,7 +201,7 @@ impl Watcher for ClusterMeasures {
             (_, Some(ClusterNews::Down(_))) => {
                 cluster.arbitrating.remove(&node);
                 cluster.members.remove(&node);
-                // Nobody has to find out that a node is gone which no other counts as a member.
+                // There is nothing to detect if no other node counts this one as a member.
                 if cluster.members.values().any(|members| members.contains(node)) {
                     cluster.silent_since.get_or_insert(at);
                 }
@@ -212,7 +216,7 @@ impl Watcher for ClusterMeasures {
         for (plan, cluster) in self.plan.clusters().iter().zip(&mut self.clusters) {
             let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
-                // Who is away when the run ends was away for no less than that.
+                // A group that is still down at the end of the run was down for at least this long.
                 group.back(end, &mut cluster.downtime);
                 let downtime = GROUP_DOWNTIME.of(&[name, &slug(&config.name)], &group.downtime);
                 out.under(Heading::Failover).extend(downtime);
@@ -242,7 +246,7 @@ impl Watcher for ClusterMeasures {
 }
 
 impl MeasuredGroup {
-    /// Its time away is over, and counts for `all` groups too.
+    /// Ends the group's downtime, and records it both for the group and in `all`.
     fn back(&mut self, at: SimTime, all: &mut Distribution) {
         all.record_since(self.down, at);
         self.downtime.record_since(self.down.take(), at);
@@ -254,7 +258,8 @@ impl MeasuredCluster {
         match found {
             OfCluster::Taken { group, awaited } => {
                 let group = &mut self.groups[usize::from(group.0)];
-                // One that goes from node to node without getting online is on its way all the time.
+                // A group that moves between nodes without coming online keeps its original start
+                // time.
                 group.taken = group.taken.or(Some(at)).filter(|_| awaited);
                 group.owners.push((at.as_secs_f64(), node.0));
             }

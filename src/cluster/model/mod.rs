@@ -1,5 +1,5 @@
-//! Clusters in simulated worlds, and what they say to the scenario language. The service beside it knows
-//! neither.
+//! The binding of the cluster service to the simulator and the scenario language. The service
+//! itself depends on neither.
 
 mod acting;
 mod asked;
@@ -39,7 +39,7 @@ use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Protocol, Ruling, Watching};
 
-/// What clusters bring.
+/// The plugin that registers clusters with the simulator.
 pub static CLUSTER: Protocol = Protocol {
     faults: faults::FAULTS,
     steps: steps::STEPS,
@@ -83,8 +83,8 @@ pub static CLUSTER: Protocol = Protocol {
     ..Protocol::NOTHING
 };
 
-/// What is done to clusters from outside.
+/// The plugin that registers the repair steps, which act on a cluster from outside.
 pub static REPAIRS: Protocol = Protocol { steps: repairs::STEPS, ..Protocol::NOTHING };
 
-/// The cluster that a switch or a name stands for.
+/// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
 const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

@@ -1,61 +1,62 @@
-//! What the cluster service of a simulated host tells those who watch.
+//! The protocol events and event log entries that a simulated cluster service emits.
 
 use crate::{ClusterEvent, HaltReason, ResourceId, Sighting};
 use winstorm_base::hash_bytes;
 use winstorm_registry::KeyPath;
 use winstorm_sim::{LogEntry, News};
 
-/// An event of the service control manager.
+/// The event that the service control manager logs when the service ends with an error.
 pub(super) const ENDED_WITH_ERROR: LogEntry =
     LogEntry::new(7023, "the cluster service ended with an error");
 
-/// The entry of the service with this number.
+/// Returns the cluster service's event log entry with the given ID.
 pub(super) fn entry(id: u16) -> LogEntry {
     LogEntry::new(id, ClusterEvent::words(id).unwrap_or_default())
 }
 
-/// What a node can log.
+/// Returns every entry that a node can write to the event log.
 pub(super) fn events() -> Vec<LogEntry> {
     ClusterEvent::IDS.into_iter().map(entry).chain([ENDED_WITH_ERROR]).collect()
 }
 
-/// What happened on a node.
+/// An event on a cluster node.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub enum ClusterNews {
     /// The cluster service was started.
     Up,
-    /// The cluster service has ended: by itself for this reason, or because it was told or killed.
+    /// The cluster service has ended: it halted for the given reason, or was stopped or killed
+    /// (`None`).
     Down(Option<HaltReason>),
-    /// The cluster service tells something.
+    /// The cluster service reported an observation.
     Observed(Sighting),
     /// The cluster service has answered a request.
     Answer {
         /// The request's number.
         request: u32,
-        /// The Windows error; `None` if it was done.
+        /// The Windows error code, or `None` on success.
         error: Option<u32>,
     },
-    /// Code of a resource runs on the host, or does not any more.
+    /// A resource's code has started or stopped running on the host.
     ResourceRuns {
-        /// Which.
+        /// The affected resource.
         resource: ResourceId,
-        /// Whether it runs.
+        /// Whether the code is now running.
         runs: bool,
     },
-    /// The code of a resource has failed.
+    /// A resource's code has failed.
     ResourceError {
-        /// Which.
+        /// The failed resource.
         resource: ResourceId,
-        /// The Windows error; 0 if there is none.
+        /// The Windows error code, or 0 if there is none.
         error: u32,
     },
-    /// Something happened to a registry key that the cluster service watches, saves or restores.
+    /// An event on a registry key that the cluster service watches, saves or restores.
     Key {
-        /// The key: [`key_number`].
+        /// The key's identifier, from [`key_number`].
         key: u64,
-        /// What.
+        /// The kind of event.
         event: KeyEvent,
-        /// Of the subtree as it is now.
+        /// The digest of the key's subtree after the event.
         digest: u64,
     },
 }
@@ -66,28 +67,29 @@ impl News for ClusterNews {
     }
 }
 
-/// What happened to a registry key of a cluster's resource.
+/// The kind of event on a registry key of a cluster resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum KeyEvent {
-    /// Its content was changed while it was watched.
+    /// The key's content changed while it was being watched.
     Changed,
-    /// It was read for its save.
+    /// The key was read in order to be saved.
     Saved,
-    /// It could not be: it is not there, or closed to the service. The file keeps what it has.
+    /// The key could not be read, because it is missing or the service has no access. The
+    /// checkpoint file is unchanged.
     NotSaved,
-    /// It was restored.
+    /// The key was restored.
     Restored,
-    /// It could not be restored: it is as it was.
+    /// The restore failed and left the key unchanged.
     NotRestored,
-    /// It could not be restored, and is not as it was.
+    /// The restore failed but changed the key.
     Spoilt,
-    /// It is watched from now on.
+    /// The service started watching the key.
     Watched,
-    /// It is watched no more.
+    /// The service stopped watching the key.
     Unwatched,
 }
 
-/// A number for a key, the same for the same key in every spelling.
+/// Returns a case-insensitive hash that identifies `key`.
 pub fn key_number(key: &KeyPath) -> u64 {
     hash_bytes(key.as_str().to_lowercase().as_bytes())
 }

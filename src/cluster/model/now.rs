@@ -1,5 +1,7 @@
-//! What clusters are now. Resources are created, deleted, moved and renamed while a run goes, and addresses
-//! changed: the plan knows only how they began, the databases of the nodes know how they are.
+//! Queries on the current state of clusters.
+//!
+//! During a run, resources are created, deleted, moved and renamed, and addresses change. The plan
+//! holds only the initial state, so these queries read the nodes' databases.
 
 use super::{ClusterSite, ClusterWorld, ClusteredHost};
 use crate::{
@@ -8,12 +10,12 @@ use crate::{
 use std::net::Ipv4Addr;
 use winstorm_sim::{HostId, Life, World};
 
-/// The cluster service of a host, while it runs.
+/// Returns a host's cluster service, or `None` if it is not running.
 pub fn service(host: HostId, world: &World) -> Option<&ClusterNode> {
     world.host(host).cluster()?.service()
 }
 
-/// A node that is on and whose service is a member.
+/// Returns the first host that is powered on and whose service is a member.
 pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
     let is_member = |host: &HostId| {
         world.host(*host).life() == Life::On
@@ -22,7 +24,8 @@ pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
     site.spec().hosts.iter().copied().find(is_member)
 }
 
-/// What the database says of a resource; while nobody is up, what it was set up with.
+/// Returns a resource's configuration from the database, or its initial configuration while no
+/// member is up.
 pub fn resource<'a>(
     id: ResourceId,
     site: &'a ClusterSite,
@@ -34,25 +37,25 @@ pub fn resource<'a>(
     }
 }
 
-/// What a resource is called: one that is gone as it was when the cluster was set up.
+/// Returns a resource's name. A deleted resource is given its initial name.
 pub fn name_of(id: ResourceId, site: &ClusterSite, world: &World) -> String {
     let planned = || site.spec().config.resources.get(usize::from(id.0));
     let known = resource(id, site, world).or_else(planned);
     known.map_or_else(|| format!("resource {}", id.0), |config| config.name.clone())
 }
 
-/// The node that owns the group of a resource.
+/// Returns the node that owns a resource's group.
 pub fn owner_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<NodeId> {
     site.owner(resource(id, site, world)?.group)
 }
 
-/// The state of a resource, as the owner of its group sees it.
+/// Returns a resource's state as seen by the owner of its group.
 pub fn state_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
     let owner = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
     Some(world.host(owner).cluster()?.state(id))
 }
 
-/// The state of a resource as a node sees it; offline where there is none.
+/// Returns a resource's state as seen by `node`, or offline if there is no such node.
 pub fn state_at(
     node: Option<NodeId>,
     id: ResourceId,
@@ -64,27 +67,29 @@ pub fn state_at(
     part.map_or(ResourceState::Offline, |part| part.state(id))
 }
 
-/// The node that holds a cluster's quorum resource, as far as a node that is up knows.
+/// Returns the node that owns the quorum resource, as far as a running member knows.
 fn quorum_owner(site: &ClusterSite, world: &World) -> Option<NodeId> {
     let members = site.spec().hosts.iter().filter_map(|&host| service(host, world));
     let mut known = members.filter(|s| s.is_member()).filter_map(ClusterNode::quorum_owner);
     known.next().or_else(|| site.owner(site.spec().config.quorum_resource()?.group))
 }
 
-/// The host that owns a group of a cluster now; its quorum, if no group is named.
+/// Returns the host that currently owns `group`, or the quorum if `group` is `None`.
 pub fn owner_now(cluster: usize, group: Option<GroupId>, world: &World) -> Option<HostId> {
     let site = &world.clusters()[cluster];
     let owner = group.map_or_else(|| quorum_owner(site, world), |group| site.owner(group));
     site.host(owner?)
 }
 
-/// Whether it has an owner for those who ask: a group is online there.
+/// Returns `true` if `group` is online on its owner or, when `group` is `None`, if the quorum has
+/// an owner.
 pub fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) -> bool {
     let online = |group| group_online(group, &world.clusters()[cluster], world);
     group.map_or_else(|| owner_now(cluster, None, world).is_some(), online)
 }
 
-/// Whether a group is online at its owner: it has a resource, and all it has are (GetClusterGroupState).
+/// Returns `true` if a group has resources and all of them are online on its owner
+/// (`GetClusterGroupState`).
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let host = site.owner(group).and_then(|owner| site.host(owner)).map(|host| world.host(host));
     let Some(part) = host.filter(|host| host.life() != Life::Off).and_then(|host| host.cluster())
@@ -96,8 +101,8 @@ pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     resources.peek().is_some() && resources.all(|id| part.state(id) == ResourceState::Online)
 }
 
-/// Whether a group is to be online, all of it, as administrators wish; while nobody is up, as far as it is
-/// known.
+/// Returns `true` if administrators want the whole group online. Assumes that they do while no
+/// member is up.
 pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let Some(service) = member(site, world).and_then(|host| service(host, world)) else {
         return true;
@@ -109,8 +114,8 @@ pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     resources.peek().is_some() && resources.all(|id| database.wished(id).unwrap_or(goes_with))
 }
 
-/// The first address that a resource depends on, as its owner started it last: a new address counts from the
-/// next start.
+/// Returns the first address that a resource depends on, as of its last start on its owner. An
+/// address change takes effect at the next start.
 pub fn address_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<Ipv4Addr> {
     let host = owner_of(id, site, world).and_then(|owner| site.host(owner))?;
     let part = world.host(host).cluster()?;

@@ -1,4 +1,4 @@
-//! What the nodes of a cluster say to each other, in words.
+//! Text descriptions of the packets that cluster nodes exchange.
 
 use crate::PORT;
 use crate::wire::{
@@ -12,7 +12,7 @@ use winstorm_sim::net::PacketHeader;
 
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
-    // Rounds of one cluster, apart from those of others.
+    // Mix in the instance, to keep the transactions of different clusters apart.
     let round = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
     Some(match packet.body {
         ClusterBody::Heartbeat { .. } => PacketWords::routine("heartbeat", "a heartbeat"),

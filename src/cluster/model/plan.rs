@@ -1,8 +1,8 @@
-//! Clusters of a plan: how they are set up, what breaks in them, what administrators do, what must hold.
+//! The clusters of a plan.
 //!
-//! A cluster is lowered to what its nodes are started with ([`ClusterConfig`]); numbers of nodes, networks,
-//! disks, groups and resources are those of that configuration. What is said in words about whoever holds
-//! something at that moment (the owner of the quorum, of a group) is left to the run: see
+//! A cluster is lowered to the configuration that its nodes start with ([`ClusterConfig`]). Node,
+//! network, disk, group and resource numbers refer to that configuration. Dynamic targets, such as
+//! the owner of the quorum or of a group, are resolved during the run; see
 //! [`Choose`](winstorm_scenario::Choose).
 
 use crate::{ClusterConfig, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
@@ -19,41 +19,46 @@ index_type!(
     ClusterRef
 );
 
-/// A cluster.
+/// A cluster as described by a scenario.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ClusterPlan {
-    /// What the file calls it.
+    /// The cluster's name in the scenario file.
     pub name: String,
-    /// Its nodes, networks, disks, groups, resources, and what its version does.
+    /// The nodes, networks, disks, groups, resources and version profile.
     pub config: ClusterConfig,
-    /// The hosts that are its nodes, by number less one.
+    /// The host of each node, indexed by node number minus one.
     pub hosts: Vec<HostRef>,
-    /// The subnets that are its networks, by number.
+    /// The subnet of each network, indexed by network number.
     pub subnets: Vec<SubnetId>,
-    /// Its disks, by number: what the configuration does not say of them.
+    /// The disk properties that `config` does not hold, indexed by disk number.
     pub disks: Vec<SharedDiskPlan>,
-    /// From the end of a node's boot to the start of its cluster service.
+    /// The delay between the end of a node's boot and the start of its cluster service.
     pub starts_after: DurationRange,
-    /// What the service is started with at every boot.
+    /// The switches with which the service starts at every boot.
     pub switches: StartSwitches,
     /// The index of its WINS server among the plan's `ClusteredWins` parts, if it has a WINS resource.
     pub wins: Option<usize>,
-    /// The same as it is installed at each node, whose registry may say something of its own. That of the
-    /// node its group prefers, else of the first, is checkpointed and goes with the server.
+    /// The WINS server as installed on each node, where the local registry may override settings.
+    /// The settings of the group's preferred node, or else of the first node, are checkpointed and
+    /// follow the server.
     pub wins_at_nodes: Vec<WinsPlan>,
-    /// Parameters of the profile that the file changes, in the order of the file.
+    /// The profile parameters that the scenario overrides, in file order.
     pub changed: Vec<Changed>,
 }
 
 /// Extends [`WorldPlan`] with the accessors of this protocol.
 pub trait ClusterPlanExt {
-    /// Clusters.
+    /// Returns all clusters of the plan.
     fn clusters(&self) -> &[ClusterPlan];
 
-    /// One of them.
+    /// Returns the cluster that `cluster` refers to.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `cluster` is out of range for this plan.
     fn cluster(&self, cluster: ClusterRef) -> &ClusterPlan;
 
-    /// The cluster that a host is a node of.
+    /// Returns the cluster that has `host` as a node.
     fn cluster_of(&self, host: HostRef) -> Option<&ClusterPlan>;
 }
 
@@ -72,14 +77,14 @@ impl ClusterPlanExt for WorldPlan {
 }
 
 impl ClusterPlan {
-    /// The WINS resource, if there is one; a cluster has one at most.
+    /// Returns the WINS resource, if any. A cluster has at most one.
     pub fn wins_resource(&self) -> Option<ResourceId> {
         let is_wins = |r: &ResourceConfig| matches!(r.kind, ResourceKind::Wins { .. });
         let place = self.config.resources.iter().position(is_wins);
         place.map(|place| ResourceId(place as u16))
     }
 
-    /// A resource and all it depends on, in the order of the configuration.
+    /// Returns `resource` and all of its transitive dependencies, in configuration order.
     pub fn below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let (mut below, mut next) = (Vec::new(), vec![resource]);
         while let Some(id) = next.pop() {
@@ -93,12 +98,12 @@ impl ClusterPlan {
         below
     }
 
-    /// Where its WINS server answers: the first IP Address that the resource depends on.
+    /// Returns the address of the WINS server: the first IP Address that its resource depends on.
     pub fn wins_address(&self) -> Option<Ipv4Addr> {
         self.address_below(self.wins_resource()?)
     }
 
-    /// The first IP Address that a resource depends on.
+    /// Returns the first IP Address that `resource` depends on.
     pub fn address_below(&self, resource: ResourceId) -> Option<Ipv4Addr> {
         self.below(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::IpAddress { address, .. } => Some(*address),
@@ -106,14 +111,15 @@ impl ClusterPlan {
         })
     }
 
-    /// What its WINS server is called: by the network name it depends on, else as the resource.
+    /// Returns the name of the WINS server: the network name it depends on, or else the name of its
+    /// resource.
     pub fn wins_name(&self) -> String {
         let Some(resource) = self.wins_resource() else { return self.name.clone() };
         let name = self.name_below(resource).map(str::to_lowercase);
         name.unwrap_or_else(|| self.config.resources[usize::from(resource.0)].name.clone())
     }
 
-    /// The first Network Name that a resource depends on.
+    /// Returns the first Network Name that `resource` depends on.
     pub fn name_below(&self, resource: ResourceId) -> Option<&str> {
         self.below(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::NetworkName { name } => Some(name.as_str()),
@@ -121,7 +127,7 @@ impl ClusterPlan {
         })
     }
 
-    /// Its network names: each with its resource and the address that goes with it.
+    /// Returns each network name with its resource and address.
     pub fn network_names(&self) -> impl Iterator<Item = (NetbiosName, ResourceId, Ipv4Addr)> + '_ {
         let numbered = (0u16..).map(ResourceId).zip(&self.config.resources);
         numbered.filter_map(|(id, config)| {
@@ -131,19 +137,23 @@ impl ClusterPlan {
         })
     }
 
-    /// What a resource of the configuration is.
+    /// Returns the type of a configured resource.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `resource` is not in the initial configuration.
     pub fn kind(&self, resource: ResourceId) -> &ResourceKind {
         &self.config.resources[usize::from(resource.0)].kind
     }
 }
 
-/// A disk of a shared bus, beyond its name, signature and letter.
+/// The properties of a shared disk other than its name, signature and drive letter.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct SharedDiskPlan {
-    /// What it costs and holds.
+    /// The disk's timing and capacity.
     pub platter: DiskParams,
-    /// How long a check of its volume takes; `None` for a time that follows from its size.
+    /// The duration of a volume check. `None` derives it from the disk's size.
     pub chkdsk: Option<SimDuration>,
-    /// Whether its volume is dirty when the run begins.
+    /// Whether the volume is dirty at the start of the run.
     pub dirty: bool,
 }

@@ -1,5 +1,5 @@
-//! What the cluster service does with its node's registry: save, restore, watch, and the cluster hive for
-//! those who look at it there.
+//! The cluster service's use of its node's registry: saving, restoring and watching keys, and
+//! maintaining the cluster hive for local readers.
 
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::database::change_hive;
@@ -8,7 +8,7 @@ use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
 use winstorm_registry::{Caller, Checks, KeyPath, Restore, WatchFilter};
 use winstorm_sim::Desk;
 
-/// The cluster service, as it opens keys and as it is granted rights.
+/// The process and account under which the cluster service accesses the registry.
 pub(super) const CALLER: Caller<'static> =
     Caller { process: "clussvc.exe", account: "Cluster Service" };
 
@@ -45,7 +45,8 @@ impl ClusterHost {
                 if let Some((old, _)) = self.watches.remove(&ticket) {
                     let _ = registry.unwatch(old);
                 }
-                // A key that is not there yet is watched from above: its birth is a change too.
+                // If the key does not exist yet, watch its nearest existing ancestor, because its
+                // creation is a change too.
                 let mut there = key.clone();
                 while !registry.exists(&there)
                     && let Some(above) = there.parent()
@@ -68,7 +69,8 @@ impl ClusterHost {
             }
             RegistryAction::ClusterHive(changes) => {
                 for change in changes {
-                    // A change the database took cannot be refused here; if it is, the view lags behind.
+                    // A change that the database accepted should not fail here. If it does, only
+                    // this view becomes stale.
                     let _ = change_hive(registry, &change);
                 }
                 desk.registry_changed();
@@ -85,7 +87,7 @@ impl ClusterHost {
         }
     }
 
-    /// Passes signals of watches on to the service.
+    /// Forwards the signals of registry watches to the service.
     pub(super) fn take_signals(&mut self, desk: &mut Desk<'_>) {
         let Some(registry) = desk.registry_mut().filter(|registry| registry.has_signals()) else {
             return;
@@ -96,7 +98,8 @@ impl ClusterHost {
         }
     }
 
-    /// Tells those who watch of changed keys that the service watches: of those that hold `key`, or of all.
+    /// Emits a change event for each watched key that contains `key`, or for all watched keys if
+    /// `key` is `None`.
     pub(super) fn tell_watched_keys(&self, key: Option<&KeyPath>, desk: &mut Desk<'_>) {
         let concerned = self.watches.values().map(|(_, watched)| watched);
         let mut keys: Vec<&KeyPath> =

@@ -1,4 +1,5 @@
-//! What is done to the services, files and disks of a cluster, past the cluster itself.
+//! Scenario steps that act directly on a cluster's services, files and disks, bypassing the cluster
+//! API.
 
 use super::explain::{describe_disks, describe_resource};
 use super::grammar::{SWITCHES, WHICH};
@@ -21,7 +22,7 @@ use winstorm_scenario::{
 use winstorm_sim::World;
 use winstorm_sim::shared::{SharedBus, SharedDiskSpec, Signature};
 
-/// Those most used come first.
+/// The repair step keywords, most commonly used first.
 pub static STEPS: &[Word<Step>] = &[
     word(
         key("stop_cluster_service", Hosts, "Stops the cluster service."),
@@ -158,9 +159,9 @@ pub static STEPS: &[Word<Step>] = &[
     ),
 ];
 
-/// Another number for a disk that was replaced.
+/// The mask that is XORed into the signature of a replaced disk.
 const NEW_DISK: u32 = 0x5A5A_0000;
-/// A table, or nodes alone.
+/// The value of `start_cluster_service`: a table, or nodes alone.
 const START_KINDS: &[Kind] = &[Table(&START), Hosts];
 const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
 
@@ -203,19 +204,20 @@ fn runs(host: HostRef, world: &World) -> bool {
     service(host.id(), world).is_some()
 }
 
-/// Why nothing can be done to the cluster service of a host.
+/// Returns the reason why a host's cluster service cannot be acted on, or `None` if it is running.
 fn runs_not(host: HostRef, world: &World) -> Option<&'static str> {
     away(host, world).or((!runs(host, world)).then_some("does not run the cluster service"))
 }
 
-/// Nodes of a step, all of one cluster.
+/// Reads the target nodes of a step, which must all belong to one cluster.
 fn nodes_of(build: &mut Build<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
     let target = build.step_hosts(node)?;
     let cluster = one_cluster(build, &target, node.span)?;
     Some((cluster, target))
 }
 
-/// Does something to the cluster service of each of these nodes, unless `why_not` says why not.
+/// Builds a step that runs `act` on the cluster service of each target node. `why_not` supplies a
+/// warning for nodes on which it has no effect.
 fn at_services(
     build: &Build<'_>,
     nodes: HostTarget,
@@ -244,10 +246,11 @@ fn start_service(build: &mut Build<'_>, node: &Item) -> Option<Step> {
     }))
 }
 
-/// What becomes of the bytes of a file; `None` for none at all.
+/// A transformation of a file's bytes. Returning `None` leaves no content at all.
 type Edit = fn(Vec<u8>) -> Option<Vec<u8>>;
 
-/// Finds files of a cluster: the place of their disk on the bus, and their paths.
+/// A function that locates files of a cluster, returning their disk's index on the bus and their
+/// paths.
 type Find = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
 
 fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Option<Step> {
@@ -327,7 +330,7 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
     Some(tamper(cluster, format!("{says} {is}"), find, edit))
 }
 
-/// Changes files on a shared disk.
+/// Builds a step that edits files on a shared disk.
 fn tamper(cluster: ClusterRef, says: String, find: Find, edit: Edit) -> Step {
     Step::new(says, move |stage| {
         let site = &stage.world.clusters()[cluster.index()];
@@ -345,19 +348,20 @@ fn tamper(cluster: ClusterRef, says: String, find: Find, edit: Edit) -> Step {
     })
 }
 
-/// Where the quorum disk stands on the bus.
+/// Returns the index of the quorum disk on the bus.
 fn quorum_place(site: &ClusterSite) -> Option<usize> {
     site.spec().config.quorum_disk().map(|disk| usize::from(disk.0))
 }
 
-/// The files of a resource's registry checkpoints, or of one key of them.
+/// Returns the paths of a resource's registry checkpoint files, or only of the one for `key`.
 fn checkpoints(
     resource: ResourceId,
     key: Option<&str>,
     site: &ClusterSite,
     world: &World,
 ) -> Vec<String> {
-    // Any database will do: numbers and names of checkpoints are the same in all.
+    // Any node's database will do, because checkpoint numbers and names are the same in all of
+    // them.
     let database = site.spec().hosts.iter().find_map(|&host| service(host, world));
     let Some(database) = database.map(ClusterNode::database) else { return Vec::new() };
     let wanted = key.and_then(|key| KeyPath::parse(key).ok());

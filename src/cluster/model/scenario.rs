@@ -1,4 +1,5 @@
-//! Clusters in scenarios: what they add to the language and to plans, and how a plan's come into a world.
+//! The scenario setup hooks for clusters: their additions to the language and the plan, and their
+//! installation in a world.
 
 use super::measures::RULES;
 use super::plan::{ClusterPlan, ClusterPlanExt};
@@ -23,7 +24,7 @@ use winstorm_scenario::{
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
 
-/// What clusters set up.
+/// The scenario setup hooks for clusters.
 pub(super) struct ClusterSetup;
 
 impl Setup for ClusterSetup {
@@ -105,7 +106,8 @@ impl Setup for ClusterSetup {
                 starts_after: cluster.starts_after.ends(),
                 restarts_after: cluster.config.profile.service_restarts_after(),
             };
-            // Before the cluster, which saves what it finds in registries.
+            // Install WINS before adding the cluster, which checkpoints whatever it finds in the
+            // registries.
             for (index, (wins, &node)) in
                 cluster.wins_at_nodes.iter().zip(&cluster.hosts).enumerate()
             {
@@ -136,7 +138,8 @@ fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {
     .collect()
 }
 
-/// The bus of a cluster: its version's faults, the longest check any of its disks is said to take.
+/// Returns the bus parameters of a cluster, with its version's quirks and the longest check time
+/// configured for any of its disks.
 fn bus(cluster: &ClusterPlan) -> BusParams {
     let ClusterProfile { reservation_renewal, arbitration_min, loser_breaks_reservation, .. } =
         cluster.config.profile;
@@ -147,7 +150,7 @@ fn bus(cluster: &ClusterPlan) -> BusParams {
         renewal: reservation_renewal,
         check: check.unwrap_or(usual.check),
         check_per_gib: if check.is_some() { SimDuration::ZERO } else { usual.check_per_gib },
-        // NTFS repairs by its log what a dead node left.
+        // NTFS uses its log to repair what a dead node left behind.
         recovers_by_log: true,
         quirks: BusQuirks {
             loser_breaks_reservation,

@@ -1,8 +1,8 @@
-//! The cluster service on a simulated node: [`ClusterNode`] with the node's network, registry and disks, and
-//! the code of its resources.
+//! The cluster service on a simulated node: a [`ClusterNode`] connected to the node's network,
+//! registry and disks, together with the code of its resources.
 //!
-//! Its process comes and goes while the node runs; what belongs to the node's drivers and to the service
-//! control manager stays.
+//! The service's process can start and end many times while the node runs. The state of the node's
+//! drivers and of the service control manager outlives it.
 
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
@@ -22,66 +22,69 @@ use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{Death, Desk, Heard, HostNotice, Life, NameIs, Service, What};
 use winstorm_wire::NetbiosName;
 
-/// The hive of the cluster database.
+/// The name of the registry hive that holds the cluster database.
 pub const CLUSTER_KEY: &str = "Cluster";
-/// Requests of programs that know the cluster; those of administrators are numbered by whoever directs.
+/// The request number used for cluster-aware programs. Administrators' requests are numbered by the
+/// scenario driver.
 pub(super) const OWN_REQUEST: u32 = u32::MAX;
-/// A shutdown goes on without a cluster service that has not answered for so long after its budget.
+/// How long a shutdown waits for the cluster service beyond its budget before continuing without
+/// it.
 const STOP_GRACE: SimDuration = SimDuration::from_secs(10);
 
-/// A node's adapter on a network, with the address that the cluster knows.
+/// A node's adapter on a network and its configured address, or `None` if the node has no adapter
+/// there.
 pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
 
-/// What has a time of its own.
+/// Work scheduled for a later time.
 #[derive(Debug)]
 pub(super) enum Due {
-    /// A disk is done with what it was asked.
+    /// A disk has completed a request.
     Answer(ClusterInput<'static>),
-    /// A volume that was being mounted can be completed.
+    /// A volume mount is ready to be completed.
     Mounted(Ticket, DiskId),
-    /// A resource DLL is done, unless it was called again since this call.
+    /// A resource DLL finishes a call, unless a later call has superseded it.
     Step { resource: ResourceId, call: u32, online: bool },
 }
 
 /// The cluster service on a node.
 #[derive(Debug)]
 pub struct ClusterHost {
-    /// Which of the world's clusters.
+    /// The cluster's index in the world.
     site: usize,
     pub(super) node: NodeId,
     pub(super) spec: Arc<ClusterSpec>,
-    /// By node and network.
+    /// The adapters of all nodes, indexed by node and then by network.
     pub(super) cards: Arc<[Vec<Card>]>,
-    /// Adapters of this node that do not work, whether the node is on or not.
+    /// This node's failed adapters. They stay failed across power cycles.
     dead_cards: Vec<InterfaceId>,
     pub(super) machine: Option<Box<ClusterNode>>,
     pub(super) out: Outbox<ClusterOutput>,
-    /// It stands still: nothing but its drivers goes on.
+    /// Whether the service is hung, in which case only its drivers run.
     pub(super) hung: bool,
     went_on: Option<SimTime>,
-    /// When it is started next; the start's switches.
+    /// The time of the service's next start.
     start_at: Option<SimTime>,
     switches: Option<StartSwitches>,
-    /// A shutdown goes on without it from this time.
+    /// The time at which a shutdown continues without waiting for the service.
     stop_by: Option<SimTime>,
     halted: Option<HaltReason>,
-    /// What the service gets as soon as it has nothing else to do.
+    /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
-    /// What comes later, by time and order.
+    /// Scheduled work, keyed by time and insertion order.
     due: BTreeMap<(SimTime, u32), Due>,
     asked: u32,
     pub(super) watches: BTreeMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
-    /// Names of its cluster addresses, by the resource of the address.
+    /// The NetBIOS names on the cluster addresses, keyed by the address's resource and the name.
     pub(super) names: BTreeMap<(u16, NetbiosName), NameIs>,
-    /// The state of each resource as the service told it last.
+    /// The state of each resource, as last reported by the service.
     pub(super) states: Vec<ResourceState>,
-    /// Groups it says it owns.
+    /// Whether the service claims to own each group.
     pub(super) owns: Vec<bool>,
     chance: RestingStream,
 }
 
-/// For those who watch.
+/// Construction and accessors for observers.
 impl ClusterHost {
     pub(super) fn new(
         site: usize,
@@ -116,82 +119,82 @@ impl ClusterHost {
         }
     }
 
-    /// The cluster service, while it runs.
+    /// Returns the cluster service, or `None` if it is not running.
     pub fn service(&self) -> Option<&ClusterNode> {
         self.machine.as_deref()
     }
 
-    /// Whether the service runs, and not stands still.
+    /// Returns `true` if the service is running and not hung.
     pub fn is_awake(&self) -> bool {
         self.machine.is_some() && !self.hung
     }
 
-    /// When the service last went on after it, or its host, had stood still. Until it has found out what
-    /// happened meanwhile it does as if nothing had.
+    /// Returns the time at which the service last resumed from a hang or a host pause. Until it
+    /// learns what happened in the meantime, the service acts on stale state.
     pub fn went_on(&self) -> Option<SimTime> {
         self.went_on
     }
 
-    /// Whether it says that it owns a group.
+    /// Returns `true` if the service claims to own `group`.
     pub fn owns(&self, group: GroupId) -> bool {
         self.owns.get(usize::from(group.0)).copied().unwrap_or(false)
     }
 
-    /// The state of a resource as this node's service told it last.
+    /// Returns a resource's state, as last reported by this node's service.
     pub fn state(&self, resource: ResourceId) -> ResourceState {
         self.states.get(usize::from(resource.0)).copied().unwrap_or_default()
     }
 
-    /// How many resources of a group are online here, as this node's service told it last.
+    /// Returns the number of resources of `group` that this node's service last reported as online.
     pub fn online_in(&self, group: GroupId) -> usize {
         let all = self.dlls.iter().zip(&self.states);
         all.filter(|(dll, state)| dll.config.group == group && **state == ResourceState::Online)
             .count()
     }
 
-    /// What the database said of a resource when its code was started here last: new properties count from
-    /// the next start.
+    /// Returns a resource's configuration as of its last start on this node. Property changes take
+    /// effect at the next start.
     pub fn started(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.dlls.get(usize::from(resource.0)).map(|dll| &dll.config)
     }
 
-    /// A resource of a group whose code runs here.
+    /// Returns the first resource of `group` whose code is running on this node.
     pub fn runs_of(&self, group: GroupId) -> Option<ResourceId> {
         let runs = |dll: &Dll| dll.config.group == group && dll.runs();
         self.dlls.iter().position(runs).map(|place| ResourceId(place as u16))
     }
 
-    /// Whether the code of a resource runs here.
+    /// Returns `true` if a resource's code is running on this node.
     pub fn runs(&self, resource: ResourceId) -> bool {
         self.dlls.get(usize::from(resource.0)).is_some_and(Dll::runs)
     }
 }
 
-/// The node.
+/// Access to the node's hardware and shared state.
 impl ClusterHost {
-    /// What the nodes share.
+    /// Returns the state that the cluster's nodes share.
     pub(super) fn site<'a>(&self, desk: &'a mut Desk<'_>) -> &'a mut ClusterSite {
         &mut desk.shared::<Clusters>().0[self.site]
     }
 
-    /// The adapters of a node, by network.
+    /// Returns the adapters of `node`, indexed by network.
     pub(super) fn cards_of(&self, node: NodeId) -> &[Card] {
         let cards = usize::from(node.0).checked_sub(1).and_then(|place| self.cards.get(place));
         cards.map_or(&[], Vec::as_slice)
     }
 
-    /// Its adapter on a network.
+    /// Returns this node's adapter on `network`.
     pub(super) fn card(&self, network: NetworkId) -> Card {
         self.cards_of(self.node).get(usize::from(network.0)).copied().flatten()
     }
 
-    /// Something comes at its time, unless the service ends before.
+    /// Schedules work for time `at`. The work is dropped if the service ends first.
     pub(super) fn later(&mut self, at: SimTime, what: Due) {
         self.due.insert((at, self.asked), what);
         self.asked = self.asked.wrapping_add(1);
     }
 
-    /// The adapter on a network fails, or works again.
+    /// Fails or repairs this node's adapter on `network`.
     pub(super) fn set_adapter(&mut self, network: NetworkId, works: bool, desk: &mut Desk<'_>) {
         let Some((card, _)) = self.card(network) else { return };
         let on = !matches!(desk.life(), Life::Off | Life::Booting);
@@ -208,9 +211,9 @@ impl ClusterHost {
     }
 }
 
-/// The service's process.
+/// The lifecycle of the service's process.
 impl ClusterHost {
-    /// Somebody starts it with these switches.
+    /// Starts the cluster service with the given switches.
     pub(super) fn start_with(&mut self, switches: StartSwitches, desk: &mut Desk<'_>) {
         self.switches = Some(switches);
         self.start(desk);
@@ -248,14 +251,14 @@ impl ClusterHost {
         self.drain(desk);
     }
 
-    /// Somebody stops it in order.
+    /// Stops the cluster service gracefully.
     pub(super) fn stop_service(&mut self, desk: &mut Desk<'_>) {
         self.start_at = None;
         self.input(ClusterInput::Stop { shutting_down: false }, desk);
         self.drain(desk);
     }
 
-    /// Its process ends. The service control manager may start it again.
+    /// Kills the service's process. The service control manager may restart it.
     pub(super) fn kill(&mut self, desk: &mut Desk<'_>) {
         if self.machine.is_some() {
             self.ended(None, desk);
@@ -263,7 +266,7 @@ impl ClusterHost {
         }
     }
 
-    /// It stands still, or goes on: nothing but its drivers does anything meanwhile.
+    /// Hangs or resumes the service. Only its drivers run during a hang.
     pub(super) fn hang(&mut self, hung: bool, desk: &mut Desk<'_>) {
         let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
         machine.hang(hung);
@@ -277,7 +280,7 @@ impl ClusterHost {
         }
     }
 
-    /// Somebody asks it for something. Whether it can be asked.
+    /// Delivers a control request. Returns `false` if the service is stopped or hung.
     pub(super) fn ask(&mut self, request: u32, control: &Control, desk: &mut Desk<'_>) -> bool {
         let awake = self.is_awake();
         if awake {
@@ -293,7 +296,8 @@ impl ClusterHost {
         }
     }
 
-    /// It has stopped, or ended by itself for a reason: a shutdown of the node goes on.
+    /// Handles the service stopping, or halting for the reason `why`. Lets a pending host shutdown
+    /// continue.
     pub(super) fn has_stopped(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
         self.ended(why, desk);
         if self.stop_by.take().is_some() {
@@ -303,7 +307,8 @@ impl ClusterHost {
         }
     }
 
-    /// The process is no more: what it ran is ended at once, its disks and addresses are taken away.
+    /// Cleans up after the process has ended: terminates its resources and takes away its disks and
+    /// addresses.
     fn ended(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
         if self.machine.take().is_none() {
             return;
@@ -315,7 +320,7 @@ impl ClusterHost {
         self.owns.fill(false);
         if let Some(registry) = desk.registry_mut() {
             for (watch, _) in std::mem::take(&mut self.watches).into_values() {
-                // A registry that was read anew knows it no more.
+                // Ignore errors: a reloaded registry no longer knows the watch.
                 let _ = registry.unwatch(watch);
             }
         }
@@ -398,7 +403,7 @@ impl Service for ClusterHost {
     fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
         self.ended(None, desk);
         (self.start_at, self.stop_by) = (None, None);
-        // Whoever had a file of this host open has it no more.
+        // Locks on this host's files end with the host.
         let me = self.node;
         self.site(desk).locks.retain(|(owner, _), _| *owner != me);
     }

@@ -1,4 +1,4 @@
-//! A cluster is set up: the bus between its nodes, the service and the database on each.
+//! Installs a cluster in a world: the shared bus, and the service and database on each node.
 
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
@@ -12,7 +12,8 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{BusSpec, World};
 
-/// Makes hosts that are off the nodes of a cluster: its number. `actor` receives what the bus does by itself.
+/// Creates a cluster from powered-off hosts and returns its index. `actor` receives the bus's own
+/// events.
 pub(super) fn set_up(
     world: &mut World,
     spec: ClusterSpec,
@@ -58,7 +59,8 @@ pub(super) fn set_up(
     site
 }
 
-/// The adapters of a node, as the configuration has them and as they are there.
+/// Returns the adapters of the node at index `place` that are both configured and present, indexed
+/// by network.
 fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
     let addresses = spec.config.nodes.get(place).map_or(&[][..], |node| &node.addresses);
     let all = addresses.iter().zip(&spec.subnets);
@@ -70,12 +72,14 @@ fn cards(world: &World, spec: &ClusterSpec, place: usize) -> Vec<Card> {
     .collect()
 }
 
-/// Keys that were listed before the run begins were saved when they were listed (Q174070: a key is
-/// checkpointed at once when it is added), as they are on the node where the administrator did it: the first
-/// that the group prefers, else the first of all.
+/// Writes the checkpoint files of the keys that are listed before the run starts.
+///
+/// A key is checkpointed as soon as it is added (Q174070), from the node on which the administrator
+/// added it. That node is taken to be the group's first preferred owner, or else the first node.
 fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
     let config = &spec.config;
-    // Without a disk the quorum is each node's own: there is nothing that all of them have.
+    // Without a quorum disk each node has its own quorum, so there is no shared place for the
+    // files.
     let Some(signature) = config.quorum_disk().and_then(|disk| spec.signature(disk)) else {
         return;
     };
@@ -89,7 +93,7 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
             continue;
         };
         let (saved, digest) = (registry.save(&key, CALLER), registry.digest(&key));
-        // A key that is not there, or closed to the service, could not be added at all.
+        // A key that is missing or inaccessible to the service could not have been added.
         let Ok(bytes) = saved else { continue };
         let path = database.checkpoint_file(resource, number);
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);

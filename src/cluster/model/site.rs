@@ -1,4 +1,4 @@
-//! A cluster as it is set up, and what its nodes share besides their bus.
+//! A cluster's specification, and the state that its nodes share apart from the bus.
 
 use crate::{ClusterConfig, DiskId, GroupId, NodeId, StartSwitches};
 use std::collections::BTreeMap;
@@ -8,74 +8,77 @@ use winstorm_sim::net::SubnetId;
 use winstorm_sim::shared::{BusParams, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
 
-/// A cluster as it is set up.
+/// The specification from which a cluster is installed.
 #[derive(Clone, Debug)]
 pub struct ClusterSpec {
-    /// What the setup program and the administrator have written.
+    /// The configuration written by the setup program and the administrator.
     pub config: Arc<ClusterConfig>,
-    /// Its nodes, by number less one. Each has a [`SystemSpec`](winstorm_sim::SystemSpec) with its further
-    /// adapters.
+    /// The host of each node, indexed by node number minus one. Each host has a
+    /// [`SystemSpec`](winstorm_sim::SystemSpec) with its additional adapters.
     pub hosts: Vec<HostId>,
-    /// Where its networks are.
+    /// The subnet of each network.
     pub subnets: Vec<SubnetId>,
-    /// The bus.
+    /// The parameters of the shared bus.
     pub bus: BusParams,
-    /// Its disks, by number.
+    /// The shared disks, indexed by disk number.
     pub disks: Vec<SharedDiskSpec>,
-    /// What the service is started with at every boot.
+    /// The switches with which the service starts at every boot.
     pub switches: StartSwitches,
-    /// From the end of a node's boot to the start of its cluster service: the shortest and the longest.
+    /// The minimum and maximum delay between the end of a node's boot and the start of its cluster
+    /// service.
     pub starts_after: (SimDuration, SimDuration),
-    /// When the service control manager starts a service again that ended by itself; `None` for never.
+    /// The delay before the service control manager restarts a failed service. `None` disables
+    /// restarts.
     pub restarts_after: Option<SimDuration>,
 }
 
-/// A cluster, for its nodes and for those who watch.
+/// The run-time state of a cluster, shared by its nodes and visible to observers.
 #[derive(Debug)]
 pub struct ClusterSite {
     pub(super) spec: Arc<ClusterSpec>,
     pub(super) bus: usize,
-    /// Files of nodes' hosts that one node has opened for itself alone: whose file, its path, by whom.
+    /// The exclusively opened files on the nodes' hosts. Maps the hosting node and path to the node
+    /// that holds the lock.
     pub(super) locks: BTreeMap<(NodeId, String), NodeId>,
-    /// Counts passwords of the account of its services: a service has the token of its start.
+    /// The password generation of the service account. A service keeps the token it started with.
     pub(super) account: u32,
-    /// Who says that it owns a group, by group: the last that took it.
+    /// The last node to take each group, indexed by group.
     pub(super) owners: Vec<Option<NodeId>>,
 }
 
-/// The clusters of a world, in order.
+/// The clusters of a world, in index order.
 #[derive(Debug, Default)]
 pub(super) struct Clusters(pub(super) Vec<ClusterSite>);
 
 impl ClusterSite {
-    /// The cluster as it was set up.
+    /// Returns the specification that the cluster was installed from.
     pub fn spec(&self) -> &ClusterSpec {
         &self.spec
     }
 
-    /// The bus as it is now.
+    /// Returns the shared bus in its current state.
     pub fn bus<'a>(&self, world: &'a World) -> &'a SharedBus {
         world.bus(self.bus)
     }
 
-    /// The node that took a group last and has not given it up.
+    /// Returns the node that last took `group`, unless it has since released the group.
     pub fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.owners.get(usize::from(group.0)).copied().flatten()
     }
 
-    /// A node's host.
+    /// Returns the host of `node`.
     pub fn host(&self, node: NodeId) -> Option<HostId> {
         self.spec.hosts.get(usize::from(node.0).checked_sub(1)?).copied()
     }
 
-    /// The signature of a disk, as the configuration has it.
+    /// Returns a disk's configured signature.
     pub fn signature(&self, disk: DiskId) -> Option<Signature> {
         self.spec.signature(disk)
     }
 }
 
 impl ClusterSpec {
-    /// The signature of a disk, as the configuration has it.
+    /// Returns a disk's configured signature.
     pub(super) fn signature(&self, disk: DiskId) -> Option<Signature> {
         self.disks.get(usize::from(disk.0)).map(|disk| disk.signature)
     }

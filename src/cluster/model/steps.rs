@@ -1,5 +1,5 @@
-//! What administrators ask a cluster for. What they do to its services, files and disks stands in
-//! [`super::repairs`].
+//! Scenario steps for the requests that administrators send to a cluster. Direct actions on its
+//! services, files and disks are in [`super::repairs`].
 
 use super::explain::{describe_group, describe_node, describe_resource};
 use super::grammar::WHICH;
@@ -19,7 +19,7 @@ use winstorm_scenario::grammar::{Key, REGISTRY_KEY, Spec, key, must, spec};
 use winstorm_scenario::{Build, Gone, Stage, Step, Word, amounts, table_word, values, word};
 use winstorm_sim::{HostId, World};
 
-/// Those most used come first.
+/// The cluster step keywords, most commonly used first.
 pub static STEPS: &[Word<Step>] = &[
     table_word(
         key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
@@ -34,7 +34,7 @@ pub static STEPS: &[Word<Step>] = &[
             let what = format!("{} is brought online", describe_group(&build.words(), cluster, id));
             Some(ask(build, cluster, None, what, Control::OnlineGroup(id), move |seen| {
                 let name = seen.group(id)?;
-                // GetClusterGroupState calls such a group offline.
+                // `GetClusterGroupState` reports an empty group as offline.
                 if seen.service.resources_of(id).next().is_none() {
                     return Some(format!("{name} has no resources"));
                 }
@@ -85,7 +85,8 @@ pub static STEPS: &[Word<Step>] = &[
                 format!("{} is taken offline", describe_resource(&build.words(), cluster, id));
             let step = ask(build, cluster, None, what, Control::OfflineResource(id), move |seen| {
                 let config = seen.service.resource(id)?;
-                // While others of the group are on their way, one that is offline may be waiting for them.
+                // While other resources of the group are pending, an offline one may be waiting for
+                // them.
                 let pending = [ResourceState::OnlinePending, ResourceState::OfflinePending];
                 let mut states = seen.service.resources_of(config.group).map(|id| seen.state(id));
                 let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
@@ -185,7 +186,7 @@ pub static STEPS: &[Word<Step>] = &[
     ),
 ];
 
-/// A key comes to the checkpoints of some resource.
+/// The fact that a step adds this key to some resource's checkpoints.
 struct AddedKey(KeyPath);
 
 static MOVE_GROUP: Spec = spec(
@@ -207,7 +208,7 @@ static QUORUM_LOG: Spec = spec(
 pub(super) const THROUGH: Key =
     key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
 
-/// A cluster as the node sees it that is asked for something.
+/// A cluster as seen by the node that receives a request.
 pub(super) struct AskedCluster<'a> {
     service: &'a ClusterNode,
     site: &'a ClusterSite,
@@ -224,8 +225,9 @@ impl AskedCluster<'_> {
     }
 }
 
-/// Asks the cluster service for something: through one node, or the first that is up. `idle` says why nothing
-/// comes of it, if that can be seen beforehand.
+/// Builds a step that sends a control request through the given node, or else the first member that
+/// is up. `idle` returns the reason why the request will have no effect, if that is known in
+/// advance.
 pub(super) fn ask(
     build: &Build<'_>,
     cluster: ClusterRef,
@@ -263,7 +265,7 @@ pub(super) fn request(host: Option<HostId>, control: &Control, stage: &mut Stage
     }
 }
 
-/// Asks for something about a node.
+/// Builds a step that sends a control request concerning a node.
 fn ask_node(
     build: &mut Build<'_>,
     node: &Item,
@@ -283,14 +285,15 @@ fn stopped(state: ResourceState) -> bool {
     matches!(state, ResourceState::Offline | ResourceState::Failed)
 }
 
-/// A step that stops a resource.
+/// Marks `step` as one that stops the resource `id`.
 fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
     step.takes_away(move |world| {
         state_of(id, &world.clusters()[cluster.index()], world).is_none_or(stopped)
     })
 }
 
-/// The quorum resource is neither taken offline nor deleted.
+/// Reports an error if `resource` is the quorum resource, which can be neither taken offline nor
+/// deleted.
 fn refuse_quorum(
     build: &mut Build<'_>,
     cluster: ClusterRef,
@@ -304,7 +307,7 @@ fn refuse_quorum(
     }
 }
 
-/// The node that is asked, if the step says which; it must be one of the cluster.
+/// Reads the optional `through` key, which must name a node of the cluster.
 pub(super) fn through(build: &mut Build<'_>, cluster: ClusterRef, table: &Table) -> Option<NodeId> {
     read_member(build, cluster, table.get("through")?)
 }
@@ -327,7 +330,7 @@ fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
             let site = &world.clusters()[cluster.index()];
             (site.owner(group), group_online(group, site, world))
         };
-        // It was there, as complete as it was.
+        // The group is gone once it has left its owner, or is no longer online although it was.
         let (owner, online) = now(world);
         Arc::new(move |world| {
             let (here, is_online) = now(world);
@@ -336,7 +339,7 @@ fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     }))
 }
 
-/// The resource, the key and the node that is asked.
+/// Reads the cluster, resource, key and `through` node of a checkpoint step.
 fn checkpoint(
     build: &mut Build<'_>,
     table: &Table,
@@ -347,7 +350,8 @@ fn checkpoint(
     Some((cluster, resource, key, through(build, cluster, table)))
 }
 
-/// A key that the resource checkpoints, or all of them if none is said. The outer `None`: a mistake.
+/// Reads a key that `resource` checkpoints. Returns `Some(None)`, meaning all keys, if none is
+/// given, and `None` after reporting an error.
 pub fn checkpointed_key(
     build: &mut Build<'_>,
     cluster: ClusterRef,
@@ -360,7 +364,7 @@ pub fn checkpointed_key(
     let resource = &config.resources[usize::from(resource.0)];
     let keys = &resource.checkpoints;
     let is = |key: &&String| KeyPath::parse(key).is_ok_and(|key| key == path);
-    // One that a step adds is as good; whether it is there at that time, the run shows.
+    // Also accept a key that a step adds. Only the run can show whether it exists at the time.
     let added = build.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
     if !added && !keys.iter().any(|key| is(&key)) {
         let mistake = Mistake::new(node.span, format!("`{path}` is not checkpointed"));

@@ -1,5 +1,7 @@
-//! What the cluster service does with disks: SCSI commands, files on the node's own disk, on shared ones and
-//! on those of other nodes. What a command does it does at once; its answer comes when the disk is done.
+//! The cluster service's disk access: SCSI commands, and files on the local disk, on shared disks
+//! and on other nodes' disks.
+//!
+//! A command takes effect immediately, but its result is delivered only when the disk has finished.
 
 use super::service::{ClusterHost, Due};
 use crate::{
@@ -16,18 +18,18 @@ use winstorm_sim::shared::{
     SharedBus, Signature,
 };
 
-/// What a file operation over the net takes longer than at home.
+/// The extra latency of a file operation over the network.
 const SHARE_TRIP: SimDuration = SimDuration::from_millis(2);
-/// When a redirector gives up a server that does not answer (SESSTIMEOUT is 45 s; a dead connection is seen
-/// sooner, after five transmissions).
+/// The time after which the redirector gives up on an unresponsive server. `SESSTIMEOUT` is 45 s,
+/// but a dead connection is detected sooner, after five transmissions.
 const SHARE_TIMEOUT: SimDuration = SimDuration::from_secs(5);
 
-/// The path on a node's own disk of a file below `%SystemRoot%\Cluster`.
+/// Returns the path on a node's local disk of a file under `%SystemRoot%\Cluster`.
 pub(super) fn own_path(path: &str) -> String {
     format!("cluster/{path}")
 }
 
-/// SCSI.
+/// SCSI commands.
 impl ClusterHost {
     fn signature(&self, disk: DiskId) -> Signature {
         self.spec.signature(disk).unwrap_or(Signature(0))
@@ -48,7 +50,7 @@ impl ClusterHost {
         }
     }
 
-    /// The mount that was begun is over.
+    /// Completes a mount and returns its result.
     pub(super) fn mounted(&mut self, disk: DiskId, desk: &mut Desk<'_>) -> ScsiResult {
         let signature = self.signature(disk);
         let mounted = desk.on_bus(|bus, me, now| bus.mounted(me, signature, now));
@@ -58,7 +60,8 @@ impl ClusterHost {
     }
 }
 
-/// What a command comes to, and when; nothing yet for a mount that was begun.
+/// Executes a SCSI command, and returns its completion time and result. The result is `None` for a
+/// mount that has yet to be completed.
 fn command_disk(
     bus: &mut SharedBus,
     (me, disk): (Initiator, Signature),
@@ -92,9 +95,9 @@ fn command_disk(
     (answer.at, Some(scsi_result(answer.result)))
 }
 
-/// Files.
+/// File operations.
 impl ClusterHost {
-    /// A file of the node's own, as it is now.
+    /// Reads a file from the node's local disk without delay.
     pub(super) fn read_own(path: &str, desk: &Desk<'_>) -> Option<Vec<u8>> {
         desk.system()?.disk().read_file(&own_path(path)).ok().flatten()
     }
@@ -135,7 +138,8 @@ impl ClusterHost {
         self.later(at, Due::Answer(ClusterInput::File { ticket, result }));
     }
 
-    /// Files that nodes share for the quorum of a majority node set (KB 258750).
+    /// Performs an operation on a file that `owner` shares for the quorum of a majority node set
+    /// (KB 258750).
     fn on_replica(
         &mut self,
         owner: NodeId,
@@ -151,7 +155,7 @@ impl ClusterHost {
         let disk = there.and_then(|there| desk.folders_of(there, ways)).cloned();
         let locks = &mut self.site(desk).locks;
         let Some(disk) = disk else {
-            // A lock that cannot be reached any more is none.
+            // A lock on an unreachable host is lost.
             locks.retain(|(whose, _), by| *whose != owner || *by != me);
             return (FileResult::Failed, now + SHARE_TIMEOUT);
         };
@@ -172,7 +176,7 @@ impl ClusterHost {
     }
 }
 
-/// What an operation on a node's own file comes to, and when.
+/// Performs an operation on a node's local file, and returns its result and completion time.
 fn on_own_disk(
     disk: &Disk,
     path: &str,
@@ -190,7 +194,7 @@ fn on_own_disk(
 
 fn try_own_disk(disk: &Disk, path: &str, operation: FileOperation) -> io::Result<FileResult> {
     Ok(match operation {
-        // Nobody else opens a node's own files.
+        // No other node opens a node's local files, so locking is a no-op.
         FileOperation::Lock | FileOperation::Unlock => FileResult::Done,
         FileOperation::Read => FileResult::Content(disk.read_file(path)?),
         FileOperation::Replace(bytes) => {
@@ -268,7 +272,7 @@ fn on_shared_disk(
             done(last)
         }
         FileOperation::List => bus.list(node, disk, path, now).map(FileResult::Names),
-        // Whoever holds the disk is alone with its files.
+        // The node that holds the disk has exclusive access to its files.
         FileOperation::Lock | FileOperation::Unlock => {
             BusAnswer { at: now, result: Ok(FileResult::Done) }
         }
@@ -290,7 +294,8 @@ fn mount_result(why: MountError) -> ScsiResult {
         MountError::Scsi(why) => scsi_result(Err(why)),
         MountError::NotReserved => ScsiResult::Conflict,
         MountError::CheckFailed(_) => ScsiResult::Corrupt,
-        // Without a file system nothing is damaged: there is nothing to mount (event 1035, not 1066).
+        // A disk without a file system is not corrupt; there is simply nothing to mount (event
+        // 1035, not 1066).
         MountError::NotFormatted | MountError::GivenUp | MountError::NotYet => ScsiResult::Failed,
     }
 }

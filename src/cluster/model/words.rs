@@ -1,4 +1,4 @@
-//! What a scenario file can say of the cluster service.
+//! The scenario keywords and profile parameters of the cluster service.
 
 use crate::{BadLog, ClusterProfile, NetworkRole, Planted, ResourceState, RestartAction, Survival};
 use winstorm_scenario::document::Item;
@@ -20,7 +20,7 @@ words! { Survival {
     "previous-majority" => PreviousMajority,
 } }
 
-/// Mistakes that can be planted.
+/// The names of the bugs that can be injected.
 const PLANTED: [&str; 5] = [
     "late-rearm",
     "restore-after-online",
@@ -43,7 +43,7 @@ impl Setting for Planted {
     }
 }
 
-/// Parameters of the cluster profile that can be set one by one.
+/// The parameters of the cluster profile that a scenario can override individually.
 pub const PARAMETERS: Parameters<ClusterProfile> = parameters! {
     ClusterProfile {
         planted, "Mistakes to plant, for the rules to catch: see docs/planted.md.";

@@ -1,5 +1,7 @@
-//! What administrators and programs ask for: changes of the database are proposed here, what concerns groups
-//! and resources is the failover manager's, which finds the owner and brings back its answer.
+//! Control requests from administrators and programs.
+//!
+//! Database changes are proposed here. Requests about groups and resources go to the failover
+//! manager, which forwards them to the owner and returns its answer.
 
 use super::NodeService;
 use crate::checkpoint::ListedCheckpoint;
@@ -53,16 +55,18 @@ impl NodeService {
                     step.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
                 }
                 self.recover_checkpoints(step);
-                // Accepted: each owner saves its keys in its own time, and tells nobody.
+                // Success only means "accepted": each owner saves its keys asynchronously and does
+                // not report back.
                 step.out.push(ClusterOutput::Answer { request, result: Ok(()) });
             }
             other => self.failover.control(request, other, step),
         }
     }
 
-    /// Proposes changes of the database; the answer comes when every member has them.
+    /// Proposes database changes. The request is answered once every member has applied them.
     fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut Turn<'_>) {
-        // What cannot be applied here would be applied nowhere, and halt every node that tried.
+        // A change that fails here would fail everywhere, and halt every node that tried to apply
+        // it.
         if self.database.accepts(&changes).is_err() {
             return refuse(request, errors::INVALID_PARAMETER, step);
         }
@@ -70,7 +74,8 @@ impl NodeService {
         self.updates.propose(Asker::Control(request), update, step);
     }
 
-    /// The failover manager has found a resource of this node offline, and lets go of it.
+    /// Proposes the deletion of a local resource that the failover manager has found offline and
+    /// released.
     pub(super) fn delete_resource(
         &mut self,
         asker: Asker,
@@ -107,7 +112,7 @@ impl NodeService {
 
 /// Checkpoints.
 impl NodeService {
-    /// The checkpoints of all resources as the database lists them.
+    /// Returns the checkpoints of all resources, as listed in the database.
     pub(super) fn listed(&self) -> Vec<ListedCheckpoint> {
         let all = self.database.all_checkpoints().into_iter();
         let list = |(resource, number, key)| {
@@ -117,7 +122,8 @@ impl NodeService {
         all.map(list).collect()
     }
 
-    /// The failover manager has found that this node owns the resource.
+    /// Adds a checkpoint for `key`, after the failover manager has confirmed that this node owns
+    /// the resource.
     pub(super) fn add_checkpoint(
         &mut self,
         asker: Asker,
@@ -135,7 +141,7 @@ impl NodeService {
         self.checkpoints.add(asker, listed, changes, online, step);
     }
 
-    /// Another node's administrator wants the checkpoints of all resources made anew.
+    /// Handles another node's request to recreate the checkpoints of all resources.
     pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut Turn<'_>) {
         if CheckpointMessage::decode(body) == Ok(CheckpointMessage::Recover) {
             self.recover_checkpoints(step);

@@ -1,4 +1,4 @@
-//! The quorum's disk on this node: who holds it, what is logged on it, when it may be given back.
+//! This node's handling of the quorum disk: ownership, logging, and when the disk may be released.
 
 use super::{NodeService, ServicePhase};
 use crate::step::Turn;
@@ -6,7 +6,7 @@ use crate::wire::errors;
 use crate::{DiskId, GroupId, NodeId, QuorumKind};
 
 impl NodeService {
-    /// Another node holds the quorum from now on, or this one, or nobody.
+    /// Informs the components of the new quorum owner, which may be this node or `None`.
     pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         self.quorum_given &= owner == Some(step.me);
         self.membership.quorum_owner(owner);
@@ -15,16 +15,18 @@ impl NodeService {
         self.updates.set_quorum_owner(owner, step);
     }
 
-    /// Whoever owns the group of the quorum resource holds the quorum.
+    /// Transfers the quorum when the group of the quorum resource moves, because the group's owner
+    /// holds the quorum.
     pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, step: &mut Turn<'_>) {
         let its_group = step.config.quorum_resource().map(|resource| resource.group);
-        // One that died meanwhile never gets it: the regroup has named who holds the quorum until somebody
-        // claims the group.
+        // A node that has died in the meantime never gets the quorum. The holder named by the
+        // regroup keeps it until a node claims the group.
         if its_group != Some(group) || !self.membership.members().contains(to) {
             return;
         }
         self.set_quorum_owner(Some(to), step);
-        // It may have won the disk back, in a regroup, while its group was on the way to another node.
+        // This node may have won the disk back in a regroup while the group was moving to another
+        // node.
         if let Some(disk) = step.config.quorum_disk()
             && to != step.me
             && self.disks.is_held(disk)
@@ -33,8 +35,8 @@ impl NodeService {
         }
     }
 
-    /// A regroup has ended, and `holder` has won the quorum. If its group was given to another node by an
-    /// update that was applied before, the quorum goes where its group is.
+    /// Reconciles the quorum with its group after a regroup that `holder` won. If an earlier update
+    /// gave the group to another node, the quorum moves there too.
     pub(super) fn quorum_follows_its_group(&mut self, holder: Option<NodeId>, step: &mut Turn<'_>) {
         let QuorumKind::Disk(resource) = step.config.quorum else { return };
         let owner = self.failover.owner_of_resource(resource);
@@ -45,8 +47,10 @@ impl NodeService {
         }
     }
 
-    /// A disk is to be given up. The quorum's stays while a regroup runs: the regroup may rest on this node
-    /// having won it, and whoever challenges for it next would win too.
+    /// Releases a disk.
+    ///
+    /// Releasing the quorum disk is deferred during a regroup: the regroup may rely on this node
+    /// having won the disk, and the next challenger would win it as well.
     pub(super) fn give_disk(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
         if Some(disk) == step.config.quorum_disk() && self.membership.is_in_regroup() {
             self.quorum_give = Some(orderly);
@@ -57,7 +61,7 @@ impl NodeService {
         }
     }
 
-    /// Gives up the quorum's disk if that had to wait for a regroup, and it is over.
+    /// Performs a deferred release of the quorum disk once the regroup is over.
     pub(super) fn give_quorum_at_last(&mut self, step: &mut Turn<'_>) {
         if self.quorum_give.is_some()
             && !self.membership.is_in_regroup()
@@ -68,7 +72,7 @@ impl NodeService {
         }
     }
 
-    /// A disk has been given back.
+    /// Handles the completed release of a disk.
     pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let is_quorum = Some(disk) == step.config.quorum_disk();
         self.quorum_given |= is_quorum && self.quorum.owner() == Some(step.me);
@@ -81,9 +85,11 @@ impl NodeService {
         }
     }
 
-    /// Changes go into the log once this node, if it is the one that holds the quorum, has opened it: a
-    /// change that is applied before it is logged could be lost. One that has given the disk back, and has
-    /// not yet brought the news to the others, refuses them: its successor is to be named by the next update.
+    /// Writes the held changes to the quorum log.
+    ///
+    /// If this node owns the quorum, the changes wait until the log is open, because a change
+    /// applied before it is logged could be lost. An owner that has released the disk but not yet
+    /// informed the others rejects them, because the next update must name its successor.
     pub(super) fn write_held_logs(&mut self, step: &mut Turn<'_>) {
         let mounted = step.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(step.me);
@@ -101,7 +107,7 @@ impl NodeService {
         }
     }
 
-    /// The log is closed: the last step of an orderly stop gives the disk back.
+    /// Releases the quorum disk after the log has closed, as the last step of a graceful stop.
     pub(super) fn quorum_closed(&mut self, step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Leaving {
             return;

@@ -1,4 +1,5 @@
-//! The cluster database of a node: global updates change it, the parts read it, the disk gets a copy.
+//! A node's copy of the cluster database, which global updates change, the components read, and the
+//! node saves to disk.
 
 use super::NodeService;
 use crate::database::is_about_setup;
@@ -8,7 +9,7 @@ use crate::{
 };
 
 impl NodeService {
-    /// Applies a global update: every member does, in the same order.
+    /// Applies a global update. Every member applies the same updates in the same order.
     pub(super) fn apply(&mut self, sequence: u64, update: Update, step: &mut Turn<'_>) {
         self.database.sequence = sequence;
         match update {
@@ -29,7 +30,7 @@ impl NodeService {
         }
     }
 
-    /// The parts read the database anew.
+    /// Makes the components reread the database.
     pub(super) fn reload(&mut self, step: &mut Turn<'_>) {
         if let Some(bytes) = self.database.quorum_log_max() {
             self.quorum.set_log_max(bytes);
@@ -48,7 +49,7 @@ impl NodeService {
         }
     }
 
-    /// `HKLM\Cluster` on this node is another one, and so is its copy on the disk.
+    /// Replaces `HKLM\Cluster` on this node, and its copy on disk, with the current database.
     pub(super) fn load_hive(&mut self, step: &mut Turn<'_>) {
         let ticket = Ticket { part: Part::Database, number: 0 };
         step.registry(ticket, RegistryAction::LoadClusterHive(self.database.save()));

@@ -1,4 +1,5 @@
-//! How a node comes into a cluster, by joining or by forming one, and how members come and go after that.
+//! How a node enters a cluster by joining or forming it, and how it handles later membership
+//! changes.
 
 use super::{NodeService, ServicePhase};
 use crate::step::Turn;
@@ -6,7 +7,7 @@ use crate::wire::{Snapshot, Wire};
 use crate::{Database, HaltReason, NodeId, NodeSet, Sighting};
 
 impl NodeService {
-    /// Nobody is there to join.
+    /// Starts forming a cluster, because no sponsor was found.
     pub(super) fn form(&mut self, step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Joining {
             return;
@@ -29,7 +30,7 @@ impl NodeService {
                 let (database, disks) = (&self.database, &mut self.disks);
                 self.quorum.form(database, disks, step);
             }
-            // Whoever won forms a cluster now, which can be joined.
+            // The winner is now forming a cluster, so try to join it.
             ServicePhase::Arbitrating if self.starts < step.config.profile.start_tries => {
                 self.starts += 1;
                 self.phase = ServicePhase::Joining;
@@ -41,7 +42,7 @@ impl NodeService {
         }
     }
 
-    /// This node has the quorum and the newest database: it is the cluster.
+    /// Completes the forming of a cluster, once this node holds the quorum and the newest database.
     pub(super) fn formed(&mut self, epoch: u64, sequence: u64, hive: &[u8], step: &mut Turn<'_>) {
         if self.phase != ServicePhase::Forming {
             return;
@@ -64,7 +65,8 @@ impl NodeService {
         self.failover.formed(step);
     }
 
-    /// What the sponsor sent: the database is taken over at once, the rest when this node is a member.
+    /// Loads the sponsor's snapshot. The database takes effect immediately, the rest once this node
+    /// is a member.
     pub(super) fn load_snapshot(
         &mut self,
         members: NodeSet,
@@ -81,7 +83,7 @@ impl NodeService {
             Some((snapshot, database))
         });
         let Some((snapshot, mut database)) = loaded else {
-            // Damaged on the way: no answer, and the join begins anew.
+            // The snapshot was corrupted in transit. Send no answer, so that the join starts over.
             return;
         };
         database.sequence = sequence;
@@ -91,13 +93,13 @@ impl NodeService {
         self.membership.loaded(sequence, step);
     }
 
-    /// The update that makes a node a member was applied.
+    /// Handles the applied update that makes `node` a member.
     pub(super) fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
         self.membership.admit(node, step);
         let members = self.membership.members();
         let all = (members, self.membership.epoch());
         if !members.contains(node) {
-            // A regroup has ended this join meanwhile.
+            // A regroup has ended this join in the meantime.
             return;
         }
         if node != step.me {

@@ -1,14 +1,15 @@
-//! The cluster service of one node: start, join, form, stop, and the way of notices between its parts.
+//! The cluster service of one node: start, join, form, stop, and the dispatch of notices between
+//! its components.
 //!
 //! ```text
 //! stopped ── start ──▶ joining ── sponsor ─────────────────▶ member ── stop ──▶ leaving ──▶ stopped
 //!                         │                                     ▲
-//!                         └─ nobody ──▶ arbitrating ──▶ forming ┘      any: halt ──▶ halted
+//!                         └─ none ────▶ arbitrating ──▶ forming ┘      any: halt ──▶ halted
 //! ```
 //!
-//! A join is always tried before a form, and a form needs nothing but the quorum (Q217147). A service that
-//! halts ends at once: its resources are terminated, its disks given up. It starts again only when somebody
-//! starts it.
+//! A node always tries to join before it forms a cluster, and forming requires only the quorum
+//! (Q217147). A service that halts ends immediately: its resources are terminated and its disks
+//! released. It does not restart by itself.
 
 mod control;
 mod custody;
@@ -31,14 +32,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
 
-/// The UDP port between nodes (cluster network driver).
+/// The UDP port that the cluster network driver uses between nodes.
 pub const PORT: u16 = 3343;
 
-/// Notices one input may cause. Far above what any does; parts that answer each other for ever are a fault
-/// of the program.
+/// The maximum number of notices that one input may cause. The limit is far above normal use;
+/// reaching it means that a bug makes components notify each other endlessly.
 const NOTICES_MAX: u32 = 1 << 20;
 
-/// What the service is doing.
+/// The lifecycle phase of the cluster service.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum ServicePhase {
     #[default]
@@ -55,13 +56,13 @@ enum ServicePhase {
 pub struct ClusterNode {
     config: Arc<ClusterConfig>,
     me: NodeId,
-    /// The service's threads stand still; its drivers go on.
+    /// Whether the service's threads are hung. Its drivers keep running.
     hung: bool,
     notices: VecDeque<Notice>,
     service: NodeService,
 }
 
-/// The parts of the service and what stands between them: all that a start begins anew.
+/// The service's components and their shared state, all of which is reset at each start.
 #[derive(Debug, Default)]
 struct NodeService {
     membership: Membership,
@@ -73,28 +74,30 @@ struct NodeService {
     database: Database,
     phase: ServicePhase,
     switches: StartSwitches,
-    /// How often it has tried to join or form since it was started.
+    /// The number of attempts to join or form since the service started.
     starts: u32,
-    /// When the node's own copy of the database is written next.
+    /// The time at which the local copy of the database is next written to disk.
     flush: Option<SimTime>,
-    /// What a sponsor sent, until this node is a member.
+    /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
-    /// Joiners this node has proposed.
+    /// The joiners for which this node has proposed `NodeUp`, by request number.
     sponsored: BTreeMap<u32, NodeId>,
-    /// Changes for the quorum log, which this node holds but has not opened yet.
+    /// Changes waiting for the quorum log, which this node owns but has not opened yet.
     held_logs: VecDeque<(u64, Vec<DbChange>)>,
-    /// The quorum's files are closed, and its disk is being given back: the last step of an orderly stop.
+    /// Whether the quorum files are closed and the disk is being released, which is the last step
+    /// of a graceful stop.
     giving_quorum: bool,
-    /// This node is the owner of the quorum and has given its disk back: the update that names another owner
-    /// is on its way.
+    /// Whether this node is still the quorum owner but has released the disk. The update that names
+    /// the next owner is in flight.
     quorum_given: bool,
-    /// The quorum's disk is to be given up as soon as no regroup runs; whether in order.
+    /// Set if the quorum disk must be released once no regroup is running. The value is `true` for
+    /// a graceful release.
     quorum_give: Option<bool>,
 }
 
-/// Looking.
+/// Construction and accessors.
 impl ClusterNode {
-    /// The service, not started.
+    /// Creates the service in the stopped state.
     pub fn new(config: Arc<ClusterConfig>, me: NodeId) -> ClusterNode {
         ClusterNode {
             config,
@@ -105,59 +108,61 @@ impl ClusterNode {
         }
     }
 
-    /// This node.
+    /// Returns this node's ID.
     pub fn id(&self) -> NodeId {
         self.me
     }
 
-    /// The cluster as set up.
+    /// Returns the cluster's configuration.
     pub fn config(&self) -> &ClusterConfig {
         &self.config
     }
 
-    /// The threads of the service stand still from now on, or go on. Its drivers do not stop meanwhile: the
-    /// network driver sends heartbeats and takes those of others, the disk driver renews reservations, so
-    /// nobody misses the node (Q257901).
+    /// Hangs or resumes the service's threads.
+    ///
+    /// The drivers keep running during a hang: the network driver sends and receives heartbeats and
+    /// the disk driver renews reservations, so the other nodes do not detect a failure (Q257901).
     pub fn hang(&mut self, hung: bool) {
         self.hung = hung;
     }
 
-    /// Whether the service runs, maybe not yet as a member.
+    /// Returns `true` if the service is running, even if it is not yet a member.
     pub fn runs(&self) -> bool {
         self.service.phase != ServicePhase::Stopped
     }
 
-    /// Whether it is a member of a cluster.
+    /// Returns `true` if this node is a member of a cluster.
     pub fn is_member(&self) -> bool {
         self.service.is_member()
     }
 
-    /// The members as it sees them.
+    /// Returns this node's view of the membership.
     pub fn members(&self) -> NodeSet {
         self.service.membership.members()
     }
 
-    /// Whether a node is paused, as far as this one knows.
+    /// Returns `true` if `node` is paused, as far as this node knows.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.service.failover.is_paused(node)
     }
 
-    /// Its copy of the cluster database.
+    /// Returns this node's copy of the cluster database.
     pub fn database(&self) -> &Database {
         &self.service.database
     }
 
-    /// What its database says of a resource; `None` if there is none.
+    /// Returns a resource's configuration from this node's database, or `None` if there is no such
+    /// resource.
     pub fn resource(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.service.failover.resource_config(resource)
     }
 
-    /// The resources of a group in its database, in the order of their numbers.
+    /// Returns the resources of `group` according to this node's database, in ID order.
     pub fn resources_of(&self, group: GroupId) -> impl Iterator<Item = ResourceId> + '_ {
         self.service.failover.resources_of(group)
     }
 
-    /// The node that holds the quorum resource, as far as this one knows.
+    /// Returns the node that owns the quorum resource, as far as this node knows.
     pub fn quorum_owner(&self) -> Option<NodeId> {
         self.service.quorum.owner()
     }
@@ -213,7 +218,7 @@ impl Machine for ClusterNode {
     }
 }
 
-/// Inputs.
+/// Input handling.
 impl NodeService {
     fn is_member(&self) -> bool {
         matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
@@ -249,7 +254,7 @@ impl NodeService {
         if self.phase != ServicePhase::Stopped {
             return;
         }
-        // Two starts of a service are never within the same hundredth of a second.
+        // Two starts of a service never fall within the same 10 ms.
         let updates = GlobalUpdates::new((step.now.time.0 / 10_000_000) as u32);
         *self = NodeService { updates, switches, starts: 1, ..NodeService::default() };
         step.notices.clear();
@@ -331,7 +336,7 @@ impl NodeService {
         step.out.push(ClusterOutput::Stopped);
     }
 
-    /// The service ends at once.
+    /// Ends the service immediately.
     fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
         self.failover.halt(step);
         self.disks.halt(step);
@@ -345,7 +350,7 @@ impl NodeService {
     }
 }
 
-/// The drivers of a service that hangs.
+/// Driver activity while the service is hung.
 impl NodeService {
     fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut Turn<'_>) {
         match input {
@@ -371,9 +376,9 @@ impl NodeService {
     }
 }
 
-/// Notices.
+/// Notice dispatch.
 impl NodeService {
-    /// Passes on what the parts have told, and what that makes others tell, until nobody tells anything.
+    /// Dispatches queued notices, including those raised along the way, until the queue is empty.
     fn pass_on(&mut self, step: &mut Turn<'_>) {
         for _ in 0..NOTICES_MAX {
             if step.notices.is_empty() && self.quorum_give.is_some() {

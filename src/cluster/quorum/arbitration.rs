@@ -1,12 +1,13 @@
-//! Who holds the quorum disk: challenge and defence (KB 309186, US6279032).
+//! Arbitration for the quorum disk by challenge and defence (KB 309186, US6279032).
 //!
-//! The owner defends by renewing its reservation, whether it knows of a challenge or not. A challenger
-//! breaks the reservation by a bus reset, waits longer than two renewals, and reserves: a conflict means
-//! that the owner lives. There is no lease on the disk and no common clock: an owner that is paused for
-//! longer than the challenger waits has lost, although it is not dead.
+//! The owner defends by renewing its reservation, whether or not it knows of a challenge. A
+//! challenger breaks the reservation with a bus reset, waits for longer than two renewals and then
+//! reserves the disk; a conflict means that the owner is alive. There is no lease on the disk and
+//! no common clock, so an owner that is paused for longer than the challenger waits loses even
+//! though it is alive.
 //!
-//! NT 4.0 lets the owner decide at once, so that it takes the data disks of a node that does not know yet
-//! that it has lost (Q289863). From Windows 2000 SP1 on every node takes at least
+//! NT 4.0 lets the owner decide immediately, so the owner may take the data disks of a node that
+//! does not yet know it has lost (Q289863). From Windows 2000 SP1 on, every node takes at least
 //! [`arbitration_min`](crate::ClusterProfile::arbitration_min).
 
 use crate::disks::DiskDriver;
@@ -14,32 +15,32 @@ use crate::step::{Notice, Turn};
 use crate::{ClusterEvent, DiskId, Part, ScsiCommand, ScsiResult, Sighting, Ticket};
 use winstorm_base::{SimDuration, SimTime};
 
-/// An arbitration for the quorum disk.
+/// The state machine that arbitrates for the quorum disk.
 #[derive(Debug, Default)]
 pub(super) struct Arbitration {
     phase: ArbitrationPhase,
-    /// The earliest time at which a winner of the present one says so.
+    /// The earliest time at which the current arbitration may be reported as won.
     earliest: SimTime,
-    /// When it is lost if it is not decided.
+    /// The time at which an undecided arbitration is lost.
     latest: SimTime,
-    /// Commands sent: the number of the latest.
+    /// The number of the latest SCSI command sent.
     command: u32,
-    /// When that was sent.
+    /// The time at which the latest command was sent.
     sent: SimTime,
 }
 
-/// How this node goes about it.
+/// The role that this node takes in an arbitration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Manner {
-    /// It holds the disk, and answers at the earliest at the shortest time of an arbitration.
+    /// The node holds the disk, and reports no earlier than the minimum arbitration time.
     Defend,
-    /// It holds the disk, and nobody will challenge.
+    /// The node holds the disk and expects no challenger.
     Keep,
-    /// It holds the disk, and leaves it to whoever wants it.
+    /// The node holds the disk but lets any challenger take it.
     Yield,
-    /// Another holds the disk, or nobody.
+    /// The node does not hold the disk.
     Challenge {
-        /// From the reset to the reservation.
+        /// The delay between the bus reset and the reservation.
         wait: SimDuration,
     },
 }
@@ -48,29 +49,31 @@ pub(super) enum Manner {
 enum ArbitrationPhase {
     #[default]
     Idle,
-    /// The owner looks whether the disk is still its own, and then decides, or waits until then.
+    /// The owner is checking that it still holds the disk. It then decides, or defends until
+    /// `until` if that is set.
     Checking { until: Option<SimTime> },
-    /// The owner is sure so far, and decides then.
+    /// The owner has held the disk so far, and decides at `until`.
     Defending { until: SimTime },
-    /// The owner lets the disk go, and takes it back then if nobody wanted it.
+    /// The owner has let the disk go, and takes it back at `until` if no challenger has claimed it.
     Yielding { until: SimTime },
-    /// The reset is under way.
+    /// The bus reset is in progress.
     Resetting { wait: SimDuration },
-    /// The reset is done; the reservation is tried then.
+    /// The bus reset is complete, and the reservation is attempted at `until`.
     Waiting { wait: SimDuration, until: SimTime },
-    /// The reservation is under way.
+    /// The reservation is in progress.
     Reserving { wait: SimDuration },
-    /// The reservation is made; the answer is given then.
+    /// The reservation has succeeded, and the result is reported at `until`.
     Settling { until: SimTime },
 }
 
 impl Arbitration {
-    /// Whether one is under way.
+    /// Returns `true` if an arbitration is in progress.
     pub fn is_running(&self) -> bool {
         self.phase != ArbitrationPhase::Idle
     }
 
-    /// Begins one; ends in `Arbitrated`. Does nothing while one is under way: its end answers both.
+    /// Starts an arbitration, whose outcome is an `Arbitrated` notice. Does nothing if one is in
+    /// progress, since its result answers both requests.
     pub fn begin(
         &mut self,
         manner: Manner,
@@ -105,7 +108,7 @@ impl Arbitration {
         }
     }
 
-    /// A command of the arbitration has ended.
+    /// Handles the completion of one of the arbitration's SCSI commands.
     pub fn scsi(
         &mut self,
         ticket: Ticket,
@@ -132,7 +135,8 @@ impl Arbitration {
                 self.phase = ArbitrationPhase::Waiting { wait, until: now + wait };
             }
             (ArbitrationPhase::Reserving { .. }, ScsiResult::Done) => {
-                // A winner that waited less than everyone's shortest time waits for the rest of it.
+                // A winner that finished before the minimum arbitration time waits out the
+                // remainder.
                 disks.adopt(disk, self.sent, step);
                 let until = self.earliest;
                 if until > now && !profile.planted.hasty_challenger {
@@ -144,7 +148,7 @@ impl Arbitration {
             (ArbitrationPhase::Reserving { wait }, ScsiResult::Disturbed)
                 if now + wait <= self.latest =>
             {
-                // Another challenger's reset may have taken the reservation of an owner that lives.
+                // Another challenger's reset may have broken the reservation of a live owner.
                 self.phase = ArbitrationPhase::Waiting { wait, until: now + wait };
             }
             (
@@ -165,7 +169,7 @@ impl Arbitration {
         }
     }
 
-    /// Acts on what is due.
+    /// Advances the arbitration if its timer has expired.
     pub fn on_deadline(&mut self, disk: DiskId, disks: &mut DiskDriver, step: &mut Turn<'_>) {
         let now = step.now.time;
         if self.next_deadline().is_none_or(|at| at > now) {
@@ -173,7 +177,7 @@ impl Arbitration {
         }
         match self.phase {
             ArbitrationPhase::Defending { .. } => {
-                // One more look: the last renewal may be older than the challenger's reservation.
+                // Check once more: the last renewal may predate the challenger's reservation.
                 if disks.is_held(disk) {
                     self.phase = ArbitrationPhase::Checking { until: None };
                     self.send(disk, ScsiCommand::Reserve, step);
@@ -196,7 +200,7 @@ impl Arbitration {
                 let reserve = ScsiCommand::ReserveUndisturbed;
                 self.send(disk, if minds { reserve } else { ScsiCommand::Reserve }, step);
             }
-            // The bus does not answer.
+            // The bus is not responding.
             ArbitrationPhase::Checking { .. }
             | ArbitrationPhase::Resetting { .. }
             | ArbitrationPhase::Reserving { .. } => {
@@ -207,7 +211,7 @@ impl Arbitration {
         }
     }
 
-    /// When it next wants to act.
+    /// Returns the time at which the current phase ends, or `None` if idle.
     pub fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             ArbitrationPhase::Defending { until }

@@ -1,8 +1,9 @@
-//! Files of the quorum resource, for the parts of the service on every node.
+//! Access to the files of the quorum resource from any node.
 //!
-//! Registry checkpoints are kept on the quorum. A node that has it mounted does what is asked at once; any
-//! other asks the owner by a message, and asks again when the quorum has gone to another node. (How the
-//! product reaches the files from another node was not published.) Operations can be repeated without harm.
+//! Registry checkpoints are stored on the quorum. The node that has it mounted serves requests
+//! directly. Any other node sends them to the owner, and resends them if the quorum moves. (How the
+//! product accesses the files from another node was never published.) All operations are
+//! idempotent.
 
 use crate::step::{Notice, Turn};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
@@ -10,23 +11,24 @@ use crate::{FileOperation, FileResult, NodeId, Ticket};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// Requests of this node that may be open, and requests of others that may wait here. A node has a few
-/// checkpoints per resource; more is refused as if the quorum could not be reached.
+/// The maximum number of outstanding local requests, and likewise of queued remote ones. A node has
+/// only a few checkpoints per resource; excess requests fail as if the quorum were unreachable.
 const REQUESTS_MAX: usize = 4096;
 
-/// How long a request waits for somebody to hold the quorum. Arbitration, mount and check are over by then,
-/// or the cluster has stopped.
+/// How long a request waits for some node to own the quorum. By then, arbitration, mount and disk
+/// check have finished or the cluster has stopped.
 const PATIENCE: SimDuration = SimDuration::from_mins(10);
 
-/// How long a request waits after it met a node that does not hold the quorum any more.
+/// The delay before retrying a request that reached a node that no longer owns the quorum.
 const RETRY: SimDuration = SimDuration::from_secs(1);
 
-/// Requests for files of the quorum.
+/// The pending requests for quorum files.
 #[derive(Debug, Default)]
 pub(super) struct Files {
-    /// Requests of this node, by a number that other nodes see.
+    /// This node's requests, keyed by the number that is sent to other nodes.
     mine: BTreeMap<u32, FileRequest>,
-    /// Requests of others that wait until the files can be reached, with the number they gave.
+    /// Other nodes' requests that wait until the files are reachable: sender, its request number,
+    /// path and operation.
     theirs: Vec<(NodeId, u32, String, QuorumFileOperation)>,
     count: u32,
 }
@@ -37,22 +39,23 @@ struct FileRequest {
     path: String,
     operation: QuorumFileOperation,
     until: SimTime,
-    /// It is not sent again before then.
+    /// The earliest time at which the request may be resent.
     rest: Option<SimTime>,
-    /// The node that was asked, or this one.
+    /// The node that the request was sent to, which may be this node. `None` if it has yet to be
+    /// sent.
     asked: Option<NodeId>,
 }
 
-/// For whom an operation on the files is done.
+/// The requester of a file operation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum For {
-    /// A request of this node.
+    /// This node, with its request number.
     Me(u32),
-    /// A request of another.
+    /// Another node, with its request number.
     Other(NodeId, u32),
 }
 
-/// Something to do with the files.
+/// A file operation to perform on this node.
 pub(super) struct Task {
     pub purpose: For,
     pub path: String,
@@ -60,7 +63,7 @@ pub(super) struct Task {
 }
 
 impl Files {
-    /// A part of the service on this node asks.
+    /// Queues a request from a component on this node.
     pub fn ask(
         &mut self,
         ticket: Ticket,
@@ -78,7 +81,8 @@ impl Files {
         self.mine.insert(self.count, request);
     }
 
-    /// Sends what waits to where the files are: to this node itself (`is_here`), or to their owner.
+    /// Sends the pending requests to the owner, or returns them as tasks if the files are on this
+    /// node (`is_here`).
     pub fn send(&mut self, is_here: bool, owner: Option<NodeId>, step: &mut Turn<'_>) -> Vec<Task> {
         let mut tasks = Vec::new();
         let to = if is_here { Some(step.me) } else { owner.filter(|node| *node != step.me) };
@@ -105,20 +109,20 @@ impl Files {
         tasks
     }
 
-    /// The node that held the quorum has left, or the files are here no more: what was asked of it is to be
-    /// asked again.
+    /// Marks the requests sent to `node` for resending, because it has left or no longer has the
+    /// files.
     pub fn owner_gone(&mut self, node: NodeId) {
         for request in self.mine.values_mut().filter(|r| r.asked == Some(node)) {
             request.asked = None;
         }
     }
 
-    /// Nodes that left wait for nothing.
+    /// Drops the queued requests of a node that has left.
     pub fn forget_node(&mut self, node: NodeId) {
         self.theirs.retain(|(from, ..)| *from != node);
     }
 
-    /// A message of another node.
+    /// Handles a message from another node.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
@@ -129,7 +133,7 @@ impl Files {
                 }
             }
             Ok(FileMessage::NotHere { number }) => {
-                // The owner moved on; whoever has it now tells by becoming owner.
+                // The quorum has moved. Retry once the new owner is known.
                 if let Some(request) = self.mine.get_mut(&number)
                     && request.asked == Some(from)
                 {
@@ -145,15 +149,16 @@ impl Files {
         }
     }
 
-    /// Requests that came although this node does not hold the quorum are sent back.
+    /// Returns the queued remote requests to their senders, because this node does not own the
+    /// quorum.
     pub fn send_back(&mut self, step: &mut Turn<'_>) {
         for (node, number, ..) in std::mem::take(&mut self.theirs) {
             step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
     }
 
-    /// An operation has ended here. Something that failed on a volume that is about to go is asked again of
-    /// the next owner, if `again`.
+    /// Handles the completion of a local file operation. If `again` is set because the volume is
+    /// going away, a failed request of this node is retried with the next owner.
     pub fn ended(&mut self, purpose: For, outcome: FileResult, again: bool, step: &mut Turn<'_>) {
         let result = match outcome {
             FileResult::Done => QuorumFileResult::Done,
@@ -175,7 +180,7 @@ impl Files {
         }
     }
 
-    /// Requests nobody could serve for too long end; those that rested may be sent again.
+    /// Fails the requests that have timed out, and releases those whose retry delay has passed.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         while let Some((number, request)) = self.mine.first_key_value() {
@@ -189,7 +194,7 @@ impl Files {
         }
     }
 
-    /// When the oldest request loses its patience, or one is sent again.
+    /// Returns the time of the next timeout or retry.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let oldest = self.mine.first_key_value().map(|(_, request)| request.until);
         self.mine.values().filter_map(|request| request.rest).chain(oldest).min()
@@ -202,8 +207,7 @@ impl Files {
     }
 }
 
-/// What is to be done with the file. Whatever the request says, the bytes replace the file as a whole unless
-/// it asks for less.
+/// Converts a quorum file request into the corresponding file operation.
 fn work(operation: &QuorumFileOperation) -> FileOperation {
     match operation {
         QuorumFileOperation::Read => FileOperation::Read,

@@ -1,12 +1,15 @@
-//! The quorum log at work on the node that holds the quorum: appends, checkpoints, on and off.
+//! The writer of the quorum log on the quorum owner: appends, checkpoints, and switching logging on
+//! or off.
 //!
-//! Q217147: while every node is up nothing is logged, since a global update reaches them all; when one goes
-//! down a checkpoint of the hive is made and changes are logged from then on, each on the disk before it is
-//! applied anywhere. A checkpoint is three steps, and a power cut between them leaves either the old
-//! checkpoint with the old log or the new one with the new log: the new file, the log in its place with the
-//! record of it, the old file's end.
+//! Per Q217147, nothing is logged while every node is up, because a global update reaches them all.
+//! When a node goes down, the hive is checkpointed, and from then on each change is written to disk
+//! before it is applied anywhere.
 //!
-//! Jobs are done one at a time in their order.
+//! A checkpoint takes three steps: write the new file, replace the log with one that refers to it,
+//! and delete the old file. A power cut between the steps leaves either the old checkpoint with the
+//! old log or the new checkpoint with the new log.
+//!
+//! Jobs run one at a time, in order.
 
 use super::log::{LogCheckpoint, LogRecord};
 use super::volume::QuorumVolume;
@@ -17,59 +20,61 @@ use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileRes
 use std::collections::VecDeque;
 use winstorm_base::SimTime;
 
-/// Path of the log.
+/// The path of the quorum log.
 pub const LOG: &str = r"MSCS\quolog.log";
 
-/// Path whose presence makes the log invalid.
+/// The path of the file whose presence invalidates the log.
 pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";
 
-/// Jobs that may wait. One global update is under way at a time, so a few wait at most; a peer that sends
-/// more is refused.
+/// The maximum number of queued jobs. Only one global update is in flight at a time, so the queue
+/// is normally short; further changes are refused.
 const JOBS_MAX: usize = 256;
 
-/// The quorum log of the node that holds the quorum.
+/// The state of the quorum log on the quorum owner.
 #[derive(Debug, Default)]
 pub(super) struct QuorumJournal {
-    /// Whether the log is there to be written.
+    /// Whether the log is open for writing.
     is_open: bool,
     /// The number of the last checkpoint.
     number: u32,
-    /// Bytes of the log.
+    /// The size of the log in bytes.
     length: usize,
-    /// Whether the log on the disk tells everything since its checkpoint.
+    /// Whether the log on disk holds every change since its checkpoint.
     logging: bool,
-    /// Whether it should: a node is down.
+    /// Whether changes should be logged, because a node is down.
     pub wanted: bool,
-    /// An append failed half way: nothing may follow it in this log.
+    /// Whether an append failed midway, so that nothing more may be appended to this log.
     is_spoilt: bool,
-    /// Files of older checkpoints.
+    /// The numbers of obsolete checkpoint files.
     old: Vec<u32>,
     /// The number of the last change since the checkpoint.
     pub count: u64,
     jobs: VecDeque<JournalJob>,
     doing: Option<JournalActivity>,
-    /// Changes that are logged, or needed not be, and perhaps not yet applied: a checkpoint made meanwhile
-    /// does not hold them. A few: one global update is under way at a time.
+    /// Changes that were logged or needed no logging but may not be applied yet, by sequence
+    /// number. A checkpoint made in the meantime lacks them. The list stays short because only one
+    /// global update is in flight at a time.
     recent: Vec<(u64, Vec<u8>)>,
-    /// The largest size, if the cluster was told one.
+    /// The maximum log size in bytes, if the cluster has been configured with one.
     max: Option<u32>,
     timer: Option<SimTime>,
-    /// The last checkpoint of this service is made, or could not be.
+    /// Whether the final checkpoint before closing has been attempted.
     is_closing: bool,
-    /// The epoch of the membership this node is in.
+    /// The epoch of this node's current membership.
     pub epoch: u64,
-    /// The registry does not answer (to be injected: Q238173).
+    /// Whether the registry is failing (a fault to inject; Q238173).
     pub registry_fails: bool,
 }
 
-/// What the journal writes to, and what it writes. A volume that is gone ends the journal: see `forget`.
+/// The volume and database that the journal works with. If the volume goes away, `forget` ends the
+/// journal.
 pub(super) struct Writing<'a, 's> {
     pub volume: &'a mut QuorumVolume<FilePurpose>,
     pub database: &'a Database,
     pub step: &'a mut Turn<'s>,
 }
 
-/// Why a checkpoint is made.
+/// The reason for a checkpoint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum CheckpointReason {
     Form,
@@ -80,7 +85,7 @@ pub(super) enum CheckpointReason {
     Shutdown,
 }
 
-/// Something to do.
+/// A queued unit of work for the journal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum JournalJob {
     Change { sequence: u64, body: Vec<u8> },
@@ -92,7 +97,7 @@ enum JournalJob {
     Release { disk: DiskId, orderly: bool, last: bool },
 }
 
-/// What is being done.
+/// The journal's file operation in flight.
 #[derive(Debug)]
 enum JournalActivity {
     Append { record: Appended, length: usize },
@@ -108,31 +113,33 @@ enum Appended {
     Regroup,
 }
 
-/// A checkpoint on its way.
+/// A checkpoint in progress.
 #[derive(Debug)]
 struct Saving {
     why: CheckpointReason,
     sequence: u64,
     checkpoint: LogCheckpoint,
-    /// A change that waits for it.
+    /// A change to log once the checkpoint is complete: its sequence number and body.
     then: Option<(u64, Vec<u8>)>,
 }
 
-/// What the journal has to tell the quorum.
+/// An event that the journal reports to the quorum component.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Told {
-    /// The checkpoint of the node that forms is made, or could not be (a Windows error).
+    /// The forming node's checkpoint has been written, or has failed with a Windows error.
     Formed(Result<(), ClusterError>),
 }
 
 impl QuorumJournal {
-    /// Whether the log is open.
+    /// Returns `true` if the log is open.
     pub fn is_open(&self) -> bool {
         self.is_open
     }
 
-    /// The log is this node's from now on. `number` is that of the last checkpoint, `old` are those of files
-    /// no longer wanted, `logging` whether the log tells everything up to its end.
+    /// Opens the log for writing by this node.
+    ///
+    /// `number` is the number of the last checkpoint, and `old` lists obsolete checkpoint files.
+    /// `logging` is whether the log is complete up to its end.
     pub fn open(
         &mut self,
         number: u32,
@@ -148,7 +155,7 @@ impl QuorumJournal {
         self.timer = (!interval.is_zero()).then_some(step.now.time + interval);
     }
 
-    /// The largest size of the log from now on.
+    /// Sets the maximum size of the log in bytes.
     pub fn set_max(&mut self, bytes: u32) {
         self.max = Some(bytes);
     }
@@ -157,17 +164,17 @@ impl QuorumJournal {
         self.max.unwrap_or(step.config.profile.quorum_log_max) as usize
     }
 
-    /// Asks for a checkpoint, before what was asked already if the log is only being opened.
+    /// Queues a checkpoint ahead of all other jobs. Used while the log is being opened.
     pub fn checkpoint_first(&mut self, why: CheckpointReason) {
         self.jobs.push_front(JournalJob::Checkpoint(why));
     }
 
-    /// Asks for a record of the new owner, before what was asked already.
+    /// Queues a record of the new owner ahead of all other jobs.
     pub fn owner_first(&mut self) {
         self.jobs.push_front(JournalJob::Owner);
     }
 
-    /// Asks for a change to be logged.
+    /// Queues a change to be logged.
     pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut Turn<'_>) {
         if self.jobs.len() >= JOBS_MAX {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
@@ -175,15 +182,15 @@ impl QuorumJournal {
         self.jobs.push_back(JournalJob::Change { sequence, body });
     }
 
-    /// A change that needs not be logged here. It is remembered until it is applied: a checkpoint made in
-    /// between does not hold it.
+    /// Records a change that need not be logged here. It is remembered until it is applied, because
+    /// a checkpoint made in the meantime lacks it.
     pub fn pass(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
         self.forget_saved(database);
         self.recent.retain(|(other, _)| *other < sequence);
         self.recent.push((sequence, body));
     }
 
-    /// Changes are remembered until they are applied, and until a checkpoint that was begun before is done.
+    /// Drops the remembered changes that are applied and that no checkpoint in progress lacks.
     fn forget_saved(&mut self, database: &Database) {
         let saved = match &self.doing {
             Some(JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. }) => {
@@ -194,12 +201,12 @@ impl QuorumJournal {
         self.recent.retain(|(sequence, _)| *sequence > saved);
     }
 
-    /// Whether every change that was passed or logged is applied.
+    /// Returns `true` if every skipped or logged change has been applied.
     pub fn is_settled(&self, database: &Database) -> bool {
         self.recent.iter().all(|(sequence, _)| *sequence <= database.sequence)
     }
 
-    /// Nodes came or went.
+    /// Switches logging on or off after a membership change. `gone` is whether any node has left.
     pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &Turn<'_>) {
         self.wanted = wanted;
         if !self.is_open {
@@ -209,24 +216,25 @@ impl QuorumJournal {
         if wanted && (!self.logging || again) {
             self.jobs.push_back(JournalJob::Checkpoint(CheckpointReason::NodeDown));
         } else if wanted && gone {
-            // Before anything is confirmed in the new membership.
+            // The record must be written before any change is confirmed in the new membership.
             self.jobs.push_front(JournalJob::Regroup);
         } else if !wanted && self.logging {
             self.jobs.push_back(JournalJob::Off);
         }
     }
 
-    /// The service stops.
+    /// Queues the closing of the log when the service stops.
     pub fn close(&mut self) {
         self.jobs.push_back(JournalJob::Close);
     }
 
-    /// The disk is to be given up, `last` if no other node is there to take it.
+    /// Queues the release of the disk. `last` means that no other node is there to take it.
     pub fn release(&mut self, disk: DiskId, orderly: bool, last: bool) {
         self.jobs.push_back(JournalJob::Release { disk, orderly, last });
     }
 
-    /// The quorum is not this node's any more: what waits needs not be logged here.
+    /// Resets the journal when this node loses the quorum. Pending changes are reported as logged,
+    /// since they need not be logged here.
     pub fn forget(&mut self, step: &mut Turn<'_>) {
         let done = self.doing.take();
         let jobs = std::mem::take(&mut self.jobs);
@@ -267,12 +275,12 @@ impl QuorumJournal {
         }
     }
 
-    /// When the next periodic checkpoint is due.
+    /// Returns the time of the next periodic checkpoint.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.timer
     }
 
-    /// The periodic checkpoint.
+    /// Queues the periodic checkpoint if it is due.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let profile = &step.config.profile;
         if self.timer.is_some_and(|at| at <= step.now.time) {
@@ -284,7 +292,7 @@ impl QuorumJournal {
         }
     }
 
-    /// Does the next jobs, as far as they need not wait for the disk.
+    /// Runs queued jobs until one has to wait for the disk.
     pub fn work(&mut self, on: &mut Writing<'_, '_>) -> Option<Told> {
         self.forget_saved(on.database);
         let mut told = None;
@@ -342,7 +350,7 @@ impl QuorumJournal {
         on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
     }
 
-    /// Begins a checkpoint: the hive into a new file.
+    /// Starts a checkpoint by writing the hive to a new file.
     fn save(
         &mut self,
         why: CheckpointReason,
@@ -375,7 +383,7 @@ impl QuorumJournal {
         None
     }
 
-    /// What was being done with the files has ended.
+    /// Handles the completion of the journal's file operation.
     pub fn ended(&mut self, outcome: &FileResult, on: &mut Writing<'_, '_>) -> Option<Told> {
         self.forget_saved(on.database);
         match (self.doing.take()?, outcome) {
@@ -420,7 +428,7 @@ impl QuorumJournal {
         }
     }
 
-    /// The disk does not work: the service cannot keep its word any more.
+    /// Handles a disk failure, after which the service can no longer guarantee durability.
     fn failed(&mut self, doing: JournalActivity, step: &mut Turn<'_>) -> Option<Told> {
         let (is_form, then) = match doing {
             JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. } => {
@@ -454,14 +462,14 @@ impl QuorumJournal {
         }
     }
 
-    /// The new checkpoint is on the disk: a log that begins with it takes the place of the old one.
+    /// Replaces the log with one that starts at the checkpoint just written.
     fn reset(&mut self, mut saving: Saving, on: &mut Writing<'_, '_>) {
         let profile = &on.step.config.profile;
         let max = self.max(on.step);
         let mut bytes = log::header();
         let first = LogRecord::Checkpoint(saving.checkpoint);
         log::put(self.epoch, saving.sequence, &first, &mut bytes);
-        // A change that is being made just now was logged, and is not in the checkpoint.
+        // A change in flight was logged but is not in the checkpoint, so carry it over.
         self.count = 0;
         for (sequence, body) in self.recent.iter().filter(|(s, _)| *s > saving.sequence) {
             self.count += 1;
@@ -513,7 +521,8 @@ impl QuorumJournal {
         }
     }
 
-    /// Closes the log, after a last checkpoint if the version makes one and nobody else will.
+    /// Closes the log. First writes a final checkpoint if this Windows version does so and no other
+    /// node will.
     fn do_close(&mut self, job: JournalJob, on: &mut Writing<'_, '_>) -> Option<Told> {
         let last = matches!(job, JournalJob::Close | JournalJob::Release { last: true, .. });
         if last && on.step.config.profile.checkpoint_at_shutdown && !self.is_closing {

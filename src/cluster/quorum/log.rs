@@ -1,127 +1,129 @@
-//! The quorum log as bytes: what changed since a checkpoint of the cluster hive.
+//! The on-disk format of the quorum log, which holds the changes since a checkpoint of the cluster
+//! hive.
 //!
-//! The file begins with a mark; records follow, each with its length, sequence number and checksum. A record
-//! is on the disk before its change is applied anywhere, so a power cut can spoil only the last one, which
-//! nobody has been told of: it is cut off. A spoilt record with good ones behind it is damage, and so is one
-//! that has all its bytes, only others than were written.
+//! The file starts with a magic number, followed by records that each have a length, a sequence
+//! number and a checksum. A record reaches the disk before its change is applied anywhere, so a
+//! power cut can tear only the last record, which was never confirmed and is discarded. A bad
+//! record is treated as corruption if valid records follow it, or if it is complete but its bytes
+//! have changed.
 //!
 //! ```text
 //! file    = "WSQL" version:u32 record*
 //! record  = mark:u16 kind:u8 length:u32 epoch:u64 sequence:u64 crc32:u32 body[length]     (little endian)
 //! ```
 //!
-//! The epoch is that of the membership in which the record was written. The first thing that is written after
-//! a regroup tells the new one, so that a node that has missed it sees that others went on without it.
+//! The epoch is that of the membership in which the record was written. The first record after a
+//! regroup carries the new epoch, so a node that missed the regroup can see that others continued
+//! without it.
 //!
-//! The layout is our own: that of the product was never published. Q217147 tells what is in it; US6449734
-//! that two records can have one number, and that the later counts.
+//! The layout is winstorm's own, because the product's was never published. Q217147 describes the
+//! contents. US6449734 states that two records can have the same number, and that the later one
+//! counts.
 
 use crate::NodeId;
 use thiserror::Error;
 use winstorm_base::LittleEndian;
 
-/// Bytes before the first record.
+/// The size of the file header in bytes.
 pub(super) const HEADER: usize = 8;
 
-/// Bytes of a record before its body.
+/// The size of a record header in bytes.
 const RECORD_HEADER: usize = 27;
 
-/// Bytes of a record of a change before the change.
+/// The number of bytes in a change record that precede the change itself.
 pub(super) const CHANGE_HEADER: usize = RECORD_HEADER + 8;
 
-/// What a disk writes as a whole.
+/// The number of bytes that a disk writes atomically.
 const SECTOR: usize = 512;
 
 const MAGIC: [u8; 4] = *b"WSQL";
 const VERSION: u32 = 2;
 const MARK: u16 = 0xA55C;
 
-/// What a record tells.
+/// The contents of a log record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LogRecord {
-    /// Changes of the database.
+    /// Changes to the database.
     Change {
-        /// Its number since the checkpoint. A change that was logged and never applied leaves its number to
-        /// the next.
+        /// The change's number since the checkpoint. If a change was logged but never applied, the
+        /// next one reuses its number.
         number: u64,
-        /// The changes, as they are sent.
+        /// The changes in their wire encoding.
         body: Vec<u8>,
     },
-    /// The hive was saved as it was after this record's number.
+    /// The hive was saved in its state as of this record's sequence number.
     Checkpoint(LogCheckpoint),
-    /// From here on changes are not logged: every node is up.
+    /// Changes are not logged from here on, because every node is up.
     Off,
-    /// Another node holds the quorum from here on, and had applied everything up to this record's number:
-    /// higher numbers before this place were never applied.
+    /// A new node owns the quorum from here on, and had applied everything up to this record's
+    /// sequence number. Earlier records with higher numbers were never applied.
     Owner(NodeId),
-    /// A new quorum resource: its first checkpoint is still being made.
+    /// The quorum resource is new, and its first checkpoint is still being written.
     New,
-    /// A regroup has put nodes out of the membership.
+    /// A regroup has removed nodes from the membership.
     Regroup,
 }
 
-/// A record with when it was written.
+/// A log record with its epoch and sequence number.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct DatedRecord {
-    /// The epoch of the membership of the node that wrote it.
+    /// The membership epoch of the node that wrote the record.
     pub epoch: u64,
-    /// The number of the global update it belongs to, or comes after.
+    /// The sequence number of the global update that the record belongs to or follows.
     pub sequence: u64,
-    /// What it tells.
     pub record: LogRecord,
 }
 
-/// The record of a checkpoint.
+/// The contents of a checkpoint record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct LogCheckpoint {
-    /// The number of its file.
+    /// The number in the checkpoint's file name.
     pub number: u32,
     /// Whether changes are logged from here on.
     pub logging: bool,
-    /// The checksum of its file, in versions that have one (from NT 4.0 SP5 on).
+    /// The checksum of the checkpoint file, from NT 4.0 SP5 on.
     pub checksum: Option<u32>,
 }
 
-/// A log that was read.
+/// A parsed quorum log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Log {
-    /// Its records.
     pub records: Vec<DatedRecord>,
-    /// Bytes up to the end of the last good record.
+    /// The offset in bytes of the end of the last valid record.
     pub length: usize,
-    /// Whether a spoilt record was cut off at the end.
+    /// Whether a torn record was discarded at the end.
     pub torn: bool,
 }
 
-/// Why bytes are no quorum log.
+/// An error from parsing a quorum log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub(super) enum LogError {
-    /// The file does not begin like one.
+    /// The file does not start with a quorum log header.
     #[error("no quorum log")]
     NoLog,
-    /// The record at this place is spoilt, and that is not what a power cut leaves.
+    /// The record at this byte offset is corrupt in a way that a power cut cannot explain.
     #[error("the record at {0} is damaged")]
     Damaged(usize),
 }
 
-/// What a log leaves to apply.
+/// The checkpoint and changes to recover from a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Replay {
-    /// The last checkpoint and the number of the last change in it.
+    /// The last checkpoint, with the sequence number of the last change it contains.
     pub checkpoint: Option<(u64, LogCheckpoint)>,
-    /// Changes after it in their order, with their sequence numbers.
+    /// The changes after the checkpoint, in order, with their sequence numbers.
     pub changes: Vec<(u64, Vec<u8>)>,
-    /// Their numbers since the checkpoint.
+    /// The number since the checkpoint of each entry in `changes`.
     numbers: Vec<u64>,
-    /// Whether changes were still logged at its end.
+    /// Whether logging was still on at the end of the log.
     pub logging: bool,
-    /// The number up to which the log is known to tell everything.
+    /// The sequence number up to which the log is known to be complete.
     pub tail: u64,
-    /// The latest epoch in which something was written.
+    /// The latest epoch in which a record was written.
     pub epoch: u64,
 }
 
-/// The beginning of a log.
+/// Returns the file header of a log.
 pub(super) fn header() -> Vec<u8> {
     let mut out = Vec::with_capacity(256);
     out.extend_from_slice(&MAGIC);
@@ -129,7 +131,7 @@ pub(super) fn header() -> Vec<u8> {
     out
 }
 
-/// Adds a record.
+/// Appends an encoded record to `out`.
 pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&MARK.to_le_bytes());
@@ -157,10 +159,11 @@ pub(super) fn put(epoch: u64, sequence: u64, record: &LogRecord, out: &mut Vec<u
     out[start + 23..start + 27].copy_from_slice(&sum.to_le_bytes());
 }
 
-/// Reads a log.
+/// Parses a log.
 ///
 /// # Errors
-/// The file is none, or is damaged before its last record.
+///
+/// Fails if `bytes` is not a quorum log, or is corrupt other than by a torn last record.
 pub(super) fn read(bytes: &[u8]) -> Result<Log, LogError> {
     let begins = bytes
         .get(..HEADER)
@@ -182,12 +185,13 @@ pub(super) fn read(bytes: &[u8]) -> Result<Log, LogError> {
         log.records.push(entry);
         log.length += length;
     }
-    // A log is made with its first record.
+    // A log is always created together with its first record.
     if log.records.is_empty() { Err(LogError::Damaged(HEADER)) } else { Ok(log) }
 }
 
-/// Whether the last record, which begins there, is one that a power cut let nobody finish: some of its bytes
-/// are missing at the end, or a sector of it was never written. Otherwise what was written has changed since.
+/// Returns `true` if the last record, at offset `start`, was torn by a power cut: it is truncated,
+/// or one of its sectors was never written. Otherwise the record was corrupted after it was
+/// written.
 fn is_torn(bytes: &[u8], start: usize) -> bool {
     let record = &bytes[start..];
     let Some(head) = record.get(..RECORD_HEADER) else { return true };
@@ -201,8 +205,8 @@ fn is_torn(bytes: &[u8], start: usize) -> bool {
     is_short || sectors.into_iter().any(unwritten)
 }
 
-/// What a log leaves to apply. `keeps_earlier` is a mistake to plant: of two records with one number the
-/// earlier is kept.
+/// Extracts the checkpoint and changes to recover from `log`. `keeps_earlier` injects a bug that
+/// keeps the earlier of two records with the same number.
 pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
     let mut replay = Replay::default();
     for DatedRecord { epoch, sequence, record } in log.records {
@@ -236,13 +240,15 @@ pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
 }
 
 impl Replay {
-    /// The number since the checkpoint of the last change up to this sequence number.
+    /// Returns the number since the checkpoint of the last change up to `sequence`, or 0 if there
+    /// is none.
     pub fn applied(&self, sequence: u64) -> u64 {
         let both = self.changes.iter().zip(&self.numbers);
         both.filter(|((s, _), _)| *s <= sequence).map(|(_, number)| *number).max().unwrap_or(0)
     }
 
-    /// The last changes, as far as they are so, were logged but never applied.
+    /// Drops trailing changes that were logged but never applied, for as long as `is_so` holds for
+    /// their sequence number and change number.
     fn undo(&mut self, is_so: impl Fn(u64, u64) -> bool) {
         while let (Some((sequence, _)), Some(number)) = (self.changes.last(), self.numbers.last())
             && is_so(*sequence, *number)
@@ -253,12 +259,13 @@ impl Replay {
     }
 }
 
-/// The name of a checkpoint's file, with a hexadecimal number: the one that was published is chkBC1.tmp.
+/// Returns the path of a checkpoint file. The number is hexadecimal, as in the one published
+/// example, `chkBC1.tmp`.
 pub(super) fn checkpoint_name(number: u32) -> String {
     format!(r"MSCS\chk{number:03X}.tmp")
 }
 
-/// The number in a checkpoint's name.
+/// Parses the number from a checkpoint file's path. Returns `None` for any other file.
 pub(super) fn checkpoint_number(path: &str) -> Option<u32> {
     let name = path.rsplit('\\').next()?.to_ascii_lowercase();
     let digits = name.strip_prefix("chk")?.strip_suffix(".tmp")?;
@@ -277,7 +284,7 @@ fn kind(record: &LogRecord) -> u8 {
     }
 }
 
-/// Of a whole record, with its own field taken as zero.
+/// Computes the CRC-32 of a whole record, skipping its checksum field.
 fn checksum(record: &[u8]) -> u32 {
     let mut sum = crc32fast::Hasher::new();
     sum.update(&record[..23]);
@@ -285,7 +292,8 @@ fn checksum(record: &[u8]) -> u32 {
     sum.finalize()
 }
 
-/// The record at the beginning of these bytes, and its length, if it is a good one.
+/// Parses the record at the start of `bytes`, and returns it with its length. Returns `None` if it
+/// is invalid.
 fn read_record(bytes: &[u8]) -> Option<(DatedRecord, usize)> {
     let mut head = LittleEndian::new(bytes.strip_prefix(&MARK.to_le_bytes())?);
     let (kind, length) = (head.u8().ok()?, head.u32().ok()? as usize);

@@ -1,18 +1,19 @@
-//! The quorum: arbitration, the quorum log and its checkpoints, replay by the node that forms, and files of
-//! the quorum resource wherever it is mounted.
+//! The quorum: arbitration, the quorum log and its checkpoints, replay by the forming node, and
+//! access to the files of the quorum resource wherever it is mounted.
 //!
-//! | part | does |
+//! | module | purpose |
 //! | --- | --- |
-//! | [`arbitration`] | challenge and defence for the quorum disk |
-//! | [`log`] | the quorum log as bytes |
-//! | [`journal`] | appends, checkpoints, on and off, on the node that holds the quorum |
-//! | [`opening`] | what a node finds on the quorum, and what it makes of it |
-//! | [`files`] | files of the quorum for every node |
-//! | [`volume`] | operations on files under way; replicas of a majority node set |
-//! | [`votes`] | who may form a majority node set |
+//! | [`arbitration`] | challenge and defence of the quorum disk |
+//! | [`log`] | the on-disk format of the quorum log |
+//! | [`journal`] | appends, checkpoints and switching logging on or off, on the quorum owner |
+//! | [`opening`] | reading and recovering the quorum's contents |
+//! | [`files`] | access to quorum files from any node |
+//! | [`volume`] | file operations in flight; replicas of a majority node set |
+//! | [`votes`] | deciding which node may form a majority node set |
 //!
-//! Promised: while the quorum survives, a change that was logged before it was applied is found again by the
-//! node that forms, whenever power fails, unless the profile names the rule by which its version loses it.
+//! Guarantee: as long as the quorum survives, the forming node recovers every change that was
+//! logged before it was applied, no matter when power fails. The exception is a profile that
+//! enables a rule by which its Windows version loses changes.
 
 mod arbitration;
 mod files;
@@ -40,22 +41,23 @@ use volume::{QuorumVolume, TICKETS_MAX};
 use votes::Votes;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The quorum as one node deals with it.
+/// The quorum component of one node's cluster service.
 #[derive(Debug, Default)]
 pub(super) struct Quorum {
     switches: StartSwitches,
     members: NodeSet,
     /// Members that announced their shutdown.
     announced: NodeSet,
-    /// Whether this node is in a cluster: it has formed or joined one.
+    /// Whether this node has formed or joined a cluster.
     in_cluster: bool,
     owner: Option<NodeId>,
-    /// The epoch of the last membership of which this node knows all that was written there: the one in which
-    /// it came to hold it, or gave it up.
+    /// The epoch in which this node acquired or released the quorum: the last one for which it
+    /// knows everything written to the quorum.
     held_in: u64,
-    /// The epoch that was installed when it arbitrated last: this part is told of it later.
+    /// The epoch that was installed at this node's last arbitration. Kept separately because this
+    /// component learns of new epochs only later.
     arbitrated_in: u64,
-    /// This node has closed the log and holds the disk still.
+    /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
     arbitration: Arbitration,
     votes: Votes,
@@ -63,13 +65,13 @@ pub(super) struct Quorum {
     volume: QuorumVolume<FilePurpose>,
     journal: QuorumJournal,
     files: Files,
-    /// The disk is being given up: what fails on it now is no surprise.
+    /// Whether the disk is being released, in which case failures on it are expected.
     is_leaving: bool,
-    /// Networks whose adapter of this node does not work.
+    /// The networks on which this node's adapter has failed.
     dead: Vec<NetworkId>,
 }
 
-/// What an operation on a file is for.
+/// The originator of a file operation, which receives its result.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum FilePurpose {
     Journal,
@@ -79,13 +81,15 @@ enum FilePurpose {
 }
 
 impl Quorum {
-    /// The service starts with these switches.
+    /// Records the switches with which the service starts.
     pub fn start(&mut self, switches: StartSwitches) {
         self.switches = switches;
     }
 
-    /// Challenges or defends; ends in `Arbitrated`. `members` are the nodes of this partition; one of them
-    /// is asked, the owner of the quorum if it is among them. `epoch` is that of the membership before.
+    /// Challenges for or defends the quorum, and reports the result in an `Arbitrated` notice.
+    ///
+    /// `members` are the nodes of this partition. Only one of them arbitrates: the quorum owner, if
+    /// it is among them. `epoch` is the epoch of the previous membership.
     pub fn arbitrate(
         &mut self,
         (members, epoch): (NodeSet, u64),
@@ -112,7 +116,7 @@ impl Quorum {
         self.arbitration.begin(manner, disk, disks, step);
     }
 
-    /// The nodes that a majority node set is made of.
+    /// Returns the nodes that make up the majority node set.
     fn voters(&self, step: &Turn<'_>) -> NodeSet {
         self.switches.force_quorum.unwrap_or_else(|| step.config.node_ids().collect())
     }
@@ -140,7 +144,7 @@ impl Quorum {
         }
     }
 
-    /// Whether no network for clients works on this node.
+    /// Returns `true` if this node has client networks and all of them have failed.
     fn is_isolated(&self, step: &Turn<'_>) -> bool {
         let Some(node) = step.config.node(step.me) else { return false };
         let for_clients = (0u8..).zip(&step.config.networks).filter(|(i, network)| {
@@ -151,7 +155,7 @@ impl Quorum {
         works.peek().is_some() && works.all(|works| !works)
     }
 
-    /// An adapter works, or does not any more, as far as this version can see.
+    /// Records whether the adapter on `network` works, as far as this Windows version can detect.
     pub fn interface(&mut self, network: NetworkId, works: bool) {
         self.dead.retain(|dead| *dead != network);
         if !works {
@@ -159,13 +163,13 @@ impl Quorum {
         }
     }
 
-    /// A member announced that its system shuts down.
+    /// Records that `node` has announced a system shutdown.
     pub fn announced_shutdown(&mut self, node: NodeId) {
         self.announced.insert(node);
     }
 
-    /// This node has won while forming: mounts the quorum, replays its log over `database`. Ends in
-    /// `DatabaseReady` or `CannotForm`.
+    /// Mounts the quorum and replays its log over `database`, after this node has won arbitration
+    /// while forming. The outcome is a `DatabaseReady` or `CannotForm` notice.
     pub fn form(&mut self, database: &Database, disks: &mut DiskDriver, step: &mut Turn<'_>) {
         self.members = NodeSet::only(step.me);
         self.in_cluster = true;
@@ -184,23 +188,23 @@ impl Quorum {
         }
     }
 
-    /// The node that holds the quorum resource, as far as this one knows.
+    /// Returns the node that owns the quorum resource, as far as this node knows.
     pub fn owner(&self) -> Option<NodeId> {
         self.owner
     }
 
-    /// The largest size of the quorum log from now on, in bytes (SetClusterQuorumResource).
+    /// Sets the maximum size of the quorum log in bytes (`SetClusterQuorumResource`).
     pub fn set_log_max(&mut self, bytes: u32) {
         self.journal.set_max(bytes);
     }
 
-    /// The registry of this node does not answer, or does again: no hive can be saved (Q238173).
+    /// Sets whether this node's registry is failing, in which case no hive can be saved (Q238173).
     #[cfg_attr(not(test), expect(dead_code, reason = "no fault makes the registry fail yet"))]
     pub fn set_registry_fails(&mut self, fails: bool) {
         self.journal.registry_fails = fails;
     }
 
-    /// Another node holds it from now on, or this one.
+    /// Records the new quorum owner, which may be this node.
     pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
         if self.owner == owner {
             return;
@@ -222,7 +226,7 @@ impl Quorum {
         self.held_in = self.journal.epoch.max(self.arbitrated_in);
     }
 
-    /// A disk has gone online on this node; if it is the quorum, its log is opened.
+    /// Opens the log if the disk that came online on this node is the quorum disk.
     pub fn disk_online(&mut self, disk: DiskId, database: &Database, step: &mut Turn<'_>) {
         if step.config.quorum_disk() != Some(disk)
             || self.switches.fix_quorum
@@ -238,7 +242,7 @@ impl Quorum {
         self.mounted(database, step);
     }
 
-    /// A disk could not be brought online on this node.
+    /// Handles a disk that failed to come online on this node.
     pub fn disk_failed(&mut self, disk: DiskId, step: &mut Turn<'_>) {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
@@ -250,8 +254,9 @@ impl Quorum {
         }
     }
 
-    /// A disk is about to be given up. True if that can be done now; otherwise the log is closed first and
-    /// the notice `GiveDisk` comes again.
+    /// Prepares for the release of a disk, and returns `true` if it can be released now.
+    ///
+    /// Otherwise the log is closed first, and the `GiveDisk` notice is raised again afterwards.
     pub fn before_give(
         &mut self,
         disk: DiskId,
@@ -275,8 +280,8 @@ impl Quorum {
         false
     }
 
-    /// Which nodes are up decides whether changes are logged (Q217147).
-    /// The members are these, since the regroup or the start that has this epoch.
+    /// Records the members as of the regroup or start with the given epoch. The set of running
+    /// nodes determines whether changes are logged (Q217147).
     pub fn members_changed(
         &mut self,
         (members, epoch): (NodeSet, u64),
@@ -301,8 +306,8 @@ impl Quorum {
         self.work(database, step);
     }
 
-    /// The coordinator of a majority node set begins as soon as the regroup has chosen it, and asks again for
-    /// every vote when members change.
+    /// Starts coordinating a majority node set as soon as a regroup has chosen this node, and
+    /// requests all votes again whenever the members change.
     fn take_set_over(&mut self, database: &Database, step: &mut Turn<'_>) {
         if step.config.quorum != QuorumKind::MajorityNodeSet
             || self.owner != Some(step.me)
@@ -323,13 +328,15 @@ impl Quorum {
         self.members == NodeSet::only(step.me)
     }
 
-    /// Logging is on while a node that was not evicted is down.
+    /// Returns `true` if changes must be logged, which is the case while any node that has not been
+    /// evicted is down.
     fn wants_logging(&self, database: &Database, step: &Turn<'_>) -> bool {
         let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
         !self.members.covers(nodes.unwrap_or_else(|| step.config.node_ids().collect()))
     }
 
-    /// Puts a change into the log if this node holds the quorum and logging is on; ends in `Logged`.
+    /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`
+    /// notice.
     pub fn log(
         &mut self,
         sequence: u64,
@@ -345,7 +352,7 @@ impl Quorum {
             self.journal.change(sequence, body, step);
             return self.work(database, step);
         }
-        // Whoever takes the quorum next has the change too, unless nobody is there.
+        // The next quorum owner has the change too, unless there is no other member.
         if self.is_closed && self.is_alone(step) && !is_off {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
@@ -353,7 +360,8 @@ impl Quorum {
         step.notice(Notice::Logged { sequence, result: Ok(()) });
     }
 
-    /// Does something with a file of the quorum resource, through its owner if that is another node.
+    /// Performs an operation on a file of the quorum resource, through the owner if that is another
+    /// node.
     pub fn file_request(
         &mut self,
         ticket: Ticket,
@@ -365,13 +373,14 @@ impl Quorum {
         self.serve(step);
     }
 
-    /// A message of another node about files of the quorum resource.
+    /// Handles another node's message about files of the quorum resource.
     pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
         self.files.rpc(from, body, step);
         self.serve(step);
     }
 
-    /// The service stops: a last checkpoint, the files closed; ends in `QuorumClosed`.
+    /// Writes a final checkpoint and closes the files when the service stops. The outcome is a
+    /// `QuorumClosed` notice.
     pub fn close(&mut self, database: &Database, step: &mut Turn<'_>) {
         self.is_closed = true;
         if self.journal.is_open() {
@@ -382,7 +391,7 @@ impl Quorum {
         }
     }
 
-    /// A SCSI command of its own has ended.
+    /// Handles the completion of one of this component's SCSI commands.
     pub fn scsi(
         &mut self,
         ticket: Ticket,
@@ -397,7 +406,8 @@ impl Quorum {
         }
     }
 
-    /// A challenger in a running cluster that has won mounts the disk at once: what is to be logged waits.
+    /// Mounts the disk immediately if this node has just won a challenge in a running cluster,
+    /// because changes are waiting to be logged.
     fn arbitrated(
         &mut self,
         was_running: bool,
@@ -413,7 +423,7 @@ impl Quorum {
         }
     }
 
-    /// A file operation of its own has ended.
+    /// Handles the completion of one of this component's file operations.
     pub fn file(
         &mut self,
         ticket: Ticket,
@@ -459,7 +469,7 @@ impl Quorum {
         }
     }
 
-    /// Acts on what is due.
+    /// Runs the timers that have expired.
     pub fn on_deadline(
         &mut self,
         database: &Database,
@@ -478,7 +488,7 @@ impl Quorum {
         self.work(database, step);
     }
 
-    /// When it next wants to act.
+    /// Returns the time of the earliest pending timer.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let deadlines = [
             self.arbitration.next_deadline(),
@@ -489,7 +499,7 @@ impl Quorum {
         deadlines.into_iter().flatten().min()
     }
 
-    /// A quorum that is no disk is there at once.
+    /// Opens a quorum that is not a shared disk and therefore needs no mount.
     fn open_volume(&mut self, step: &mut Turn<'_>) {
         match step.config.quorum {
             QuorumKind::MajorityNodeSet => {
@@ -501,7 +511,7 @@ impl Quorum {
         }
     }
 
-    /// The volume can be used from now on: what is on it?
+    /// Starts listing the files on the newly available volume.
     fn mounted(&mut self, database: &Database, step: &mut Turn<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
         self.serve(step);
@@ -517,7 +527,7 @@ impl Quorum {
         }
     }
 
-    /// The files cannot be reached from here any more.
+    /// Closes the volume when its files are no longer reachable from this node.
     fn close_volume(&mut self, step: &mut Turn<'_>) {
         for purpose in self.volume.close() {
             if let FilePurpose::File(whom) = purpose {
@@ -525,7 +535,7 @@ impl Quorum {
             }
         }
         if self.owner == Some(step.me) {
-            // Until now all that was written was its own.
+            // Everything written so far was written by this node.
             self.held_in = self.held_in.max(self.journal.epoch);
         }
         self.journal.forget(step);
@@ -546,7 +556,7 @@ impl Quorum {
         }
     }
 
-    /// Sends requests for files on their way.
+    /// Dispatches the pending file requests.
     fn serve(&mut self, step: &mut Turn<'_>) {
         let is_here = self.volume.is_open() && !self.is_leaving;
         if self.owner.is_some_and(|owner| owner != step.me) {

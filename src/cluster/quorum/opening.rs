@@ -1,9 +1,9 @@
-//! What a node finds on the quorum: the node that forms replays it (Q217147, steps 5 to 9), a node that takes
-//! the quorum over in a running cluster goes on with it.
+//! Opening the quorum. A forming node replays the log (Q217147, steps 5 to 9); a node that takes
+//! over the quorum in a running cluster continues it.
 //!
-//! The log always wins over the node's own copy of the database, even over a newer one (Q216064): changes
-//! made while every node was up are on the quorum only from the next checkpoint on. What happens to a log or
-//! checkpoint that is missing or damaged differs most between versions: see [`BadLog`].
+//! The log always overrides the node's local copy of the database, even a newer one (Q216064).
+//! Changes made while every node was up reach the quorum only with the next checkpoint. Windows
+//! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLog`].
 
 use super::journal::{CheckpointReason, LOG, TOMBSTONE, Told, Writing};
 use super::log::{Log, LogCheckpoint, LogError, Replay};
@@ -16,20 +16,20 @@ use crate::{
 };
 use winstorm_registry::Checks;
 
-/// How files of registry checkpoints end.
+/// The extension of registry checkpoint files.
 const CHECKPOINT_FILE: &str = ".CPT";
 
-/// A quorum being opened.
+/// The state of opening the quorum.
 #[derive(Debug)]
 pub(super) struct Opening {
-    /// Whether the node forms a cluster.
+    /// Whether the node is forming a cluster.
     pub forms: bool,
     pub stage: OpeningStage,
-    /// Names of the files.
+    /// The names of the files on the quorum.
     pub names: Vec<String>,
 }
 
-/// How far it is.
+/// The progress of opening the quorum.
 #[derive(Debug)]
 pub(super) enum OpeningStage {
     /// The disk is being mounted.
@@ -40,54 +40,54 @@ pub(super) enum OpeningStage {
     ReadingLog,
     /// A checkpoint is being read.
     ReadingCheckpoint { replay: Replay, named: Option<LogCheckpoint> },
-    /// A log is being made that says that the quorum is new.
+    /// A log that marks the quorum as new is being written.
     NewLog { database: Box<Database> },
-    /// The forming node's own checkpoint is being made.
+    /// The forming node's first checkpoint is being written.
     Writing { database: Box<Database> },
 }
 
-/// What is to be done about a log.
+/// The forming node's decision on how to recover the database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LogRemedy {
-    /// The node's own copy of the database is used.
+    /// Use the node's local copy of the database.
     Own,
-    /// This checkpoint is read, and the log applied to it.
+    /// Read this checkpoint and apply the log to it.
     Load { replay: Replay, number: u32, named: Option<LogCheckpoint> },
     /// No cluster can be formed.
     Refuse(ClusterError),
 }
 
-/// The state of the log as a file.
+/// The condition in which the log file was found.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum FoundLog {
-    /// There is no file of the cluster at all.
+    /// The quorum holds neither a log nor a checkpoint.
     Empty,
-    /// There is no log, or it counts as none.
+    /// The log is missing, or a tombstone invalidates it.
     Missing,
-    /// It cannot be read.
+    /// The log cannot be parsed.
     Damaged(LogError),
-    /// It can.
+    /// The log is valid.
     Good(Log),
 }
 
 impl Opening {
-    /// Of a quorum whose disk is still to be mounted.
+    /// Creates the state for a quorum whose disk has yet to be mounted.
     pub fn new(forms: bool) -> Opening {
         Opening { forms, stage: OpeningStage::Mounting, names: Vec::new() }
     }
 
-    /// The highest number of a checkpoint's file.
+    /// Returns the highest number of any checkpoint file.
     pub fn newest(&self) -> Option<u32> {
         self.names.iter().filter_map(|name| log::checkpoint_number(name)).max()
     }
 
-    /// Numbers of all checkpoint files but this one.
+    /// Returns the numbers of all checkpoint files except `number`.
     pub fn others(&self, number: u32) -> Vec<u32> {
         let numbers = self.names.iter().filter_map(|name| log::checkpoint_number(name));
         numbers.filter(|n| *n != number).collect()
     }
 
-    /// The log as it was found.
+    /// Classifies the log from its contents. `bytes` is `None` if the file is missing.
     pub fn found(&self, bytes: Option<&[u8]>) -> FoundLog {
         let has = |path: &str| self.names.iter().any(|name| name.eq_ignore_ascii_case(path));
         if has(TOMBSTONE) {
@@ -103,12 +103,12 @@ impl Opening {
         }
     }
 
-    /// Whether no file of the log is there: neither it nor a checkpoint.
+    /// Returns `true` if there is neither a log nor a checkpoint.
     fn is_new(&self) -> bool {
         self.newest().is_none() && !self.names.iter().any(|n| n.eq_ignore_ascii_case(LOG))
     }
 
-    /// What the node that forms does about the log.
+    /// Decides how the forming node recovers the database from the log that was found.
     pub fn judge(
         &self,
         found: FoundLog,
@@ -120,7 +120,7 @@ impl Opening {
         let tombstone = self.names.iter().any(|n| n.eq_ignore_ascii_case(TOMBSTONE));
         let log = match found {
             FoundLog::Empty if profile.empty_quorum_is_new => return LogRemedy::Own,
-            // A tombstone says that the quorum is another one: the log is not missing, it is no longer valid.
+            // A tombstone means that the quorum has moved: the log is invalid rather than missing.
             FoundLog::Missing if tombstone => return LogRemedy::Own,
             FoundLog::Empty | FoundLog::Missing => return bad_log(true, switches, step),
             FoundLog::Damaged(_) => return bad_log(false, switches, step),
@@ -131,7 +131,7 @@ impl Opening {
             return LogRemedy::Own;
         }
         let named = replay.checkpoint.map(|(_, checkpoint)| checkpoint);
-        // Before the checksum, the newest file was taken whatever the log said.
+        // Versions without the checksum take the newest file, whichever one the log names.
         let number = match named {
             // The quorum was new, and its first checkpoint was not finished.
             None => return LogRemedy::Own,
@@ -145,7 +145,7 @@ impl Opening {
     }
 }
 
-/// A log that is missing or damaged.
+/// Decides what to do about a missing or damaged log.
 fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Turn<'_>) -> LogRemedy {
     let profile = &step.config.profile;
     match profile.bad_log {
@@ -167,20 +167,21 @@ fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Turn<'_>) -> Lo
     }
 }
 
-/// What comes of a checkpoint and the log after it.
+/// The result of loading a checkpoint and replaying the log.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum ReplayedLog {
-    /// The database.
+    /// The recovered database.
     Database(Box<Database>),
-    /// The node's own copy is used.
+    /// The node's local copy must be used.
     Own,
-    /// A damaged checkpoint was put in the place of the node's own copy, and cannot be loaded (Q216064).
+    /// A damaged checkpoint has replaced the node's local copy and cannot be loaded (Q216064).
     Destroyed,
     /// No cluster can be formed.
     Refuse(ClusterError),
 }
 
-/// Loads a checkpoint and applies the log to it. `bytes` are what is in its file.
+/// Loads a checkpoint and applies the log to it. `bytes` is the checkpoint file's content, or
+/// `None` if it is missing.
 pub(super) fn load(
     bytes: Option<&[u8]>,
     replay: &Replay,
@@ -214,7 +215,8 @@ pub(super) fn load(
         None => return ReplayedLog::Own,
         Some(Err(_)) => return ReplayedLog::Destroyed,
     };
-    // Before the checksum the file may be newer than the log's record of it; its own number counts then.
+    // In versions without the checksum, the file may be newer than the log's record of it, so the
+    // file's own sequence number is used.
     if let Some((sequence, _)) = replay.checkpoint.filter(|_| is_checked) {
         database.sequence = sequence;
     }
@@ -223,7 +225,7 @@ pub(super) fn load(
         if *sequence <= database.sequence {
             continue;
         }
-        // A change that could not be applied when it was made changed nothing then either.
+        // A change that failed originally had no effect then either, so errors are ignored.
         if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
@@ -234,7 +236,7 @@ pub(super) fn load(
     ReplayedLog::Database(Box::new(database))
 }
 
-/// What this node's part of the quorum does about it.
+/// The steps of opening the quorum.
 impl Quorum {
     pub(super) fn opened_more(
         &mut self,
@@ -286,7 +288,8 @@ impl Quorum {
         step: &mut Turn<'_>,
     ) {
         let is_empty = found == FoundLog::Empty;
-        // The cluster that begins here comes after every one that has written there.
+        // The new cluster's epoch must exceed that of every cluster that has written to this
+        // quorum.
         if let FoundLog::Good(log) = &found {
             let last = log.records.iter().map(|entry| entry.epoch).max().unwrap_or(0);
             self.journal.epoch = self.journal.epoch.max(last);
@@ -297,8 +300,8 @@ impl Quorum {
         match verdict {
             LogRemedy::Refuse(error) => step.notice(Notice::CannotForm { error }),
             LogRemedy::Own if is_empty => {
-                // A log that says so first: a power cut before the first checkpoint is done leaves no
-                // checkpoint without a log.
+                // Write a log that marks the quorum as new first, so that a power cut during the
+                // first checkpoint cannot leave a checkpoint without a log.
                 let mut bytes = log::header();
                 log::put(self.journal.epoch, database.sequence, &log::LogRecord::New, &mut bytes);
                 opening.stage = OpeningStage::NewLog { database: Box::new(database.clone()) };
@@ -342,7 +345,7 @@ impl Quorum {
         }
     }
 
-    /// The forming node makes a checkpoint of what it has; then the database is ready.
+    /// Writes the forming node's first checkpoint, after which the database is ready.
     fn write_first(&mut self, mut opening: Opening, database: Box<Database>, step: &mut Turn<'_>) {
         let number = opening.newest().unwrap_or(0);
         self.journal.open(number, 0, false, opening.others(number), step);
@@ -375,15 +378,16 @@ impl Quorum {
         step.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
     }
 
-    /// Q251284: nobody holds the disk, so nobody can free space on it.
+    /// Fails the form because the quorum disk is full. No node then holds the disk, so no space can
+    /// be freed on it (Q251284).
     fn cannot_form_full(&mut self, step: &mut Turn<'_>) {
         step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
         step.log(ClusterEvent::QuorumFull);
         step.notice(Notice::CannotForm { error: errors::DISK_FULL });
     }
 
-    /// This node has taken the quorum over in a running cluster; its own database is that of all members.
-    /// It goes on with the log if that tells everything, and begins a new one otherwise.
+    /// Takes over the log in a running cluster, where this node's database equals that of all
+    /// members. Continues the log if it is complete, and starts a new one otherwise.
     fn take_over(
         &mut self,
         opening: &Opening,
@@ -397,9 +401,9 @@ impl Quorum {
             length = log.length;
             let is_whole = !log.torn;
             let replay = log::replay(log, step.config.profile.planted.keeps_earlier_record);
-            // Others went on without this node, and what they have confirmed must not be lost: if the log
-            // tells of a later membership than its own, or of more than the one update that can be on its
-            // way.
+            // Halt if others continued without this node, because their confirmed changes must not
+            // be lost. The signs are a later epoch than this node's, or more updates than the one
+            // that can be in flight.
             if replay.epoch > self.held_in || replay.tail > database.sequence + 1 {
                 step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 return step.notice(Notice::Halt(HaltReason::Inconsistent));
@@ -428,12 +432,13 @@ impl Quorum {
         self.work(database, step);
     }
 
-    /// Deletes files of registry checkpoints that are in no list: whoever held the quorum when they were
-    /// removed has died before it could. A new one is written only when every member has its entry.
+    /// Deletes registry checkpoint files that the database does not list, left by a quorum owner
+    /// that died before deleting them. This is safe because a new file is written only after every
+    /// member has its entry.
     fn delete_unlisted(&mut self, opening: &Opening, database: &Database, step: &mut Turn<'_>) {
         let is_file = |name: &&String| name.to_ascii_uppercase().ends_with(CHECKPOINT_FILE);
         let mut files = opening.names.iter().filter(is_file).peekable();
-        // Before SP5 nobody knows whether the database is whole.
+        // Before SP5 there is no way to know whether the database is intact.
         if files.peek().is_none() || !step.config.profile.checkpoint_checksum {
             return;
         }

@@ -1,16 +1,16 @@
-//! Where the quorum's files are, and the operations on them that are under way.
+//! The location of the quorum's files, and the operations in flight on them.
 //!
-//! On a disk that is one place. On a majority node set every node keeps a replica, and the node that
-//! coordinates them writes to all and reads the newest of a majority: any two majorities have a node in
-//! common. Each replica of a file carries an epoch, one more for each coordinator, and a version within it;
-//! the highest version of the highest epoch is the newest (US6401120).
+//! A quorum disk is a single location. In a majority node set every node keeps a replica, and the
+//! coordinator writes to all of them and reads the newest from a majority; any two majorities share
+//! a node. Each replica of a file carries an epoch, which each new coordinator increments, and a
+//! version within that epoch. The highest version of the highest epoch is the newest (US6401120).
 //!
 //! ```text
 //! replica = "WSQR" epoch:u64 version:u64 crc32:u32 content      (little endian)
 //! ```
 //!
-//! Not done: a replica that missed the deletion of a file still has it, and it can be read again if that
-//! replica is among the majority asked: files of registry checkpoints are then deleted once more.
+//! Limitation: a replica that missed a deletion keeps the file, which reappears if that replica is
+//! in the majority that is read. Registry checkpoint files are then deleted again.
 
 use super::journal::LOG;
 use crate::step::Turn;
@@ -18,35 +18,35 @@ use crate::{FileOperation, FilePlace, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::LittleEndian;
 
-/// Path of the file that holds the epoch of a majority node set.
+/// The path of the file that holds the epoch of a majority node set.
 const EPOCH: &str = r"MSCS\epoch";
 
-/// Tickets up to this number are those of the volume; the others are those of [`super::votes`].
+/// The highest ticket number that the volume uses. Higher numbers belong to [`super::votes`].
 pub(super) const TICKETS_MAX: u32 = 0x7FFF_FFFF;
 
 const MAGIC: [u8; 4] = *b"WSQR";
 
-/// The quorum's files, and what is being done with them for purposes of type `P`.
+/// The quorum's files and the operations in flight on them, each tagged with a purpose of type `P`.
 #[derive(Debug)]
 pub(super) struct QuorumVolume<P> {
     places: Vec<FilePlace>,
     replicas: Option<Replicas<P>>,
-    /// Requests sent: the number of the latest.
+    /// The number of the latest request sent.
     count: u32,
-    /// Which operation a request belongs to.
+    /// The operation that each request belongs to, by ticket number.
     tickets: BTreeMap<u32, u32>,
     operations: BTreeMap<u32, VolumeOperation<P>>,
 }
 
-/// What the coordinator of a majority node set keeps in mind.
+/// The state of the coordinator of a majority node set.
 #[derive(Debug)]
 struct Replicas<P> {
-    /// Nothing until it is known to a majority.
+    /// The coordinator's epoch. `None` until a majority has stored it.
     epoch: Option<u64>,
     version: u64,
-    /// The log as it was last read or written: a replica is written as a whole.
+    /// The log as last read or written, kept because a replica is always written whole.
     log: Vec<u8>,
-    /// What waits for the epoch.
+    /// Operations that wait for the epoch to be established.
     waiting: Vec<(P, String, FileOperation)>,
 }
 
@@ -54,7 +54,7 @@ struct Replicas<P> {
 struct VolumeOperation<P> {
     purpose: VolumePurpose<P>,
     is_log: bool,
-    /// Answers still to come, and good ones that are enough.
+    /// The number of answers still outstanding.
     left: usize,
     need: usize,
     good: usize,
@@ -62,7 +62,7 @@ struct VolumeOperation<P> {
     answer: Consensus,
 }
 
-/// What the good answers say together.
+/// The combined result of the successful answers.
 #[derive(Debug)]
 enum Consensus {
     Done,
@@ -86,17 +86,17 @@ impl<P> Default for QuorumVolume<P> {
 }
 
 impl<P> QuorumVolume<P> {
-    /// Whether the files can be reached from here.
+    /// Returns `true` if the files are reachable from this node.
     pub fn is_open(&self) -> bool {
         !self.places.is_empty()
     }
 
-    /// The files are there from now on.
+    /// Opens the volume at a single location.
     pub fn open(&mut self, place: FilePlace) {
         self.places = vec![place];
     }
 
-    /// This node coordinates the replicas of these nodes from now on.
+    /// Opens the volume as the coordinator of the replicas on `nodes`.
     pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut Turn<'_>) {
         self.places = nodes.iter().map(FilePlace::Replica).collect();
         let (log, waiting) = (Vec::new(), Vec::new());
@@ -104,8 +104,7 @@ impl<P> QuorumVolume<P> {
         self.send(VolumePurpose::ReadEpoch, EPOCH, FileOperation::Read, step);
     }
 
-    /// The files cannot be reached any more; what was being done with them ends in nothing. Returns what
-    /// that was for.
+    /// Closes the volume and abandons all unfinished operations, returning their purposes.
     pub fn close(&mut self) -> Vec<P> {
         self.places.clear();
         self.tickets.clear();
@@ -119,7 +118,7 @@ impl<P> QuorumVolume<P> {
         open.chain(waiting).collect()
     }
 
-    /// Begins something. Nothing comes of it if the volume is not open.
+    /// Starts a file operation. Does nothing if the volume is not open.
     pub fn begin(&mut self, purpose: P, path: &str, work: FileOperation, step: &mut Turn<'_>) {
         match &mut self.replicas {
             Some(replicas) if replicas.epoch.is_none() => {
@@ -159,7 +158,8 @@ impl<P> QuorumVolume<P> {
         }
     }
 
-    /// A request has ended. Returns what is thereby finished, and how it ended.
+    /// Handles the completion of a request. Returns the purpose and result of each operation that
+    /// it finishes.
     pub fn ended(
         &mut self,
         ticket: Ticket,
@@ -173,7 +173,7 @@ impl<P> QuorumVolume<P> {
         if operation.good < operation.need && operation.good + operation.left >= operation.need {
             return Vec::new();
         }
-        let Some(operation) = self.operations.remove(&number) else { return Vec::new() };
+        let operation = self.operations.remove(&number).expect("the operation was found above");
         let outcome = if operation.good >= operation.need {
             match operation.answer {
                 Consensus::Done => FileResult::Done,
@@ -196,7 +196,8 @@ impl<P> QuorumVolume<P> {
         }
     }
 
-    /// The epoch is read, then written one higher; what waited for that begins, or fails.
+    /// Advances the epoch protocol, which reads the epoch and writes it back incremented. The
+    /// waiting operations then start, or are returned as failed.
     fn epoch_ended(
         &mut self,
         purpose: &VolumePurpose<P>,
@@ -228,7 +229,7 @@ impl<P> QuorumVolume<P> {
 }
 
 impl<P> Replicas<P> {
-    /// The bytes of a replica that a write makes; nothing if it is no write.
+    /// Returns the replica bytes that `work` produces, or `None` if it is not a write.
     fn write(&mut self, is_log: bool, work: &FileOperation) -> Option<Vec<u8>> {
         let content = match work {
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => bytes.clone(),
@@ -239,7 +240,8 @@ impl<P> Replicas<P> {
             self.log.clone_from(&content);
         }
         self.version += 1;
-        // Whoever writes the epoch itself has none yet: its content is what is compared.
+        // There is no epoch yet while the epoch file itself is written, so use the file's content
+        // for the comparison.
         let epoch =
             self.epoch.unwrap_or_else(|| content[..].try_into().map_or(0, u64::from_le_bytes));
         let mut out = MAGIC.to_vec();
@@ -252,7 +254,7 @@ impl<P> Replicas<P> {
 }
 
 impl<P> VolumeOperation<P> {
-    /// One place has answered.
+    /// Records the answer from one location.
     fn answered(&mut self, result: FileResult, is_replica: bool) {
         self.left -= 1;
         let is_good = match (&mut self.answer, result) {
@@ -294,7 +296,7 @@ fn checksum(epoch: u64, version: u64, content: &[u8]) -> u32 {
     sum.finalize()
 }
 
-/// The epoch, version and content of a replica, if it is a good one.
+/// Parses a replica into its epoch, version and content. Returns `None` if it is invalid.
 fn read_replica(bytes: &[u8]) -> Option<(u64, u64, Vec<u8>)> {
     let mut reader = LittleEndian::new(bytes.strip_prefix(&MAGIC)?);
     let (epoch, version) = (reader.u64().ok()?, reader.u64().ok()?);

@@ -1,12 +1,16 @@
-//! Who may form a majority node set, and keep it (Windows Server 2003).
+//! Voting that decides which node may form and keep a majority node set (Windows Server 2003).
 //!
-//! Every node's host shares a folder for the quorum; whoever opens the same file of more than half of them
-//! for itself alone has the quorum. A running cluster's coordinator keeps them open, so that a node that
-//! cannot see the cluster cannot form a second one; what a dead coordinator left open its successor asks for
-//! until it is free. Which nodes survive in a running cluster is decided by
-//! the regroup, which counts members. A node that has formed with folders of hosts whose services do not run
-//! has no such regroup: it stops when it reaches no majority of folders any more (KB 258078). (The product's
-//! own way was not published; KB 258750 and KB 947713 give the shares and the majority.)
+//! Each node's host shares a folder for the quorum. The node that opens the same file exclusively
+//! in more than half of these folders holds the quorum. The coordinator of a running cluster keeps
+//! the files open, so a node that cannot see the cluster cannot form a second one. If the
+//! coordinator dies, its successor retries until the files are free.
+//!
+//! In a running cluster, the regroup decides which nodes survive by counting members. A node that
+//! formed using the folders of hosts whose services are not running has no such regroup, so it
+//! stops when it can no longer reach a majority of the folders (KB 258078).
+//!
+//! The product's own mechanism was never published; KB 258750 and KB 947713 describe the shares and
+//! the majority.
 
 use super::volume::TICKETS_MAX;
 use crate::step::{Notice, Turn};
@@ -14,24 +18,26 @@ use crate::{FileOperation, FilePlace, FileResult, HaltReason, NodeId, NodeSet, P
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// The file that is opened.
+/// The file that is locked in each shared folder.
 const FILE: &str = r"MSCS\owner";
 
-/// How often the coordinator opens again what it may have lost when a host started or a network failed.
+/// The interval at which the coordinator renews its locks, which a host restart or a network
+/// failure may have broken.
 const ROUND: SimDuration = SimDuration::from_secs(30);
 
-/// The same while it has not got more than half, because the last coordinator still has them.
+/// The retry interval while the coordinator lacks a majority, because its predecessor still holds
+/// the locks.
 const SHORT_ROUND: SimDuration = SimDuration::from_secs(5);
 
-/// Votes for this node.
+/// The votes that this node has collected.
 #[derive(Debug, Default)]
 pub(super) struct Votes {
     voters: NodeSet,
-    /// Requests sent: the number of the latest.
+    /// The number of the latest request sent.
     count: u32,
     asked: BTreeMap<u32, NodeId>,
     yes: NodeSet,
-    /// Hosts that answered, be it that another node has the file.
+    /// The hosts that answered, even if only to report that another node holds the lock.
     reached: NodeSet,
     phase: VotePhase,
 }
@@ -40,14 +46,14 @@ pub(super) struct Votes {
 enum VotePhase {
     #[default]
     Idle,
-    /// It wants to form.
+    /// The node is collecting votes in order to form.
     Voting { earliest: SimTime, latest: SimTime },
-    /// It has the quorum, and opens all again then.
+    /// The node holds the quorum, and renews all locks at `next`.
     Holding { next: SimTime },
 }
 
 impl Votes {
-    /// This node wants to form: ends in `Arbitrated`.
+    /// Starts collecting votes in order to form. The outcome is an `Arbitrated` notice.
     pub fn begin(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
         let (now, profile) = (step.now.time, &step.config.profile);
         self.phase = VotePhase::Voting {
@@ -58,14 +64,14 @@ impl Votes {
         self.ask(step);
     }
 
-    /// This node coordinates a running cluster.
+    /// Acquires or renews the locks as the coordinator of a running cluster.
     pub fn hold(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
         self.voters = voters;
         self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         self.ask(step);
     }
 
-    /// Another node does.
+    /// Releases the locks so that another node can coordinate.
     pub fn release(&mut self, step: &mut Turn<'_>) {
         if self.phase != VotePhase::Idle {
             self.phase = VotePhase::Idle;
@@ -97,15 +103,18 @@ impl Votes {
         self.voters.len() / 2 + 1
     }
 
-    /// A folder could not be reached: what was open there may be open no more.
+    /// Brings the next renewal forward, because a folder was unreachable and its lock may be lost.
     pub fn doubt(&mut self, step: &Turn<'_>) {
         if let VotePhase::Holding { next } = &mut self.phase {
             *next = (*next).min(step.now.time + SHORT_ROUND);
         }
     }
 
-    /// A majority of folders could not be reached for a file. Another node can have the quorum as soon as the
-    /// shortest arbitration is over, which is too early to ask first.
+    /// Handles a file operation that failed to reach a majority of the folders, by halting unless
+    /// the members alone are a majority.
+    ///
+    /// There is no time to verify the locks first, because another node can win the quorum within
+    /// the minimum arbitration time.
     pub fn failed(&self, members: NodeSet, step: &mut Turn<'_>) {
         let is_holding = matches!(self.phase, VotePhase::Holding { .. });
         if is_holding && members.and(self.voters).len() < self.majority() {
@@ -113,7 +122,7 @@ impl Votes {
         }
     }
 
-    /// A request has ended; the cluster has these members.
+    /// Handles the completion of a lock request. `members` are the current cluster members.
     pub fn ended(
         &mut self,
         ticket: Ticket,
@@ -156,7 +165,7 @@ impl Votes {
         step.notice(Notice::Arbitrated { won });
     }
 
-    /// Acts on what is due.
+    /// Decides the vote or renews the locks if the timer has expired.
     pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
         let now = step.now.time;
         match self.phase {
@@ -171,7 +180,7 @@ impl Votes {
         }
     }
 
-    /// When it next wants to act.
+    /// Returns the time of the next decision or renewal, or `None` if idle.
     pub fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             VotePhase::Idle => None,

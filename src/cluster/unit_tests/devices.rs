@@ -1,5 +1,5 @@
-//! What the nodes on the bench have instead of hardware: a bus with disks, files that can be torn, full or
-//! damaged, and a registry. Nodes are counted from 0.
+//! Fake hardware for test nodes: a bus with disks, files that can be torn, full or damaged, and a
+//! registry. Nodes are numbered from 0.
 
 use crate::*;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use winstorm_registry::{Caller, Checks, KeyPath, Registry, Restore, Value, Watch
 
 pub const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
 
-/// What a power cut leaves of the write it hits.
+/// The part of a write that survives a power cut.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Tear {
     Nothing,
@@ -20,24 +20,24 @@ pub enum Tear {
 pub struct Storage {
     pub reserved: BTreeMap<u16, usize>,
     pub mounted: BTreeMap<u16, usize>,
-    /// Resets so far, and for each node how many of them it has caused or knows.
+    /// The number of resets that each node has caused or been notified of.
     resets: BTreeMap<usize, usize>,
     pub reset_log: Vec<usize>,
     pub files: BTreeMap<String, Vec<u8>>,
-    /// Writes until power fails, and what is left of the last.
+    /// The number of writes until power fails, and how much of the last one survives.
     pub cut: Option<(u32, Tear)>,
     pub writes: u32,
-    /// Bytes the quorum disk holds.
+    /// The capacity of the quorum disk in bytes. `None` if unlimited.
     pub capacity: Option<usize>,
     pub broken: bool,
-    /// Hosts whose shares nobody reaches.
+    /// The hosts whose shares are unreachable.
     pub unreachable: Vec<usize>,
-    /// Files that a node has opened for itself alone.
+    /// The exclusively opened files, with the node that holds each.
     locks: BTreeMap<String, usize>,
 }
 
 impl Storage {
-    /// Power fails on a node: its reservations stand.
+    /// Handles a power cut on a node. Its reservations remain.
     pub fn node_gone(&mut self, node: usize) {
         self.mounted.retain(|_, owner| *owner != node);
         self.locks.retain(|_, by| *by != node);
@@ -57,7 +57,7 @@ impl Storage {
             Reserve | ReserveUndisturbed | Mount { .. } | Test if other => {
                 return ScsiResult::Conflict;
             }
-            // This node is told once of resets since its own.
+            // The node is notified once of any resets since its own.
             ReserveUndisturbed if self.resets.insert(node, resets).unwrap_or(0) != resets => {
                 return ScsiResult::Disturbed;
             }
@@ -80,7 +80,7 @@ impl Storage {
         ScsiResult::Done
     }
 
-    /// A node does something with a file.
+    /// Performs a file operation on behalf of a node.
     pub fn operate(
         &mut self,
         node: usize,
@@ -90,7 +90,7 @@ impl Storage {
     ) -> FileResult {
         match place {
             FilePlace::Disk(disk) => {
-                // A reset leaves nobody's reservation: writes still reach the disk.
+                // A reset clears all reservations, so writes still reach the disk.
                 let fenced = self.reserved.get(&disk.0).is_some_and(|holder| *holder != node)
                     || self.mounted.get(&disk.0) != Some(&node)
                     || self.broken;
@@ -198,7 +198,7 @@ pub fn path(text: &str) -> KeyPath {
     KeyPath::parse(text).expect("a path")
 }
 
-/// The registry of a node, and what its service watches there.
+/// A node's registry and the watches that its service has set there.
 pub struct NodeKeys {
     pub registry: Registry,
     pub watches: BTreeMap<WatchId, Ticket>,
@@ -211,7 +211,7 @@ impl Default for NodeKeys {
 }
 
 impl NodeKeys {
-    /// Does what the service asks for; the answer, where there is one.
+    /// Performs a registry action for the service, and returns the reply if there is one.
     pub fn act(&mut self, ticket: Ticket, action: &RegistryAction) -> Option<RegistryReply> {
         match action {
             RegistryAction::Save(key) => {
@@ -234,7 +234,7 @@ impl NodeKeys {
         None
     }
 
-    /// The tickets of the watches that have seen a change.
+    /// Returns the tickets of the watches that have seen a change.
     pub fn signals(&mut self) -> Vec<Ticket> {
         let signals = self.registry.take_signals();
         signals.iter().filter_map(|watch| self.watches.get(watch).copied()).collect()

@@ -1,7 +1,9 @@
-//! The one bench of the cluster service: a set-up, a clock, chance, what happens later, and the event log.
+//! The shared test bench of the cluster service: a configuration, a clock, an RNG, an event queue
+//! and the event log.
 //!
-//! What stands on it is the whole service or one of its parts. The tests of a part say with [`Around`] how
-//! the parts around it are played, since each wants them late, lying or dead in its own way.
+//! The bench runs either the whole service or one component. A component's tests implement
+//! [`Around`] to stub the other components, since each needs them to be slow, wrong or dead in its
+//! own way.
 
 use crate::step::{Notice, Turn};
 use crate::*;
@@ -12,28 +14,28 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use winstorm_base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
 
-/// What is tested on every node, with what is played around it.
+/// The code under test on every node, together with the stubs around it.
 pub trait Around: Sized {
-    /// What can happen later.
+    /// The type of scheduled events.
     type Later: Debug;
 
-    /// Its time has come.
+    /// Handles an event that is due.
     fn happen(lab: &mut Lab<Self>, what: Self::Later);
 
-    /// The earliest deadline that is not in the queue.
+    /// Returns the earliest deadline that is not in the queue, with its event.
     fn deadline(&self) -> Option<(SimTime, Self::Later)> {
         None
     }
 }
 
-/// The bench. The fields of what stands on it are reached as its own.
+/// The test bench. Dereferences to its harness.
 pub struct Lab<A: Around> {
     pub around: A,
     pub config: Arc<ClusterConfig>,
     pub now: SimTime,
     pub chance: Stream,
     pub log: Vec<(SimTime, NodeId, ClusterEvent)>,
-    /// Prints what happens: for whoever follows a seed.
+    /// Whether to print each event, for debugging a seed.
     pub verbose: bool,
     pub queue: BTreeMap<(SimTime, u64), A::Later>,
     queued: u64,
@@ -53,12 +55,12 @@ impl<A: Around> Lab<A> {
         }
     }
 
-    /// The set-up, to be changed.
+    /// Returns the configuration for modification.
     pub fn configure(&mut self) -> &mut ClusterConfig {
         Arc::make_mut(&mut self.config)
     }
 
-    /// Lets a node act. Returns what it asks of the world, and what it tells the other parts.
+    /// Runs `act` as node `me`, and returns its outputs and its notices to other components.
     pub fn turn(
         &mut self,
         me: NodeId,
@@ -88,7 +90,8 @@ impl<A: Around> Lab<A> {
         self.at(self.now + wait, what);
     }
 
-    /// Lets one thing happen; of two at one time the deadline last. False if nothing is left up to `end`.
+    /// Processes one event; on a tie, queued events precede the deadline. Returns `false` if
+    /// nothing is due by `end`.
     pub fn step(&mut self, end: SimTime) -> bool {
         let deadline = self.around.deadline().filter(|(at, _)| *at <= end);
         let end = deadline.as_ref().map_or(end, |(at, _)| *at);
@@ -107,7 +110,7 @@ impl<A: Around> Lab<A> {
         self.run_until(span, |_| false);
     }
 
-    /// Runs until something holds, for at most a span; tells whether it holds.
+    /// Runs until `holds` is true or `span` has passed, and returns whether it holds.
     pub fn run_until(&mut self, span: SimDuration, holds: impl Fn(&Self) -> bool) -> bool {
         let end = self.now + span;
         while !holds(self) {
@@ -119,13 +122,13 @@ impl<A: Around> Lab<A> {
         true
     }
 
-    /// What the node with this number has logged, and when.
+    /// Returns the events that a node has logged, with their times.
     pub fn logged(&self, node: u8) -> Vec<(SimTime, ClusterEvent)> {
         let its = self.log.iter().filter(|(_, by, _)| by.0 == node);
         its.map(|(at, _, event)| (*at, event.clone())).collect()
     }
 
-    /// The numbers of what all nodes have logged.
+    /// Returns the IDs of the events that all nodes have logged.
     pub fn event_ids(&self) -> Vec<u16> {
         self.log.iter().map(|(.., event)| event.id()).collect()
     }
@@ -156,7 +159,8 @@ pub fn address(node: NodeId, network: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, network, 0, node.0)
 }
 
-/// So many nodes, networks for all purposes and disks; resource 0, which is still to be added, is the quorum.
+/// Returns a configuration with the given numbers of nodes, all-purpose networks and disks. The
+/// quorum is resource 0, which the caller must add.
 pub fn cluster(nodes: u8, networks: u8, disks: u8, profile: ClusterProfile) -> ClusterConfig {
     let node = |n| NodeConfig {
         name: format!("node-{n}"),
@@ -180,7 +184,7 @@ pub fn cluster(nodes: u8, networks: u8, disks: u8, profile: ClusterProfile) -> C
     }
 }
 
-/// A generic service.
+/// Returns the configuration of a generic service resource.
 pub fn resource(name: &str, group: u16, depends_on: &[u16]) -> ResourceConfig {
     let kind = ResourceKind::GenericService { service: name.into(), use_network_name: false };
     let depends_on = depends_on.iter().copied().map(ResourceId).collect();

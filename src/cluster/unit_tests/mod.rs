@@ -1,4 +1,4 @@
-//! Whole clusters in a laboratory: join, form, move, failover, and what may never be.
+//! Tests of whole clusters on the harness: join, form, move, failover and the invariants.
 
 pub mod devices;
 pub mod lab;
@@ -33,7 +33,7 @@ fn a_key_follows_its_resource_in_a_move_and_in_a_crash() {
     lab.set(owner, &key_of(1), 777);
     let before = lab.storage.files.clone();
     lab.run(secs(2));
-    // Files on a node's own disk have its number before their path.
+    // The paths of files on a node's local disk are prefixed with the node's number.
     let written = lab.storage.files.iter().filter(|(path, now)| before.get(*path) != Some(now));
     let paths: Vec<_> = written.map(|(path, _)| path).collect();
     assert!(
@@ -94,7 +94,7 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
         let to = Some(NodeId(2 - owner as u8));
         lab.control(owner, Control::MoveGroup { group: GroupId(1), to });
         lab.run(secs(30));
-        // It loses its power in the middle of its shutdown, and cannot say that it leaves.
+        // The node loses power during its shutdown, before it can send its leave message.
         lab.stop_service(1 - owner, true);
         lab.run(SimDuration::from_millis(20));
         lab.crash(1 - owner);
@@ -110,7 +110,8 @@ fn the_owner_of_the_quorum_does_not_wait_for_a_node_that_announced_its_shutdown(
     assert!(soon.is_some_and(|soon| late.is_some_and(|late| soon + 4 < late)), "{soon:?} {late:?}");
 }
 
-/// Faults at random, then peace: everything is online once, and nothing was ever online twice.
+/// Injects random faults and lets the cluster settle. Every resource must end up online exactly
+/// once, and never have been online twice.
 fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String> {
     let mut lab = WholeLab::new(config(nodes, 2, profile), seed);
     (0..nodes).for_each(|node| lab.boot(node));

@@ -1,5 +1,6 @@
-//! A cluster without a simulator: nodes joined by networks, a bus, disks, registries and resources that do
-//! what they are told, each a little late. Whatever may never be is looked for after every event.
+//! Test harness for a whole cluster without the simulator: nodes, networks, a bus, disks,
+//! registries and resources, each responding after a short delay. The invariants are checked after
+//! every event.
 
 use super::devices::{NodeKeys, Storage};
 use super::lab::{Around, Lab, address, cluster, disk, resource};
@@ -9,7 +10,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Machine, Outbox, SimDuration};
 
-/// What happens later.
+/// A scheduled event.
 #[derive(Clone, Debug)]
 pub enum Later {
     Deadline,
@@ -40,12 +41,12 @@ pub enum Later {
     },
 }
 
-/// One node and its host.
+/// A node and its host.
 pub struct Host {
     pub node: ClusterNode,
     pub up: bool,
     pub paused: bool,
-    /// Events of an earlier life are not for this one.
+    /// Distinguishes runs of the host, so that events from an earlier run are dropped.
     life: u32,
     keys: NodeKeys,
     pub online: BTreeSet<ResourceId>,
@@ -58,9 +59,9 @@ pub type WholeLab = Lab<AroundNodes>;
 #[derive(Default)]
 pub struct AroundNodes {
     pub hosts: Vec<Host>,
-    /// Directions of networks that carry nothing.
+    /// The network directions that are cut.
     pub cut: BTreeSet<(NetworkId, usize, usize)>,
-    /// What was seen and may never be.
+    /// The invariant violations seen so far.
     pub violations: Vec<String>,
     /// Whether services write into their keys.
     pub writes: bool,
@@ -154,7 +155,7 @@ impl WholeLab {
         self.later(takes, host, Later::Start);
     }
 
-    /// The host stops at once; what it had asked of disks is not done.
+    /// Stops the host immediately. Its pending disk requests are not carried out.
     pub fn crash(&mut self, host: usize) {
         if !self.hosts[host].up {
             return;
@@ -170,7 +171,7 @@ impl WholeLab {
         self.storage.node_gone(host);
     }
 
-    /// What ran on the host runs no more.
+    /// Clears everything that was running on the host.
     fn gone(&mut self, host: usize) {
         self.hosts[host].online.clear();
         self.hosts[host].running.clear();
@@ -259,7 +260,7 @@ impl WholeLab {
         }
     }
 
-    /// The service writes into its key now and then while it runs.
+    /// Simulates the periodic writes of a running service to its key.
     fn write(&mut self, host: usize, resource: ResourceId) {
         let keys = self.config.resources[resource.0 as usize].checkpoints.clone();
         if !self.hosts[host].online.contains(&resource) || keys.is_empty() || !self.writes {
@@ -322,7 +323,7 @@ impl WholeLab {
                 self.later(after, host, what);
             }
             ClusterOutput::File { ticket, place, path, operation } => {
-                // One queue: in the order in which they were asked for.
+                // A constant delay keeps the operations in request order.
                 let after = SimDuration::from_millis(15);
                 let (path, operation) = (path.clone(), operation.clone());
                 let what = Later::File { ticket: *ticket, place: *place, path, operation };
@@ -336,7 +337,7 @@ impl WholeLab {
             ClusterOutput::Resource { resource, call } => self.call(host, *resource, *call),
             ClusterOutput::Halted(_) => {
                 self.gone(host);
-                // The service control manager starts it again after a while.
+                // The service control manager restarts the service after a delay.
                 self.later(SimDuration::from_secs(60), host, Later::Start);
             }
             ClusterOutput::Stopped => self.gone(host),
@@ -363,8 +364,10 @@ impl WholeLab {
         }
     }
 
-    /// What may never be: a resource online on two nodes that count each other as members. A node that was
-    /// put out of the membership cannot know it at once; that it stops is seen when all has come to rest.
+    /// Checks that no resource is online on two nodes that count each other as members.
+    ///
+    /// A node that was removed from the membership cannot know that immediately. Whether it stops
+    /// is checked once the cluster has settled.
     fn judge(&mut self) {
         for r in 0..self.config.resources.len() as u16 {
             let on = |h: &&Host| h.online.contains(&ResourceId(r)) && !h.paused;
@@ -384,13 +387,14 @@ impl WholeLab {
         }
     }
 
-    /// The nodes on which a resource is online.
+    /// Returns the nodes on which a resource is online.
     pub fn online_at(&self, resource: u16) -> Vec<usize> {
         let there = |i: &usize| self.hosts[*i].online.contains(&ResourceId(resource));
         (0..self.hosts.len()).filter(there).collect()
     }
 
-    /// Whether every resource with a DLL is online somewhere, and all databases of members agree.
+    /// Checks that every resource with a DLL is online on exactly one node, and that the databases
+    /// of all members agree.
     pub fn is_whole(&self) -> Result<(), String> {
         for (r, resource) in self.config.resources.iter().enumerate() {
             let disk = matches!(resource.kind, ResourceKind::PhysicalDisk { .. });

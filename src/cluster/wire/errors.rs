@@ -1,14 +1,15 @@
-//! Why clusters refuse, in words. Numbers are those of Windows (WINERROR.H); the words are our own.
+//! Cluster error codes and their messages. The numbers are from Windows (WINERROR.H); the wording
+//! is winstorm's own.
 
 use super::layout::*;
 use std::fmt;
 
-/// Why a request was refused, under its Windows number.
+/// The Windows error code with which a cluster request was refused.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ClusterError(pub u32);
 layout!(struct ClusterError { 0 });
 
-/// All is well with the number zero.
+/// `Ok` is encoded as error code zero.
 impl Wire<'_> for Result<(), ClusterError> {
     fn encode(&self, out: &mut Vec<u8>) {
         self.err().map_or(0, |error| error.0).encode(out);
@@ -18,7 +19,7 @@ impl Wire<'_> for Result<(), ClusterError> {
     }
 }
 
-/// A change that the database cannot take.
+/// Error 87: the cluster database cannot accept the change.
 pub const INVALID_PARAMETER: ClusterError = ClusterError(87);
 
 macro_rules! errors {
@@ -77,7 +78,7 @@ errors! {
 }
 
 impl fmt::Display for ClusterError {
-    /// `there is no such group (error 5013)`.
+    /// Formats the error as in `there is no such group (error 5013)`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match WORDS.iter().find(|(number, _)| *number == self.0) {
             Some((_, words)) => write!(f, "{words} (error {})", self.0),

@@ -1,4 +1,4 @@
-//! What failover managers tell each other, and the table of owners for a node that joins.
+//! Messages between failover managers, and the group ownership table that a joining node receives.
 
 use super::layout::*;
 use super::{ClusterError, GroupId, NodeId, NodeSet};
@@ -8,11 +8,11 @@ use winstorm_base::SimTime;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "each kind says what its fields are")]
 pub enum FailoverMessage {
-    /// To the owner of a group: carry out what was asked of the sender under this number.
+    /// Asks a group's owner to carry out a request that the sender received and numbered `request`.
     Request { request: u32, what: OwnerRequest },
-    /// How the request with this number has ended.
+    /// Reports the result of the request numbered `request`.
     Answer { request: u32, result: Result<(), ClusterError> },
-    /// The sender stops, and takes no groups any more.
+    /// The sender is stopping and accepts no more groups.
     Stopping,
 }
 layout!(enum FailoverMessage {
@@ -21,21 +21,21 @@ layout!(enum FailoverMessage {
     3 => Stopping,
 });
 
-/// What only the owner of a group can do.
+/// An operation that only the owner of a group can perform.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnerRequest {
-    /// What.
+    /// The operation to perform.
     pub task: OwnerTask,
-    /// The number of the resource or the group.
+    /// The id of the resource or group.
     pub id: u16,
-    /// Where a group is to move, if that is not left to the cluster.
+    /// The destination of a group move, or `None` to let the cluster choose.
     pub to: Option<NodeId>,
-    /// The key of a checkpoint in UTF-8; else empty.
+    /// The registry key of a checkpoint, in UTF-8; empty for other operations.
     pub key: Vec<u8>,
 }
 layout!(struct OwnerRequest { task, id, to, key as Rest });
 
-/// A call of the cluster API that is passed on to an owner.
+/// A cluster API call that is forwarded to the group's owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "they are those of the service's `Control`")]
 pub enum OwnerTask {
@@ -53,30 +53,31 @@ layout!(enum OwnerTask {
     5 => OfflineGroup, 6 => MoveGroup, 7 => DeleteResource, 8 => AddCheckpoint,
 });
 
-/// Who owns which group, and who could.
+/// The owner of each group, and the nodes that are eligible to own groups.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnerTable {
-    /// The members.
+    /// The current cluster members.
     pub members: NodeSet,
-    /// Those that take no groups.
+    /// The paused nodes, which accept no groups.
     pub paused: NodeSet,
-    /// Those that have said that they stop.
+    /// The nodes that have announced that they are stopping.
     pub stopping: NodeSet,
-    /// The groups.
+    /// The ownership state of each group.
     pub groups: Vec<(GroupId, OwnerRow)>,
 }
 layout!(struct OwnerTable { members, paused, stopping, groups });
 
-/// What is the same of a group on every member after the same update.
+/// The ownership state of a group, which is identical on all members that have applied the same
+/// updates.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OwnerRow {
-    /// Who owns it, unless it is vacant or that node is gone.
+    /// The group's owner, unless the group is vacant or that node is gone.
     pub owner: Option<NodeId>,
-    /// How often it has changed its owner.
+    /// The number of times that the group has changed owner.
     pub generation: u32,
-    /// Its owner died and came back before anyone claimed the group.
+    /// Whether the owner failed and came back before any node claimed the group.
     pub vacant: bool,
-    /// When resources made it fail over, within its period.
+    /// The times within the failover period at which resource failures made the group fail over.
     pub failovers: Vec<SimTime>,
 }
 layout!(struct OwnerRow { owner, generation, vacant, failovers });

@@ -1,16 +1,16 @@
-//! Messages about the files of the quorum resource, which only its owner reaches.
+//! Messages about files on the quorum resource, which only its owner can access.
 
 use super::layout::*;
 
-/// What a node and the owner of the quorum tell each other. Who asks numbers its requests.
+/// A message between a node and the quorum owner. The requester assigns the request numbers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "each kind says what its fields are")]
 pub enum FileMessage {
-    /// Do this with the file at this path below the quorum's root.
+    /// Requests an operation on the file at `path`, relative to the quorum's root.
     Request { number: u32, path: String, operation: QuorumFileOperation },
-    /// The node that was asked does not hold the quorum any more.
+    /// The node that received the request no longer owns the quorum resource.
     NotHere { number: u32 },
-    /// How the request has ended.
+    /// Reports the result of the request.
     Answer { number: u32, result: QuorumFileResult },
 }
 layout!(enum FileMessage {
@@ -19,36 +19,36 @@ layout!(enum FileMessage {
     3 => Answer { number, result },
 });
 
-/// What is done with a file of the quorum resource.
+/// An operation on a file of the quorum resource.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum QuorumFileOperation {
-    /// Read it whole.
+    /// Reads the whole file.
     Read,
-    /// Put these bytes in its place, all or nothing.
+    /// Atomically replaces the file's contents with these bytes.
     Replace(Vec<u8>),
-    /// Overwrite it in place; a power cut can leave a mixture.
+    /// Overwrites the file in place. A power cut can leave a mixture of old and new data.
     Overwrite(Vec<u8>),
-    /// Remove it.
+    /// Deletes the file.
     Delete,
-    /// Remove every file below this path.
+    /// Deletes every file under the path.
     DeleteTree,
 }
 layout!(enum QuorumFileOperation {
     1 => Read, 2 => Replace(bytes as Rest), 3 => Overwrite(bytes as Rest), 4 => Delete, 5 => DeleteTree,
 });
 
-/// How that ended.
+/// The result of a [`QuorumFileOperation`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum QuorumFileResult {
-    /// Well.
+    /// The operation succeeded.
     Done,
-    /// There is no such file.
+    /// The file does not exist.
     Missing,
-    /// What it holds.
+    /// The contents of the file that was read.
     Content(Vec<u8>),
     /// The disk is full.
     Full,
-    /// The quorum cannot be reached.
+    /// The quorum resource is inaccessible.
     Failed,
 }
 layout!(enum QuorumFileResult {
@@ -58,7 +58,7 @@ layout!(enum QuorumFileResult {
 /// A message about registry checkpoints.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CheckpointMessage {
-    /// Save the keys of your resources anew.
+    /// Asks the receiver to save the checkpointed keys of its resources again.
     Recover,
 }
 layout!(enum CheckpointMessage { 2 => Recover, });

@@ -1,29 +1,33 @@
-//! The messages by which members bring updates into one order (US6163855).
+//! Messages of the global update protocol, by which members agree on a total order of updates
+//! (US6163855).
 
 use super::layout::*;
 use super::{ClusterError, NodeId, Update};
 
-/// What sender, locker and members tell each other.
+/// A global update message between the sender of an update, the locker and the other members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[expect(missing_docs, reason = "each kind says what its fields are")]
 pub enum UpdateMessage {
-    /// To the holder of the quorum: send this change of the database for me.
+    /// Asks the quorum owner to send a database change on the requester's behalf.
     Ask { origin: UpdateOrigin, update: Update },
-    /// To who asked: how the update with this start and number in its origin has ended.
+    /// Reports to the requester the result of the update whose origin has this `start` and
+    /// `number`.
     Answer { start: u32, number: u32, result: Result<(), ClusterError> },
-    /// To the locker: the sender wants the right to update. It numbers its requests.
+    /// Asks the locker for the update lock. The sender assigns the request number.
     Request { number: u32 },
-    /// From the locker: that request has the right, for this place in the order.
+    /// Sent by the locker: grants the lock to request `number`, with this position in the update
+    /// order.
     Grant { number: u32, sequence: u64 },
-    /// To every member: apply this.
+    /// Instructs every member to apply an update.
     Apply(Numbered),
-    /// The update at this place is applied.
+    /// Acknowledges that the update with this sequence number has been applied.
     Applied { sequence: u64 },
-    /// To the locker: that request gives the right back.
+    /// Returns the lock held by request `number` to the locker.
     Unlock { number: u32 },
-    /// To the locker, after a regroup.
+    /// Reports a survivor's state to the locker after a regroup.
     Report(RepairReport),
-    /// From the locker: all have what any survivor of the regroup with this epoch had.
+    /// Sent by the locker: every member now has all updates that any survivor of the regroup with
+    /// this epoch had.
     Repaired { epoch: u64 },
 }
 layout!(enum UpdateMessage {
@@ -38,50 +42,50 @@ layout!(enum UpdateMessage {
     9 => Repaired { epoch },
 });
 
-/// Who first asked for an update, so that one that is asked for twice is applied once.
+/// The identity of an update's original request, which ensures that a repeated request is applied
+/// only once.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct UpdateOrigin {
-    /// The node.
+    /// The node that requested the update.
     pub node: NodeId,
-    /// Of the service's starts on that node.
+    /// The start count of the cluster service on that node.
     pub start: u32,
-    /// Of its updates since then.
+    /// The node's update counter since that start.
     pub number: u32,
 }
 layout!(struct UpdateOrigin { node, start, number });
 
-/// An update with its place in the order.
+/// An update with its position in the global order.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Numbered {
-    /// The place.
+    /// The update's position in the global order.
     pub sequence: u64,
-    /// Who asked for it.
+    /// The request that produced the update.
     pub origin: UpdateOrigin,
-    /// The update.
     pub update: Update,
 }
 layout!(struct Numbered { sequence, origin, update as Enclosed });
 
-/// What a survivor of a regroup has.
+/// The update state that a survivor of a regroup reports to the locker.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RepairReport {
-    /// The epoch of the regroup it is about.
+    /// The epoch of the regroup.
     pub epoch: u64,
-    /// The number of the last update it has applied.
+    /// The sequence number of the last update that the survivor applied.
     pub sequence: u64,
-    /// The last applied one, and the one being sent.
+    /// The last applied update and the update currently being sent.
     pub known: Vec<Numbered>,
 }
 layout!(struct RepairReport { epoch, sequence, known as Few });
 
-/// Where the order stands, for a node that joins.
+/// The state of the global update protocol, as transferred to a joining node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UpdateOrder {
-    /// Who grants the right to update.
+    /// The node that grants the update lock, if any.
     pub locker: Option<NodeId>,
-    /// The number of the last update.
+    /// The sequence number of the last update.
     pub sequence: u64,
-    /// The newest update of each node.
+    /// The origin of each node's most recent update.
     pub seen: Vec<UpdateOrigin>,
 }
 layout!(struct UpdateOrder { locker, sequence, seen });

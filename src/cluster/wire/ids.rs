@@ -1,30 +1,30 @@
-//! Numbers of the things a cluster is made of. Each points into the cluster database, where the thing's
-//! key is named after it.
+//! Identifiers of cluster objects. Each object's key in the cluster database is named after its
+//! identifier.
 
 use super::layout::*;
 use std::fmt;
 
-/// A node, numbered from 1 as `HKLM\Cluster\Nodes` numbers them.
+/// A node number, counted from 1 as in `HKLM\Cluster\Nodes`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NodeId(pub u8);
 
-/// A cluster network.
+/// The identifier of a cluster network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct NetworkId(pub u8);
 
-/// A resource group.
+/// The identifier of a resource group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct GroupId(pub u16);
 
-/// A resource.
+/// The identifier of a cluster resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ResourceId(pub u16);
 
-/// A disk of the shared bus, in the order in which the scenario names them.
+/// The index of a disk on the shared bus, in scenario order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct DiskId(pub u16);
 
-/// A set of nodes.
+/// A set of nodes, stored as a 64-bit mask.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeSet(u64);
 
@@ -32,7 +32,7 @@ layout!(struct NodeId { 0 });
 layout!(struct GroupId { 0 });
 layout!(struct NodeSet { 0 });
 
-/// Nobody has the number zero.
+/// `None` is encoded as zero, which is not a valid node number.
 impl Wire<'_> for Option<NodeId> {
     fn encode(&self, out: &mut Vec<u8>) {
         out.push(self.map_or(0, |node| node.0));
@@ -43,82 +43,78 @@ impl Wire<'_> for Option<NodeId> {
 }
 
 impl NodeId {
-    /// The highest number a node can have: beyond every product, for studies of larger clusters.
+    /// The highest node number. It exceeds the limit of every real product, to allow studies of
+    /// larger clusters.
     pub const MAX: NodeId = NodeId(64);
 }
 
 impl NodeSet {
-    /// No node.
     pub const EMPTY: NodeSet = NodeSet(0);
 
-    /// The set with these bits; bit 0 is node 1.
+    /// Creates a set from a mask in which bit 0 is node 1.
     pub const fn from_bits(bits: u64) -> NodeSet {
         NodeSet(bits)
     }
 
-    /// Bit 0 is node 1.
+    /// Returns the set as a mask in which bit 0 is node 1.
     pub const fn bits(self) -> u64 {
         self.0
     }
 
-    /// One node.
+    /// Creates a set that contains only `node`.
     pub fn only(node: NodeId) -> NodeSet {
         let mut set = NodeSet::EMPTY;
         set.insert(node);
         set
     }
 
-    /// Adds a node. Numbers outside 1 to 64 are left out.
+    /// Adds `node`. Numbers outside 1 to 64 are ignored.
     pub fn insert(&mut self, node: NodeId) {
         self.0 |= mask(node);
     }
 
-    /// Takes a node out.
     pub fn remove(&mut self, node: NodeId) {
         self.0 &= !mask(node);
     }
 
-    /// Whether a node is in it.
     pub fn contains(self, node: NodeId) -> bool {
         self.0 & mask(node) != 0
     }
 
-    /// How many nodes are in it.
     pub const fn len(self) -> usize {
         self.0.count_ones() as usize
     }
 
-    /// Whether no node is in it.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// The node with the lowest number.
+    /// Returns the node with the lowest number, or `None` if the set is empty.
     pub fn lowest(self) -> Option<NodeId> {
         self.iter().next()
     }
 
-    /// Nodes of both.
+    /// Returns the nodes that are in both sets.
     pub const fn and(self, other: NodeSet) -> NodeSet {
         NodeSet(self.0 & other.0)
     }
 
-    /// Nodes of either.
+    /// Returns the nodes that are in either set.
     pub const fn or(self, other: NodeSet) -> NodeSet {
         NodeSet(self.0 | other.0)
     }
 
-    /// Nodes of this one that are not in the other.
+    /// Returns the nodes that are in `self` but not in `other`.
     pub const fn without(self, other: NodeSet) -> NodeSet {
         NodeSet(self.0 & !other.0)
     }
 
-    /// Whether every node of the other is in this one.
+    /// Returns `true` if every node of `other` is in `self`.
     pub const fn covers(self, other: NodeSet) -> bool {
         other.0 & !self.0 == 0
     }
 
-    /// The nodes by number.
+    /// Returns the nodes in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         let mut left = self.0;
         std::iter::from_fn(move || {

@@ -1,55 +1,52 @@
-//! Reliable messages by which the membership takes a node in: bodies of messages of [`super::KIND_JOIN`].
+//! Reliable messages with which the membership layer admits a node, sent with kind
+//! [`super::KIND_JOIN`].
 
 use super::layout::*;
 use super::{ClusterError, NodeId};
 
-/// What members, sponsor and joiner tell each other.
+/// A message between a joining node, its sponsor and the existing members.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum JoinMessage<'a> {
-    /// Sponsor to joiner: the database and what the parts of the service remember.
+    /// Sponsor to joiner: the database and the state of the service's components.
     Snapshot {
         /// The sponsor's epoch.
         epoch: u64,
-        /// The number of the last update in it.
+        /// The sequence number of the last update in the snapshot.
         sequence: u64,
         /// The members and their incarnations.
         members: Vec<(NodeId, u64)>,
-        /// A [`Snapshot`].
+        /// An encoded [`Snapshot`].
         bytes: &'a [u8],
     },
-    /// Joiner to sponsor: it is loaded.
+    /// Joiner to sponsor: the snapshot has been loaded.
     Loaded {
-        /// The number of the last update in it.
+        /// The sequence number of the last update in the snapshot.
         sequence: u64,
     },
-    /// Sponsor to members: this node is about to join.
+    /// Sponsor to members: a node is about to join.
     Announcement {
-        /// The node.
         joiner: NodeId,
-        /// Its incarnation.
+        /// The joiner's incarnation.
         incarnation: u64,
     },
-    /// Member to sponsor.
+    /// Member to sponsor: the reply to an announcement.
     Answer {
-        /// The node.
         joiner: NodeId,
-        /// Its incarnation.
+        /// The joiner's incarnation.
         incarnation: u64,
-        /// Welcome, or why not: 5041 if another join is in progress.
+        /// `Ok` if the member accepts the joiner; error 5041 if another join is in progress.
         result: Result<(), ClusterError>,
     },
-    /// Sponsor to members: that join has ended without success.
+    /// Sponsor to members: the announced join has failed.
     End {
-        /// The node.
         joiner: NodeId,
-        /// Its incarnation.
+        /// The joiner's incarnation.
         incarnation: u64,
     },
-    /// Something else.
+    /// A message with an unrecognised code.
     Unknown {
-        /// Its code.
         code: u8,
-        /// What follows.
+        /// The undecoded bytes after the code.
         bytes: &'a [u8],
     },
 }
@@ -62,16 +59,17 @@ layout!(enum JoinMessage<'a> {
     else Unknown
 });
 
-/// What a node that joins gets from its sponsor: the database, and what the parts remember beside it.
+/// The state that a joining node receives from its sponsor: the database and the in-memory state of
+/// the service's components.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Snapshot {
-    /// The saved database.
+    /// The serialised cluster database.
     pub hive: Vec<u8>,
-    /// An [`UpdateOrder`](super::UpdateOrder).
+    /// An encoded [`UpdateOrder`](super::UpdateOrder).
     pub updates: Vec<u8>,
-    /// An [`OwnerTable`](super::OwnerTable).
+    /// An encoded [`OwnerTable`](super::OwnerTable).
     pub failover: Vec<u8>,
-    /// Who holds the quorum.
+    /// The node that owns the quorum resource, if any.
     pub quorum_owner: Option<NodeId>,
 }
 layout!(struct Snapshot { hive as Counted, updates as Counted, failover as Counted, quorum_owner });

@@ -1,50 +1,53 @@
-//! How the values of a cluster lie in bytes. A type lists its fields once, in their order, with `layout!`:
-//! writing and reading both come from that list, and a field or a kind that is left out does not compile.
+//! The binary encoding of cluster messages.
 //!
-//! | field | bytes |
+//! A type lists its fields once, in order, with `layout!`. Both the encoder and the decoder are
+//! generated from that list, and omitting a field or variant is a compile error.
+//!
+//! | field | encoding |
 //! | --- | --- |
-//! | a number | little-endian |
-//! | yes or no | 1 or 0 |
-//! | a kind of an enum | its code in one byte, then its fields |
-//! | a list | a count of four bytes, then the entries |
-//! | a list `as Few` | the same with a count of one byte |
-//! | a text, bytes `as Counted` | a length of four bytes, then so many; texts are UTF-8 |
-//! | anything `as Enclosed` | the length of its bytes in four, then these |
-//! | bytes `as Rest` | all that is left |
+//! | integer | little-endian |
+//! | `bool` | 1 or 0 |
+//! | enum variant | a one-byte code, then its fields |
+//! | list | a four-byte count, then the entries |
+//! | list `as ShortList` | a one-byte count, then the entries |
+//! | string, or bytes `as Counted` | a four-byte length, then the bytes; strings are UTF-8 |
+//! | any value `as Enclosed` | a four-byte length, then the encoded value |
+//! | bytes `as Rest` | all remaining bytes |
 //!
-//! Reading takes nothing that would be written otherwise, so equal values have equal bytes.
+//! The decoder accepts only canonical encodings, so equal values have equal bytes.
 
 use thiserror::Error;
 use winstorm_base::{ByteReader, Misread, SimTime};
 
-/// Entries of a list, at most: a guard against damaged counts, far above what a service writes in one step.
+/// Maximum number of entries in a list. Guards against corrupt counts, and is far above what a
+/// service writes in one step.
 const COUNT_MAX: u32 = 1 << 20;
 
-/// Why bytes are no message between nodes.
+/// An error from decoding a cluster message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum ClusterWireError {
-    /// Too short for what it says to be.
+    /// The input is too short for its message type.
     #[error("{0} bytes are too few for what the datagram says to be")]
     Truncated(usize),
-    /// Bytes behind its end.
+    /// Extra bytes follow the end of the message.
     #[error("{0} bytes too many")]
     TooLong(usize),
-    /// It begins with something else.
+    /// The datagram does not start with the magic bytes.
     #[error("it does not begin with the mark of a cluster's datagram")]
     Magic,
-    /// Another layout.
+    /// The layout version is not supported.
     #[error("layout {0} is not known")]
     Version(u8),
-    /// Padding that is not zero.
+    /// A heartbeat's padding is not zero.
     #[error("the padding of a heartbeat is not zero")]
     Padding,
-    /// A code nobody writes.
+    /// An enum or `bool` field has an unknown code.
     #[error("unknown code {0}")]
     Unknown(u8),
-    /// A text is not UTF-8.
+    /// A string is not valid UTF-8.
     #[error("a text is not UTF-8")]
     Text,
-    /// A list with an absurd count.
+    /// A list's count exceeds the limit.
     #[error("{0} entries are more than a list may have")]
     TooMany(u32),
 }
@@ -56,28 +59,37 @@ impl Misread for ClusterWireError {
     }
 }
 
-/// Bytes of a cluster that are being read.
+/// A reader for cluster messages.
 pub type ClusterReader<'a> = ByteReader<'a, ClusterWireError>;
 
-/// A value, or why the bytes are none.
+/// The result of decoding a cluster value.
 pub type Decoded<T> = Result<T, ClusterWireError>;
 
-/// What has a form in bytes.
+/// A type with a binary encoding in cluster messages.
 pub trait Wire<'a>: Sized {
-    /// Appends its bytes.
+    /// Appends the encoded value to `out`.
     fn encode(&self, out: &mut Vec<u8>);
 
-    /// Reads one, and leaves what follows it.
+    /// Reads one value, leaving any following bytes unread.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`ClusterWireError`] if the input is truncated or invalid.
     fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self>;
 
-    /// Its bytes.
+    /// Returns the encoded value in a new vector.
     fn to_bytes(&self) -> Vec<u8> {
         let mut out = Vec::new();
         self.encode(&mut out);
         out
     }
 
-    /// Reads one that fills all of `bytes`.
+    /// Decodes a value that occupies all of `bytes`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`ClusterWireError`] if the input is truncated, invalid or followed by extra
+    /// bytes.
     fn decode(bytes: &'a [u8]) -> Decoded<Self> {
         let mut reader = ClusterReader::new(bytes);
         let value = Self::read(&mut reader)?;
@@ -88,8 +100,9 @@ pub trait Wire<'a>: Sized {
     }
 }
 
-/// Makes a type [`Wire`] from the list of its fields, or of its kinds with their codes. A last kind `else`
-/// keeps what has another code; without it that is an error.
+/// Implements [`Wire`] from a list of a struct's fields, or of an enum's variants and their codes.
+///
+/// A final `else` variant captures unknown codes; without one, an unknown code is an error.
 macro_rules! layout {
     (struct $type:ty { $($field:tt $(as $form:ident)?),* $(,)? }) => {
         impl<'a> Wire<'a> for $type {
@@ -108,10 +121,10 @@ macro_rules! layout {
         $(else $other:ident)?
     }) => {
         impl<'a> $name $(<$life>)? {
-            /// The codes of all its kinds.
+            /// The codes of all known variants.
             pub const CODES: &'static [u8] = &[$($code),*];
 
-            /// The code of its kind.
+            /// Returns the code that identifies this variant on the wire.
             pub fn code(&self) -> u8 {
                 match self {
                     $(Self::$kind { .. } => $code,)*
@@ -206,7 +219,7 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
     }
 }
 
-/// Appends the bytes of a list, which are read as a `Vec`.
+/// Appends `list` in the encoding of a `Vec`.
 pub fn encode_list<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
     (list.len() as u32).encode(out);
     list.iter().for_each(|entry| entry.encode(out));
@@ -224,6 +237,7 @@ impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
     }
 }
 
+/// A field encoding for lists with a one-byte count.
 pub(super) struct Few;
 
 impl Few {
@@ -236,6 +250,7 @@ impl Few {
     }
 }
 
+/// A field encoding for bytes with a four-byte length prefix.
 pub(super) struct Counted;
 
 impl Counted {
@@ -249,6 +264,7 @@ impl Counted {
     }
 }
 
+/// A field encoding that wraps any value in a four-byte length prefix.
 pub(super) struct Enclosed;
 
 impl Enclosed {
@@ -260,6 +276,7 @@ impl Enclosed {
     }
 }
 
+/// A field encoding for bytes that extend to the end of the message.
 pub(super) struct Rest;
 
 impl Rest {

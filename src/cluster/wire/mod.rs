@@ -1,23 +1,24 @@
-//! Messages between nodes of a cluster, on UDP port 3343. Their layout was never published: this is our own.
+//! Messages between cluster nodes on UDP port 3343. Microsoft never published the format, so this
+//! layout is winstorm's own.
 //!
-//! Every datagram opens with the same header; integers are little-endian, sets of nodes are 64 bits with
-//! node 1 in the lowest.
+//! Every datagram starts with the same header. Integers are little-endian, and a node set is a
+//! 64-bit mask with node 1 in the lowest bit.
 //!
 //! | offset | size | field |
 //! | --- | --- | --- |
 //! | 0 | 4 | `WSMC` |
-//! | 4 | 1 | version of the layout: 1 |
+//! | 4 | 1 | layout version: 1 |
 //! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown |
-//! | 6 | 1 | the node that sends |
-//! | 7 | 1 | the node it is for |
-//! | 8 | 4 | the cluster's instance: datagrams of another cluster are no concern of this one |
-//! | 12 | 8 | incarnation of the sender: another one at each start of its service |
-//! | 20 | 8 | incarnation of the receiver, as far as the sender knows it; zero if it does not |
-//! | 28 | | the body |
+//! | 6 | 1 | source node |
+//! | 7 | 1 | destination node |
+//! | 8 | 4 | cluster instance; datagrams from other clusters are ignored |
+//! | 12 | 8 | sender's incarnation, which changes each time its service starts |
+//! | 20 | 8 | receiver's incarnation as known to the sender; zero if unknown |
+//! | 28 | | body |
 //!
-//! | type | body |
+//! | type | body (sizes in bytes) |
 //! | --- | --- |
-//! | heartbeat | epoch 8, members 8, zeros up to a datagram of 134 bytes with its IPv4 and UDP headers |
+//! | heartbeat | epoch 8, members 8, zero padding to 134 bytes including IPv4 and UDP headers |
 //! | regroup | see [`Regroup`] |
 //! | poison | epoch 8, members 8 |
 //! | leave, shutdown | epoch 8 |
@@ -26,8 +27,8 @@
 //! | refusal | Windows error 4 |
 //! | segment | see [`Segment`] |
 //!
-//! A datagram with bytes too few or too many is an error; a type that is not known is kept as it is. Segments
-//! carry the reliable messages: [`RpcKind`] lists them.
+//! A datagram that is too short or too long is an error; a datagram of unknown type is preserved.
+//! Segments carry the reliable messages listed in [`RpcKind`].
 
 pub mod errors;
 mod failover;
@@ -53,22 +54,23 @@ pub use update::{DbChange, DbData, OwnerChange, Update};
 
 use layout::*;
 
-/// What every datagram begins with.
+/// The first four bytes of every cluster datagram.
 pub const MAGIC: [u8; 4] = *b"WSMC";
-/// The layout described here.
+/// The version of the datagram layout that this module implements.
 pub const VERSION: u8 = 1;
-/// Bytes before the body.
+/// The length of the header in bytes.
 pub const HEADER_LEN: usize = 28;
-/// Bytes of a heartbeat: with 28 of IPv4 and UDP a datagram of 134, as heartbeats were seen on the wire.
+/// The length of a heartbeat in bytes. With 28 bytes of IPv4 and UDP headers, it matches the 134
+/// bytes seen on the wire.
 pub const HEARTBEAT_LEN: usize = 106;
-/// An offer's state: the sponsor can take the joiner.
+/// Offer state: the sponsor can accept the joining node.
 pub const OFFER_READY: u8 = 1;
-/// An offer's state: there is a cluster, but it is busy; ask again.
+/// Offer state: the cluster exists but is busy, so the joining node should retry.
 pub const OFFER_BUSY: u8 = 2;
-/// The kind of reliable messages by which the membership talks with itself: a [`JoinMessage`].
+/// The reliable message kind that the membership layer uses for its own [`JoinMessage`]s.
 pub const KIND_JOIN: u8 = 128;
 
-/// Which part of the service a reliable message is for.
+/// The component of the cluster service to which a reliable message is addressed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RpcKind {
     /// Global updates: an [`UpdateMessage`].
@@ -77,98 +79,97 @@ pub enum RpcKind {
     Failover,
     /// Files of the quorum resource: a [`FileMessage`].
     QuorumFile,
-    /// Keys of checkpoints that another node has to save: a [`CheckpointMessage`].
+    /// Checkpointed registry keys that another node must save: a [`CheckpointMessage`].
     Checkpoint,
 }
 layout!(enum RpcKind { 1 => GlobalUpdate, 2 => Failover, 3 => QuorumFile, 5 => Checkpoint, });
 
-/// Who sends a datagram, and for whom.
+/// The header of a cluster datagram, which identifies the sender and the receiver.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ClusterHeader {
-    /// The node that sends.
+    /// The number of the source node.
     pub from: u8,
-    /// The node it is for.
+    /// The number of the destination node.
     pub to: u8,
-    /// The cluster's instance.
+    /// The cluster instance, which distinguishes this cluster from others.
     pub instance: u32,
-    /// The sender's incarnation.
+    /// The sender's incarnation, which changes each time its cluster service starts.
     pub incarnation: u64,
     /// The receiver's incarnation; zero if the sender does not know it.
     pub to_incarnation: u64,
 }
 
-/// A datagram.
+/// A datagram between cluster nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Packet<'a> {
-    /// Who sends it, and for whom.
     pub header: ClusterHeader,
-    /// What it says.
     pub body: ClusterBody<'a>,
 }
 
-/// What a node that wants to join tells of itself.
+/// The version range and credentials that a joining node presents.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Applicant {
-    /// The highest version of the cluster it can be in.
+    /// The highest cluster version that the node supports.
     pub version_highest: u32,
-    /// The lowest.
+    /// The lowest cluster version that the node supports.
     pub version_lowest: u32,
-    /// Stands for the token of its service account (Q317232).
+    /// A stand-in for the token of the node's service account (Q317232).
     pub account: u32,
 }
 
-/// What a datagram says.
+/// The type-specific content of a cluster datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClusterBody<'a> {
-    /// The sender is alive.
+    /// A periodic signal that the sender is alive.
     Heartbeat {
-        /// The last regroup that it has been through.
+        /// The epoch of the sender's last regroup.
         epoch: u64,
-        /// The members as it sees them.
+        /// The sender's view of the membership, as a node mask.
         members: u64,
     },
-    /// The sender's part in a regroup.
+    /// The sender's state in an ongoing regroup.
     Regroup(Regroup),
-    /// The receiver is no member: it must stop (error 5907).
+    /// An order to stop, because the receiver is not a member (error 5907).
     Poison {
-        /// The last regroup that the sender has been through.
+        /// The epoch of the sender's last regroup.
         epoch: u64,
-        /// The members as it sees them.
+        /// The sender's view of the membership, as a node mask.
         members: u64,
     },
-    /// The sender leaves, and waits for no answer.
+    /// The sender is leaving the cluster and expects no reply.
     Leave {
-        /// The last regroup that it has been through.
+        /// The epoch of the sender's last regroup.
         epoch: u64,
     },
-    /// The sender's system shuts down: it sends no more heartbeats, and will defend nothing.
+    /// The sender's operating system is shutting down, so it will send no more heartbeats and
+    /// defend nothing.
     ShutsDown {
-        /// The last regroup that it has been through.
+        /// The epoch of the sender's last regroup.
         epoch: u64,
     },
-    /// Is the receiver in a cluster that the sender could join?
+    /// Asks whether the receiver belongs to a cluster that the sender could join.
     Probe(Applicant),
-    /// It is.
+    /// The positive reply to a probe.
     Offer {
         /// [`OFFER_READY`] or [`OFFER_BUSY`].
         state: u8,
-        /// The members.
+        /// The current members, as a node mask.
         members: u64,
     },
-    /// The sender wants to join through the receiver.
+    /// A request to join the cluster with the receiver as sponsor.
     Join(Applicant),
-    /// It cannot, or its join has failed.
+    /// The receiver may not join, or its join has failed.
     Refusal {
-        /// The Windows error.
+        /// The reason for the refusal.
         error: ClusterError,
     },
-    /// A piece of a reliable message, or an acknowledgement.
+    /// A fragment of a reliable message, or an acknowledgement.
     Segment(Segment<'a>),
-    /// Something else.
+    /// A datagram of unrecognised type.
     Unknown {
-        /// Its type.
+        /// The type code from the header.
         code: u8,
-        /// Its body.
+        /// The undecoded body.
         bytes: &'a [u8],
     },
 }
@@ -189,7 +190,7 @@ layout!(enum ClusterBody<'a> {
     else Unknown
 });
 
-/// What fills a heartbeat behind its two numbers.
+/// Zero padding after the heartbeat's epoch and member fields.
 const PADDING: &[u8] = &[0; HEARTBEAT_LEN - HEADER_LEN - 16];
 
 impl<'a> Wire<'a> for Packet<'a> {

@@ -1,82 +1,82 @@
-//! A node's part in a regroup, sent to every candidate at every tick of the regroup's clock.
+//! The regroup message, which a node sends to every candidate on each tick of the regroup clock.
 //!
 //! | offset in the body | size | field |
 //! | --- | --- | --- |
-//! | 0 | 8 | epoch of the regroup |
-//! | 8 | 1 | stage of the sender: 1 activate, 2 closing, 3 pruning, 4 and 5 clean-up, 6 stabilized |
-//! | 9 | 8 | members before this regroup, as all whom the sender heard know them |
-//! | 17 | 8 | nodes that announced their leave |
-//! | 25 | 8 | nodes that hold the quorum |
-//! | 33 | 8 | nodes whose rows will not change any more |
-//! | 41 | 8 | nodes that have won the arbitration |
-//! | 49 | 1 | who proposes the new membership, the tie-breaker; zero for no proposal yet |
-//! | 50 | 1 | who must win the arbitration before; zero if nobody needs to |
-//! | 51 | 1 | who holds the quorum then; zero for nobody |
-//! | 52 | 8 | the proposed membership; none if the partition does not survive |
-//! | 60 | 8 | nodes whose rows follow |
-//! | 68 | 8n | their rows: whom each of them hears |
+//! | 0 | 8 | regroup epoch |
+//! | 8 | 1 | sender's stage: 1 activate, 2 closing, 3 pruning, 4 and 5 cleanup, 6 stabilized |
+//! | 9 | 8 | members before this regroup, as known to all nodes that the sender received from |
+//! | 17 | 8 | nodes that announced that they are leaving |
+//! | 25 | 8 | nodes that own the quorum resource |
+//! | 33 | 8 | nodes whose connectivity rows are final |
+//! | 41 | 8 | nodes that have won arbitration |
+//! | 49 | 1 | the tie-breaker, which proposes the new membership; zero if there is no proposal yet |
+//! | 50 | 1 | node that must first win arbitration; zero if none |
+//! | 51 | 1 | quorum owner in the new membership; zero if none |
+//! | 52 | 8 | proposed membership; empty if the partition does not survive |
+//! | 60 | 8 | nodes whose connectivity rows follow |
+//! | 68 | 8n | connectivity rows: the nodes from which each of them receives messages |
 
 use super::layout::*;
 
-/// A stage of the regroup.
+/// A stage of the regroup protocol.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RegroupStage {
-    /// Who is there?
+    /// Nodes discover which other nodes are reachable.
     Activate,
-    /// Does this partition survive?
+    /// Nodes determine whether their partition survives.
     Closing,
-    /// Those who stay agree on who stays.
+    /// The surviving nodes agree on the new membership.
     Pruning,
     /// The new membership is installed.
     Cleanup1,
-    /// Everyone has installed it.
+    /// All nodes have installed the new membership.
     Cleanup2,
-    /// Done.
+    /// The regroup is complete.
     Stabilized,
-    /// A stage that is not known.
+    /// An unrecognised stage code.
     Unknown(u8),
 }
 
-/// A proposal of the tie-breaker.
+/// The new membership that the tie-breaker proposes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Proposal {
-    /// Who proposes.
+    /// The proposing node, or zero if there is no proposal yet.
     pub by: u8,
-    /// Who must win the arbitration first; zero if nobody needs to.
+    /// The node that must first win arbitration, or zero if none is needed.
     pub arbiter: u8,
-    /// Who holds the quorum then; zero for nobody.
+    /// The quorum owner in the new membership, or zero if there is none.
     pub owner: u8,
-    /// The new membership; none if the partition does not survive.
+    /// The new membership as a node mask; empty if the partition does not survive.
     pub set: u64,
 }
 
 /// The body of a regroup datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Regroup {
-    /// Number of the regroup: a higher one overrules all lower.
+    /// The regroup's number. A higher epoch supersedes all lower ones.
     pub epoch: u64,
-    /// Where the sender is.
+    /// The stage that the sender has reached.
     pub stage: RegroupStage,
-    /// Members before.
+    /// The members before this regroup.
     pub members: u64,
-    /// Nodes that announced their leave.
+    /// The nodes that announced that they are leaving.
     pub left: u64,
-    /// Nodes that hold the quorum.
+    /// The nodes that own the quorum resource.
     pub owners: u64,
-    /// Nodes whose rows are final.
+    /// The nodes whose connectivity rows are final.
     pub frozen: u64,
     /// Nodes that have won the arbitration.
     pub won: u64,
-    /// The proposal that the sender has heard of.
+    /// The proposal known to the sender.
     pub proposal: Proposal,
-    /// Nodes whose rows are told.
+    /// The nodes whose connectivity rows are included in `rows`.
     pub row_nodes: u64,
-    /// Their rows, one for each bit of `row_nodes`.
+    /// The connectivity rows, one per bit of `row_nodes`. Each row is the set of nodes from which
+    /// that node receives messages.
     pub rows: Vec<u64>,
 }
 
 impl RegroupStage {
-    /// The stage with this code.
     pub fn from_code(code: u8) -> RegroupStage {
         match code {
             1 => RegroupStage::Activate,

@@ -1,39 +1,39 @@
-//! A piece of a reliable message between two nodes, with an acknowledgement on its back.
+//! Segments: fragments of reliable messages between two nodes, with piggybacked acknowledgements.
 //!
 //! | offset in the body | size | field |
 //! | --- | --- | --- |
-//! | 0 | 8 | number of the segment, from 1; zero for an acknowledgement alone |
-//! | 8 | 8 | the sender has all segments of the receiver up to this one |
-//! | 16 | 8 | bit i: and also the one with this number plus 2 + i |
-//! | 24 | 1 | kind of the message: an [`super::RpcKind`] or [`super::KIND_JOIN`] |
-//! | 25 | 1 | bit 0: the message ends here; other bits are kept |
-//! | 26 | 2 | bytes that follow |
-//! | 28 | | the piece |
+//! | 0 | 8 | sequence number, from 1; zero for a bare acknowledgement |
+//! | 8 | 8 | cumulative acknowledgement: all segments up to this number were received |
+//! | 16 | 8 | selective acknowledgement: bit i covers the cumulative number plus 2 + i |
+//! | 24 | 1 | message kind: an [`super::RpcKind`] or [`super::KIND_JOIN`] |
+//! | 25 | 1 | bit 0: last segment of the message; other bits are preserved |
+//! | 26 | 2 | payload length |
+//! | 28 | | payload |
 
 use super::layout::*;
 
-/// Bytes of a message in one segment: with all headers less than an Ethernet frame.
+/// Maximum payload of a segment in bytes, so that it fits in an Ethernet frame with all headers.
 pub const FRAGMENT_MAX: usize = 1400;
 
-/// A piece of a reliable message.
+/// A fragment of a reliable message, with a piggybacked acknowledgement.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Segment<'a> {
-    /// Its number, from 1; zero for an acknowledgement alone.
+    /// The sequence number, counted from 1; zero for a bare acknowledgement.
     pub sequence: u64,
-    /// The sender has everything up to this one.
+    /// The cumulative acknowledgement: the sender has received all segments up to this number.
     pub ack: u64,
-    /// Bit i: and also `ack + 2 + i`.
+    /// The selective acknowledgement: bit `i` acknowledges segment `ack + 2 + i`.
     pub also: u64,
-    /// The kind of the message.
+    /// The code of an [`super::RpcKind`], or [`super::KIND_JOIN`].
     pub kind: u8,
-    /// Bit 0: the message ends with this segment.
+    /// Flag bits. Bit 0 marks the last segment of a message.
     pub flags: u8,
-    /// The piece, at most 65535 bytes.
+    /// The payload, at most 65,535 bytes.
     pub bytes: &'a [u8],
 }
 
 impl Segment<'_> {
-    /// Whether the message ends with this segment.
+    /// Returns `true` if this is the last segment of its message.
     pub fn is_last(&self) -> bool {
         self.flags & 1 != 0
     }

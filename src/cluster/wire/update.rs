@@ -1,4 +1,4 @@
-//! Global updates: what every member applies, in one order, and how it looks as bytes.
+//! Global updates, which every member applies in the same order, and their binary encoding.
 
 use super::layout::*;
 use super::{GroupId, NodeId};
@@ -7,75 +7,70 @@ use winstorm_base::hash_bytes;
 /// A change that every member applies.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Update {
-    /// Changes of the cluster database, applied together or not at all; while a node is down they are in
-    /// the quorum log before anyone applies them.
+    /// Changes to the cluster database, applied atomically. While any node is down, they are
+    /// written to the quorum log before being applied.
     Database(Vec<DbChange>),
-    /// A node was paused, or takes groups again.
+    /// A node was paused or resumed.
     NodePaused {
-        /// The node.
         node: NodeId,
-        /// Whether it is paused.
+        /// `true` if the node is now paused and accepts no groups.
         paused: bool,
     },
-    /// A node that joined is a full member from now on.
+    /// A joining node becomes a full member.
     NodeUp {
-        /// The node.
         node: NodeId,
-        /// The number of the last update in the snapshot it has loaded. If another update came in between
-        /// the join fails (error 5083).
+        /// The sequence number of the last update in the snapshot that the node loaded. If another
+        /// update has intervened, the join fails (error 5083).
         after: u64,
     },
-    /// A group belongs to this node from now on.
+    /// A group changes its owner.
     GroupOwner {
-        /// The group.
         group: GroupId,
-        /// Its owner.
+        /// The new owner.
         node: NodeId,
-        /// How often the group had changed its owner when this was proposed. If it has changed it again
-        /// meanwhile the update does nothing, everywhere alike: of two claims to a group the first counts.
+        /// The group's number of owner changes when the update was proposed.
+        ///
+        /// If the owner has changed again since, every member ignores the update, so the first of
+        /// two competing claims wins.
         generation: u32,
-        /// Why.
         reason: OwnerChange,
     },
 }
 
-/// Why a group changes its owner.
+/// The reason why a group changes its owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OwnerChange {
-    /// Its owner gave it away: an administrator's wish, a failback, an orderly stop.
+    /// The owner handed the group over because of an administrator's request, a failback or a
+    /// graceful stop.
     Moved,
-    /// Its owner gave it away because a resource failed too often. Such changes are counted (Q197047).
+    /// The owner handed the group over because a resource failed too often. Such changes are
+    /// counted (Q197047).
     FailedOver,
-    /// Its owner is gone, and this node takes it.
+    /// The owner is gone, and the new owner claims the group.
     Claimed,
 }
 
-/// One change of the cluster hive. Paths are relative to `HKLM\Cluster`, with backslashes.
+/// A change to the cluster hive. Paths are backslash-separated and relative to `HKLM\Cluster`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DbChange {
-    /// Make a key, and those above it.
+    /// Creates a key and any missing ancestors.
     CreateKey(String),
-    /// Remove a key and everything below it.
+    /// Deletes a key and everything under it.
     DeleteKey(String),
-    /// Set a value.
     SetValue {
-        /// The key, made if it is not there.
+        /// The path of the key, which is created if missing.
         key: String,
-        /// The value's name.
         name: String,
-        /// Its data.
         data: DbData,
     },
-    /// Remove a value.
     DeleteValue {
-        /// The key.
+        /// The path of the key that holds the value.
         key: String,
-        /// The value's name.
         name: String,
     },
 }
 
-/// Data of a value of the cluster hive: the kinds that the cluster database uses.
+/// The data of a registry value, limited to the types that the cluster database uses.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DbData {
     /// REG_SZ.
@@ -109,7 +104,7 @@ layout!(enum DbData {
 });
 
 impl Update {
-    /// Of its bytes.
+    /// Returns a hash of the encoded update.
     pub fn digest(&self) -> u64 {
         hash_bytes(&self.to_bytes())
     }

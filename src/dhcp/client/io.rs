@@ -1,27 +1,28 @@
-//! What goes into the DHCP client and what comes out of it.
+//! The inputs and outputs of the DHCP client.
 
 use super::lease::Lease;
 use std::net::Ipv4Addr;
 use winstorm_base::ByteRange;
 
-/// What can happen to the client.
+/// An input to the DHCP client.
 #[derive(Clone, Debug)]
 pub enum ClientInput<'a> {
     /// The host starts.
     Start {
-        /// The last lease, as the host's disk has it.
+        /// The previous lease, as stored on the host's disk.
         remembered: Option<Lease>,
     },
-    /// The host shuts down in order.
+    /// The host shuts down gracefully.
     ShutDown,
-    /// Something arrived on UDP port 68.
+    /// A datagram arrived on UDP port 68.
     Datagram {
-        /// The payload.
+        /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// Somebody has the address of [`ClientOutput::ProbeAddress`]. Silence is told by the deadline.
+    /// Another host answered a [`ClientOutput::ProbeAddress`]. If none does, the deadline expires
+    /// instead.
     AddressInUse {
-        /// The address.
+        /// The address that was probed.
         address: Ipv4Addr,
     },
     /// The router of [`ClientOutput::PingRouter`] answered.
@@ -30,78 +31,73 @@ pub enum ClientInput<'a> {
     LinkUp,
     /// `ipconfig /renew`.
     Renew,
-    /// `ipconfig /release`: no address until [`ClientInput::Renew`] or the next start.
+    /// `ipconfig /release`. The host has no address until [`ClientInput::Renew`] or the next start.
     Release,
 }
 
-/// How a lease came about.
+/// The way in which a lease was obtained.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Obtained {
-    /// The client had none, or has another address now.
+    /// The client had no lease, or now has a different address.
     New,
-    /// Its server or another one went on with it, perhaps with other options.
+    /// A server extended the existing lease, possibly with different options.
     Renewed,
-    /// The client goes on with the lease of before its start; no server has said so.
+    /// The client continues with its lease from before the restart, without confirmation from a
+    /// server.
     Kept,
 }
 
-/// Why an address is lost.
+/// The reason why a client lost its address.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Lost {
-    /// The lease ended, and no server had renewed it.
+    /// The lease expired without being renewed.
     Expired,
-    /// A server refused it (DHCPNAK); 1006 in the event log (Q163055).
+    /// A server refused the address with a DHCPNAK (event 1006, Q163055).
     Refused,
-    /// Somebody else uses it; 1008 in the event log (Q162396).
+    /// Another host uses the address (event 1008, Q162396).
     InUse,
-    /// It was given back.
+    /// The client released the address.
     Released,
-    /// The machine has moved, and no server and no router answers.
+    /// The host has moved: neither a server nor its router responds.
     Moved,
 }
 
-/// What the client asks of the world, or tells it.
+/// An output of the DHCP client: an action for the host, or a change of configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClientOutput {
     /// Send a datagram from UDP port 68 to port 67.
     Send {
-        /// The client's address; 0.0.0.0 while it has none.
+        /// The client's address, or 0.0.0.0 while it has none.
         from: Ipv4Addr,
         /// A server, or 255.255.255.255.
         to: Ipv4Addr,
-        /// The payload.
+        /// The UDP payload.
         bytes: ByteRange,
     },
-    /// The host has this address and these settings from now on, instead of any before. Its disk remembers
-    /// them.
+    /// Configure the host with this lease in place of any previous one, and store the lease on
+    /// disk.
     Configured {
-        /// All of it.
+        /// The address and settings.
         lease: Lease,
-        /// How it came about.
+        /// The way in which the lease was obtained.
         how: Obtained,
     },
-    /// The host has this address of 169.254/16 from now on, and neither router nor name servers.
+    /// Configure the host with an automatic private address, without a router or name servers.
     Private {
-        /// The address.
+        /// An address in 169.254/16.
         address: Ipv4Addr,
     },
-    /// The host has no address from now on.
+    /// Remove the host's address.
     Lost {
-        /// The address it had, or nearly had.
+        /// The address that the host had, or was about to use.
         address: Ipv4Addr,
-        /// Why.
+        /// The reason for the loss.
         why: Lost,
     },
-    /// Ask by ARP whether somebody has this address.
-    ProbeAddress {
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// Ping the router of the last lease.
-    PingRouter {
-        /// The router.
-        router: Ipv4Addr,
-    },
-    /// No server answered; 1003 in the event log (Q244978).
+    /// Use ARP to check whether another host has this address.
+    ProbeAddress { address: Ipv4Addr },
+    /// Ping the router of the previous lease.
+    PingRouter { router: Ipv4Addr },
+    /// No server responded (event 1003, Q244978).
     NoServer,
 }

@@ -1,4 +1,4 @@
-//! What a server gave a client, and what many clients share of it.
+//! A client's lease, and the lease options that many clients share.
 
 use crate::message::DhcpMessage;
 use dhcproto::v4::OptionCode;
@@ -9,83 +9,84 @@ use winstorm_base::{Now, SimDuration, WallTime};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-/// A lease. The host keeps it on its disk and gives it back at the next start.
+/// A lease. The host stores it on disk and passes it to the client at the next start.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lease {
     /// The client's address.
     pub address: Ipv4Addr,
-    /// Who gave it.
+    /// The server that granted the lease.
     pub server: Ipv4Addr,
-    /// What else the server said.
+    /// The configuration options that came with the lease.
     pub options: Arc<LeaseOptions>,
-    /// When, by the host's clock.
+    /// The time at which the lease was obtained, by the host's clock.
     pub obtained: WallTime,
-    /// How long it lasts in seconds; [`Lease::FOR_EVER`] is without end.
+    /// The lease duration in seconds, or [`Lease::FOR_EVER`] for an infinite lease.
     pub lasts: u32,
-    /// After how many seconds its server is asked to renew it (T1).
+    /// The seconds after which the client asks its server to renew the lease (T1).
     pub renews: u32,
-    /// After how many seconds any server is (T2).
+    /// The seconds after which the client asks any server to renew the lease (T2).
     pub rebinds: u32,
 }
 
-/// What a server says besides address and times: the same for thousands of clients.
+/// The contents of a lease other than its address and times. Thousands of clients have identical
+/// options.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct LeaseOptions {
-    /// The subnet's mask.
     pub mask: Ipv4Addr,
     /// Routers, the preferred one first.
     pub routers: Box<[Ipv4Addr]>,
-    /// DNS servers in order.
+    /// The DNS servers, in order of preference.
     pub dns_servers: Arc<[Ipv4Addr]>,
-    /// The DNS domain; empty is none.
+    /// The DNS domain, or empty for none.
     pub domain: Arc<[u8]>,
-    /// WINS servers in order, the primary first.
+    /// The WINS servers, primary first.
     pub wins_servers: Arc<[Ipv4Addr]>,
-    /// The NetBIOS node type; `None` leaves the client as it is set up.
+    /// The NetBIOS node type, or `None` to keep the client's own setting.
     pub node_type: Option<NodeType>,
     /// The NetBIOS scope.
     pub scope: ScopeId,
-    /// Whether NetBIOS is to be switched off.
+    /// Whether NetBIOS is to be disabled.
     pub netbios_off: bool,
 }
 
-/// Sets of options that clients share.
+/// An interner for the lease options that clients share.
 #[derive(Clone, Default, Debug)]
 pub struct SharedOptions(BTreeSet<Arc<LeaseOptions>>);
 
 impl SharedOptions {
-    /// The shared copy of these options, from now on this one if there was none.
+    /// Returns the shared copy of `options`, adding it if there is none yet.
     pub fn share(&mut self, options: &Arc<LeaseOptions>) -> Arc<LeaseOptions> {
         if let Some(shared) = self.0.get(options) {
             return Arc::clone(shared);
         }
-        // What nobody uses any more goes, before there is more of it.
+        // Drop unused entries before adding another.
         self.0.retain(|shared| Arc::strong_count(shared) > 1);
         self.0.insert(Arc::clone(options));
         Arc::clone(options)
     }
 
-    /// How many different ones there are.
+    /// Returns the number of distinct option sets.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Returns `true` if no option set is stored.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 }
 
 impl Lease {
-    /// A lease without end (RFC 2131 3.3).
+    /// The duration of an infinite lease (RFC 2131 3.3).
     pub const FOR_EVER: u32 = u32::MAX;
 
-    /// What a DHCPACK gives; `None` if it lacks the server, the address or any time.
+    /// Extracts the lease from a DHCPACK. Returns `None` if the server, the address or a non-zero
+    /// lease time is missing.
     pub(super) fn read(ack: &DhcpMessage, now: Now) -> Option<Lease> {
         let options = &ack.options;
         let lasts = options.number(OptionCode::AddressLeaseTime).filter(|&lasts| lasts > 0)?;
-        // RFC 2131 4.4.5: half of the time and seven eighths, unless the server says otherwise and makes
-        // sense.
+        // RFC 2131 4.4.5: T1 and T2 default to 1/2 and 7/8 of the lease, unless the server sends
+        // consistent values.
         let part = |eighths: u64| (u64::from(lasts) * eighths / 8) as u32;
         let said = (options.number(OptionCode::Renewal), options.number(OptionCode::Rebinding));
         let (renews, rebinds) = match said {
@@ -119,7 +120,8 @@ impl Lease {
         })
     }
 
-    /// The time until `seconds` after the lease was given; none if that is over.
+    /// Returns the time remaining until `seconds` after the lease was obtained, or zero if that has
+    /// passed.
     pub(super) fn left(&self, seconds: u32, now: Now) -> SimDuration {
         if seconds == Lease::FOR_EVER {
             return SimDuration::MAX;
@@ -129,7 +131,7 @@ impl Lease {
     }
 }
 
-/// The mask of an address's class (RFC 791 3.2), for servers that say none.
+/// Returns the classful mask of `address` (RFC 791 3.2), for servers that send no mask.
 fn class_mask(address: Ipv4Addr) -> Ipv4Addr {
     match address.octets()[0] {
         0..=127 => Ipv4Addr::new(255, 0, 0, 0),

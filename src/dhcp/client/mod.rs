@@ -1,7 +1,8 @@
-//! The DHCP client as a machine, from its start to the end of a lease (RFC 2131 4.4).
+//! The DHCP client state machine, from start-up to the end of a lease (RFC 2131 4.4).
 //!
-//! It has one deadline, whose meaning is its phase. Thousands of clients rest most of the time: what a lease
-//! says is shared between them ([`DhcpClient::share`]), and a stream of chance is kept as its address.
+//! A client has a single deadline, whose meaning depends on its phase. A simulation has thousands
+//! of mostly idle clients, so they share lease options ([`DhcpClient::share`]) and keep their
+//! random streams in compact form.
 
 mod io;
 mod lease;
@@ -19,34 +20,34 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Stream, Streams};
 
-/// Bytes of a host name that are sent: a NetBIOS name without its suffix.
+/// The maximum number of host name bytes sent: a NetBIOS name without its suffix.
 pub const HOST_NAME_MAX: usize = 15;
 
-/// A DHCP client. Power loss is dropping it.
+/// A DHCP client. Dropping it models a power cut.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpClient {
     profile: Arc<ClientProfile>,
-    /// The lease in use; while its address is checked, the one that will be.
+    /// The current lease or, during conflict detection, the lease about to be used.
     lease: Option<Lease>,
     streams: Streams,
     chance: RestingStream,
-    /// When the client began to ask for an address.
+    /// The time at which the client began to request an address.
     began: SimTime,
-    /// What the phase waits for; [`SimTime::MAX`] is nothing.
+    /// The deadline of the current phase, or [`SimTime::MAX`] for none.
     deadline: SimTime,
-    /// The address to ask for: the one offered, or the last one.
+    /// The address to request: the one offered, or the previous one.
     wished: Ipv4Addr,
-    /// Whose offer was taken.
+    /// The server whose offer was accepted.
     server: Ipv4Addr,
-    /// The address of 169.254/16 in use or being checked.
+    /// The automatic private address (169.254/16) that is in use or being probed.
     private: Option<Ipv4Addr>,
     xid: u32,
     adapter: [u8; 6],
     host_name: HostName,
     phase: LeasePhase,
-    /// Repetitions in this phase.
+    /// The number of retries in the current phase.
     tries: u8,
-    /// Addresses that were in use, one after the other.
+    /// The number of consecutive addresses that were declined as in use.
     declines: u8,
 }
 
@@ -57,8 +58,10 @@ struct HostName {
 }
 
 impl DhcpClient {
-    /// A client that has not started. `host_name` is cut to [`HOST_NAME_MAX`] bytes; `chance` is a stream of
-    /// its own (`host/NAME/dhcp`).
+    /// Creates a stopped client.
+    ///
+    /// `host_name` is truncated to [`HOST_NAME_MAX`] bytes. `chance` is the client's own random
+    /// stream (`host/NAME/dhcp`).
     pub fn new(
         profile: Arc<ClientProfile>,
         adapter: [u8; 6],
@@ -88,27 +91,29 @@ impl DhcpClient {
         }
     }
 
-    /// The lease in use.
+    /// Returns the lease that is currently in use, if any.
     pub fn lease(&self) -> Option<&Lease> {
         self.lease.as_ref().filter(|_| self.phase.has_address())
     }
 
-    /// The address in use: of a lease, or of 169.254/16.
+    /// Returns the address in use, whether leased or private (169.254/16).
     pub fn address(&self) -> Option<Ipv4Addr> {
         let private = self.private.filter(|_| self.phase != LeasePhase::CheckingPrivate);
         self.lease().map(|lease| lease.address).or(private)
     }
 
-    /// Lets the client use the shared copy of its lease's options. To be called after
-    /// [`ClientOutput::Configured`]; it changes nothing but memory.
+    /// Replaces the lease's options with the shared copy. Call this after
+    /// [`ClientOutput::Configured`]; it affects only memory use.
     pub fn share(&mut self, shared: &mut SharedOptions) {
         if let Some(lease) = &mut self.lease {
             lease.options = shared.share(&lease.options);
         }
     }
 
-    /// Whether a datagram can mean anything to this client. For all others it is exact: a broadcast to a
-    /// subnet need not be handled by everybody.
+    /// Returns `true` if the datagram could be a reply to this client.
+    ///
+    /// A `false` result is definitive, so a broadcast need not be delivered to every client on the
+    /// subnet.
     pub fn wants(&self, bytes: &[u8]) -> bool {
         let is_answer = bytes.get(4..8) == Some(&self.xid.to_be_bytes());
         self.phase.waits_for_answer() && is_answer && bytes.get(28..34) == Some(&self.adapter)
@@ -131,7 +136,7 @@ impl DhcpClient {
             (LeasePhase::Selecting, MessageType::Offer) => self.offered(&answer, now, out),
             (LeasePhase::Selecting, _) => {}
             (_, MessageType::Ack) => self.granted(&answer, now, out),
-            // A server that was not chosen has nothing to refuse.
+            // Ignore a NAK from a server whose offer was not accepted.
             (LeasePhase::Requesting, MessageType::Nak) if answer.server() != Some(self.server) => {}
             (_, MessageType::Nak) => self.refused(now, out),
             _ => {}
@@ -185,7 +190,7 @@ impl Machine for DhcpClient {
     }
 }
 
-/// `now` and a while; without end if that is later than everything.
+/// Returns the time `wait` after `now`, saturating at [`SimTime::MAX`].
 fn after(now: Now, wait: SimDuration) -> SimTime {
     now.time + wait
 }

@@ -1,18 +1,18 @@
-//! The client's phases, and what leads from one to the next.
+//! The phases of the DHCP client and the transitions between them.
 //!
-//! | phase | sent | its deadline | then |
+//! | phase | sends | at the deadline | next phase |
 //! | --- | --- | --- | --- |
-//! | `Selecting` | DISCOVER | repeats it; after the last wait | a private address, or a pause |
-//! | `Requesting` | REQUEST for an offer | repeats it; after the last wait | `Selecting` |
-//! | `Rebooting` | REQUEST for the old address | repeats it; after the last wait | the old lease, or `AskingRouter` |
-//! | `AskingRouter` | a ping | no answer | `Selecting`, without the old lease |
-//! | `Checking` | ARP for the address | nobody has it | `Bound` |
+//! | `Selecting` | DISCOVER | retransmit until out of retries | a private address, or a pause |
+//! | `Requesting` | REQUEST for an offer | retransmit until out of retries | `Selecting` |
+//! | `Rebooting` | REQUEST for the old address | retransmit until out of retries | the old lease, or `AskingRouter` |
+//! | `AskingRouter` | a ping | no reply came | `Selecting`, without the old lease |
+//! | `Checking` | ARP for the address | the address is free | `Bound` |
 //! | `Bound` | | T1 | `Renewing` |
-//! | `Unconfirmed`: bound, and no server has said so | | REQUEST to all after each pause; T1 | `Renewing` |
-//! | `Renewing` | REQUEST to the server | repeats it after half of the time to T2; T2 | `Rebinding` |
-//! | `Rebinding` | REQUEST to all | repeats it after half of the time left; the end | `Selecting`, or a pause |
-//! | `CheckingPrivate` | ARP for a private address | nobody has it | `Pausing` |
-//! | `Pausing` | | the end of the pause | `Selecting` |
+//! | `Unconfirmed` (bound without a server's confirmation) | broadcast REQUEST | retransmit after each pause, until T1 | `Renewing` |
+//! | `Renewing` | REQUEST to the server | retransmit after half the time to T2, until T2 | `Rebinding` |
+//! | `Rebinding` | broadcast REQUEST | retransmit after half the time left, until expiry | `Selecting`, or a pause |
+//! | `CheckingPrivate` | ARP for a private address | the address is free | `Pausing` |
+//! | `Pausing` | | the pause ends | `Selecting` |
 
 use super::io::{ClientOutput, Lost, Obtained};
 use super::lease::{Lease, LeaseOptions};
@@ -26,14 +26,13 @@ use winstorm_base::{Now, Outbox, SimDuration, SimTime};
 
 type ClientOut = Outbox<ClientOutput>;
 
-/// Options of a client are never cut: they are few.
+/// The space for options in a client message, in bytes. A client sends so few that they always fit.
 const OPTIONS_MAX: usize = 308;
 
-/// Private addresses that are tried at a time (RFC 3927 9, MAX_CONFLICTS); then the client waits for its
-/// pause.
+/// The number of private addresses to try before pausing (RFC 3927 section 9, MAX_CONFLICTS).
 const CONFLICTS_MAX: u8 = 10;
 
-/// However short a lease or a setting is, a client does not ask without a pause.
+/// The minimum delay between requests, however short the lease or the configured intervals are.
 const WAIT_MIN: SimDuration = SimDuration::from_secs(1);
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -76,7 +75,7 @@ impl DhcpClient {
         }
     }
 
-    /// Nothing happens until somebody wants it.
+    /// Enters `phase` without a deadline, so that the client is idle until the next input.
     pub(super) fn rest(&mut self, phase: LeasePhase) {
         (self.phase, self.deadline) = (phase, SimTime::MAX);
     }
@@ -87,21 +86,21 @@ impl DhcpClient {
         self.ask(LeasePhase::Selecting, now, out);
     }
 
-    /// Enters a phase that begins with a message.
+    /// Enters `phase` and sends its first message.
     pub(super) fn ask(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
         (self.phase, self.tries) = (phase, 0);
-        // A request for an offer goes on with the number of the offer (RFC 2131 4.4.1).
+        // A request for an offer keeps the offer's transaction id (RFC 2131 4.4.1).
         if phase != LeasePhase::Requesting {
             self.xid = self.draw(|stream| stream.next_u64() as u32);
         }
-        // Rebinding goes on with what renewing began.
+        // Rebinding keeps counting `secs` from the start of renewal.
         if matches!(phase, LeasePhase::Rebooting | LeasePhase::Renewing) {
             self.began = now.time;
         }
         self.repeat(now, out);
     }
 
-    /// Sends the phase's message and waits for an answer.
+    /// Sends the current phase's message and sets the deadline for a reply.
     fn repeat(&mut self, now: Now, out: &mut ClientOut) {
         let (kind, to) = match self.phase {
             LeasePhase::Selecting => (MessageType::Discover, Ipv4Addr::BROADCAST),
@@ -131,7 +130,7 @@ impl DhcpClient {
         self.deadline = after(now, self.wait(now));
     }
 
-    /// A message with what all have in common.
+    /// Creates a message with the fields that all client messages share.
     fn message(&self, kind: MessageType, now: Now) -> DhcpMessage {
         let hardware = HardwareAddress::ethernet(self.adapter);
         let mut message = DhcpMessage::request(kind, self.xid, hardware);
@@ -153,7 +152,7 @@ impl DhcpClient {
         out.push(ClientOutput::Send { from: message.client, to, bytes });
     }
 
-    /// How long the phase waits for an answer.
+    /// Returns how long the current phase waits for a reply.
     fn wait(&mut self, now: Now) -> SimDuration {
         let end = match (&self.lease, self.phase) {
             (Some(lease), LeasePhase::Unconfirmed) => {
@@ -168,11 +167,11 @@ impl DhcpClient {
                     .saturating_sub(jitter);
             }
         };
-        // RFC 2131 4.4.5: half of the time that is left, a minute at least.
+        // RFC 2131 4.4.5: wait half of the remaining time, but at least one minute.
         (end / 2).max(self.profile.renew_wait_min.max(WAIT_MIN)).min(end)
     }
 
-    /// The phase's deadline has come.
+    /// Handles the expiry of the current phase's deadline.
     pub(super) fn waited(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
             LeasePhase::Off => self.rest(LeasePhase::Off),
@@ -211,7 +210,7 @@ impl DhcpClient {
         (self.phase, self.deadline) = (LeasePhase::Pausing, after(now, pause));
     }
 
-    /// All repetitions went unanswered.
+    /// Gives up the current phase after all retransmissions went unanswered.
     fn no_answer(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
             LeasePhase::Requesting => self.discover(now, out),
@@ -238,7 +237,8 @@ impl DhcpClient {
         }
     }
 
-    /// RFC 3927 2.1: any address but those of the first and last 256.
+    /// Picks and probes a random address in 169.254/16, excluding the first and last 256 (RFC 3927
+    /// 2.1).
     fn choose_private(&mut self, now: Now, out: &mut ClientOut) {
         let [high, low] = self.draw(|stream| stream.between(0x0100, 0xFEFF) as u16).to_be_bytes();
         let address = Ipv4Addr::new(169, 254, high, low);
@@ -248,7 +248,7 @@ impl DhcpClient {
         out.push(ClientOutput::ProbeAddress { address });
     }
 
-    /// The first offer is taken: nobody waits for a better one.
+    /// Accepts the first offer, without waiting for a better one.
     pub(super) fn offered(&mut self, offer: &DhcpMessage, now: Now, out: &mut ClientOut) {
         let Some(server) = offer.server().filter(|_| !offer.yours.is_unspecified()) else { return };
         (self.wished, self.server) = (offer.yours, server);
@@ -269,7 +269,7 @@ impl DhcpClient {
         self.check(if again { Obtained::Renewed } else { Obtained::New }, now, out);
     }
 
-    /// The lease of before the start is used without a word from its server.
+    /// Resumes the lease from before the restart, without confirmation from its server.
     pub(super) fn check_address(&mut self, now: Now, out: &mut ClientOut) {
         self.check(Obtained::Kept, now, out);
     }
@@ -288,7 +288,7 @@ impl DhcpClient {
         let Some(lease) = &self.lease else { return };
         (self.wished, self.private, self.declines) = (lease.address, None, 0);
         out.push(ClientOutput::Configured { lease: lease.clone(), how });
-        // Whom no server answered at the start asks again after a pause (Q238917).
+        // A client that got no reply at start-up tries again after a pause (Q238917).
         let (phase, pause) = match how {
             Obtained::Kept => (LeasePhase::Unconfirmed, self.profile.pause),
             _ => (LeasePhase::Bound, SimDuration::MAX),
@@ -297,7 +297,9 @@ impl DhcpClient {
         (self.phase, self.deadline) = (phase, after(now, wait));
     }
 
-    /// A lease is reckoned by the host's clock: a step of the clock can end it.
+    /// Renews, rebinds or expires the lease according to its age.
+    ///
+    /// The age is measured by the host's clock, so a clock step can end a lease.
     fn age(&mut self, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         let left = |seconds| lease.left(seconds, now);
@@ -331,7 +333,8 @@ impl DhcpClient {
         self.discover(now, out);
     }
 
-    /// Says that the address is gone, whether it was in use or about to be.
+    /// Discards the lease and reports the loss of the address, whether it was in use or about to
+    /// be.
     fn lose(&mut self, why: Lost, out: &mut ClientOut) {
         let address = self.lease.take().map_or(self.wished, |lease| lease.address);
         out.push(ClientOutput::Lost { address, why });
@@ -378,7 +381,7 @@ impl DhcpClient {
     }
 }
 
-/// What a renewal says, with the node type and scope of before.
+/// Returns the renewed options `now` with the node type and scope of `before`.
 fn with_node_type_of(now: &LeaseOptions, before: &LeaseOptions) -> Arc<LeaseOptions> {
     let (node_type, scope) = (before.node_type, before.scope.clone());
     Arc::new(LeaseOptions { node_type, scope, ..now.clone() })

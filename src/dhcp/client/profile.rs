@@ -1,7 +1,7 @@
-//! What differs between versions of the DHCP client, as values.
+//! The differences between versions of the Windows DHCP client, as data.
 //!
-//! Every field can be set on its own; the functions give the documented defaults. Where no document was found
-//! the field says that its value was chosen.
+//! Each field can be set individually; the constructors supply the documented defaults. Where no
+//! documentation was found, the field's comment notes that its value was chosen.
 
 use crate::planted::DhcpClientMistake;
 use winstorm_base::SimDuration;
@@ -9,50 +9,53 @@ use winstorm_base::SimDuration;
 /// The behaviour of one version of the Windows DHCP client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClientProfile {
-    /// The version, as scenario files write it.
+    /// The version name, as written in scenario files.
     pub label: &'static str,
-    /// Mistakes that a scenario has planted.
+    /// The bugs that a scenario has injected.
     pub planted: Vec<DhcpClientMistake>,
-    /// Wait after each DHCPDISCOVER or DHCPREQUEST before it is repeated; with the last wait the round has
-    /// failed.
+    /// The timeout after each transmission of a DHCPDISCOVER or DHCPREQUEST. The attempt fails when
+    /// the last one expires.
     pub waits: &'static [SimDuration],
-    /// Each wait is up to this much shorter or longer (Q190552).
+    /// The maximum random amount by which each timeout is shortened or lengthened (Q190552).
     pub jitter: SimDuration,
-    /// Each try has a transaction number of its own, so that an answer which comes after the next try is lost
-    /// (Q147872).
+    /// Whether each retry uses a new transaction id, so that a reply arriving after the next retry
+    /// is ignored (Q147872).
     pub forgets_tries: bool,
-    /// Pause after a round that failed (Q238917).
+    /// The pause after a failed attempt (Q238917).
     pub pause: SimDuration,
-    /// Without a server the client takes an address of 169.254/16 (RFC 3927).
+    /// Whether the client takes an address in 169.254/16 if no server responds (RFC 3927).
     pub private_address: bool,
-    /// Without a server a lease of before the start is used only if the router answers a ping; otherwise it
-    /// is used until it ends.
+    /// Whether, if no server responds at start-up, the previous lease is used only if its router
+    /// answers a ping. Otherwise it is used until it expires.
     pub asks_gateway: bool,
-    /// Looks whether somebody has the address before using it, and declines it then (Q159822).
+    /// Whether the client probes an address before using it, and declines it if it is in use
+    /// (Q159822).
     pub checks_address: bool,
-    /// Wait for an answer from a holder of the address, or from the router. Chosen: longer than any answer on
-    /// a subnet takes.
+    /// The timeout for a reply to an address probe or router ping. Chosen to exceed any round trip
+    /// within a subnet.
     pub probe_wait: SimDuration,
-    /// Pause after an address was declined (RFC 2131 3.1.5).
+    /// The pause after declining an address (RFC 2131 3.1.5).
     pub declined_pause: SimDuration,
-    /// After so many addresses in use, one after the other, nothing more is asked until the next start
-    /// (Q193436, 4.0 SP2 and SP3); `None` goes on without end.
+    /// The number of consecutive declined addresses after which the client gives up until the next
+    /// start (Q193436, 4.0 SP2 and SP3), or `None` for no limit.
     pub declines_max: Option<u8>,
-    /// Pause between the end of a lease and the first DHCPDISCOVER (Q177357, before 4.0 SP4).
+    /// The pause between the expiry of a lease and the first DHCPDISCOVER (Q177357, before 4.0
+    /// SP4).
     pub pause_after_end: SimDuration,
     /// The shortest wait between two attempts to renew (RFC 2131 4.4.5, Q177357).
     pub renew_wait_min: SimDuration,
-    /// Gives the lease back when the machine is shut down (`ReleaseLeaseOnShutdown`, Q271455).
+    /// Whether the client releases its lease at shutdown (`ReleaseLeaseOnShutdown`, Q271455).
     pub releases_at_shutdown: bool,
-    /// Asks again when the cable is plugged in.
+    /// Whether the client requests its lease again when the cable is plugged in.
     pub senses_link: bool,
-    /// Node type and scope id of a renewed lease wait for the next start (Q145980).
+    /// Whether a node type or scope id changed by a renewal takes effect only at the next start
+    /// (Q145980).
     pub node_type_at_start: bool,
-    /// Wants answers by broadcast (KB 928233).
+    /// Whether the client requests broadcast replies (KB 928233).
     pub broadcast: bool,
-    /// Option 60; empty is none.
+    /// The vendor class identifier (option 60), or empty for none.
     pub vendor_class: &'static str,
-    /// Option 55: what it wants to know.
+    /// The parameter request list (option 55).
     pub wants: &'static [u8],
 }
 
@@ -66,22 +69,23 @@ const fn secs<const N: usize>(waits: [u64; N]) -> [SimDuration; N] {
     out
 }
 
-/// First try and three repetitions (Q190552). The last wait goes on doubling: a minute in all.
+/// The timeouts for a first try and three retries (Q190552). The last one continues the doubling,
+/// for one minute in total.
 static DOUBLING: [SimDuration; 4] = secs([4, 8, 16, 32]);
 
-/// First try and four repetitions (Q147872).
+/// The timeouts for a first try and four retries (Q147872).
 static EVERY_TWO: [SimDuration; 5] = secs([2, 2, 2, 2, 2]);
 
-/// Four seconds a try (Q147872); their number is taken from Windows 95.
+/// Timeouts of four seconds per try (Q147872). The number of tries is taken from Windows 95.
 static EVERY_FOUR: [SimDuration; 5] = secs([4, 4, 4, 4, 4]);
 
 impl ClientProfile {
-    /// Windows for Workgroups 3.11 with TCP/IP-32.
+    /// Returns the profile of Windows for Workgroups 3.11 with TCP/IP-32.
     pub fn wfw() -> ClientProfile {
         ClientProfile { label: "wfw", waits: &EVERY_FOUR, ..ClientProfile::w95() }
     }
 
-    /// Windows 95.
+    /// Returns the profile of Windows 95.
     pub fn w95() -> ClientProfile {
         ClientProfile {
             label: "w95",
@@ -94,7 +98,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows 98.
+    /// Returns the profile of Windows 98.
     pub fn w98() -> ClientProfile {
         ClientProfile {
             label: "w98",
@@ -104,7 +108,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows NT 3.5 and 3.51.
+    /// Returns the profile of Windows NT 3.5 and 3.51.
     pub fn nt351() -> ClientProfile {
         ClientProfile {
             label: "nt351",
@@ -113,7 +117,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows NT 4.0 with this service pack.
+    /// Returns the profile of Windows NT 4.0 with the given service pack.
     pub fn nt40_sp(service_pack: u8) -> ClientProfile {
         match service_pack {
             2 | 3 => ClientProfile { declines_max: Some(2), ..ClientProfile::nt40_sp(1) },
@@ -125,7 +129,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows NT 4.0 with service pack 4 or later.
+    /// Returns the profile of Windows NT 4.0 with service pack 4 or later.
     pub fn nt40() -> ClientProfile {
         ClientProfile {
             label: "nt40",
@@ -151,7 +155,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows 2000.
+    /// Returns the profile of Windows 2000.
     pub fn w2k() -> ClientProfile {
         ClientProfile {
             label: "w2k",
@@ -164,7 +168,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows XP and Server 2003.
+    /// Returns the profile of Windows XP and Server 2003.
     pub fn xp() -> ClientProfile {
         ClientProfile {
             label: "xp",
@@ -173,7 +177,7 @@ impl ClientProfile {
         }
     }
 
-    /// Windows Vista and all later ones.
+    /// Returns the profile of Windows Vista and later.
     pub fn vista() -> ClientProfile {
         ClientProfile {
             label: "vista",

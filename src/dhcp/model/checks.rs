@@ -1,4 +1,5 @@
-//! What no single word of DHCP can see: who is served by nobody, and what is written for nobody.
+//! Validation of DHCP across the whole plan, such as clients that no server serves and settings
+//! that apply to no host.
 
 use crate::{ConfigError, ScopeConfig};
 use std::any::Any;
@@ -10,30 +11,30 @@ use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{Build, HostRef, IdleService, NeedsFixedAddress, Plan, Setup, WorldPlan};
 use winstorm_sim::net::SubnetId;
 
-/// A host gets its address by DHCP: it says so here.
+/// The fact that a host obtains its address by DHCP, with the location of that setting.
 pub(super) struct Asks(pub Span);
 
-/// A relay agent's servers.
+/// The fact that a host is a relay agent, with the servers that it forwards to.
 pub(super) struct Relays {
     pub span: Span,
     pub servers: Vec<Ipv4Addr>,
 }
 
-/// A server's scopes, and where the range of each stands.
+/// The fact that a host is a DHCP server, with its scopes and the location of each range.
 pub(super) struct Serves {
     pub span: Span,
-    /// Where it says that it is a resource of its cluster.
+    /// The location of the `clustered` setting, if the server is a cluster resource.
     pub clustered: Option<Span>,
     pub scopes: Vec<(Span, ScopeConfig)>,
 }
 
 impl Serves {
-    /// The servers of a plan.
+    /// Returns the DHCP servers in `plan`, each with its hosts.
     pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &Serves)> {
         facts(plan)
     }
 
-    /// That of a host.
+    /// Returns the DHCP server on `host`, if any.
     pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&Serves> {
         Serves::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, serves)| serves)
     }
@@ -44,7 +45,7 @@ fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
     installed.flat_map(|one| one.what.facts.of().map(|fact| (&*one.hosts, fact)))
 }
 
-/// Where in a scope's table a mistake stands, and what helps.
+/// Returns the location of `error` within a scope's table, and a hint for fixing it.
 pub(super) fn place_of(
     error: &ConfigError,
     scope: Span,
@@ -73,7 +74,7 @@ pub(super) fn place_of(
     (table.get(key).map_or(scope, |node| node.span), hint)
 }
 
-/// Looks at the finished plan.
+/// Validates the finished plan, emitting errors and warnings.
 pub(super) fn check(build: &mut Build<'_>) {
     let mut mistakes = addresses_of_their_own(build);
     mistakes.extend(relays_to_nobody(&build.plan));
@@ -87,7 +88,7 @@ pub(super) fn check(build: &mut Build<'_>) {
     remarks.into_iter().for_each(|remark| build.out.remark(remark));
 }
 
-/// Clients with an address that would never be used, or that others know by theirs.
+/// Reports DHCP clients that also have a static address, or that are servers and so need one.
 fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
     let mut found = Vec::new();
     for (host, table) in build.first_hosts() {
@@ -109,7 +110,8 @@ fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
     found
 }
 
-/// Servers that wait for a resource which is not there, or that run beside theirs.
+/// Reports servers whose `clustered` setting does not match whether their cluster has a DHCP
+/// resource.
 fn unlike_their_cluster(plan: &Plan) -> Vec<Mistake> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
@@ -130,7 +132,7 @@ fn unlike_their_cluster(plan: &Plan) -> Vec<Mistake> {
     Serves::of(plan).filter_map(mistake).collect()
 }
 
-/// Scopes of which all is excluded, and agents that relay to an address of nobody.
+/// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
 fn without_effect(plan: &Plan) -> Vec<Mistake> {
     let mut found = Vec::new();
     for (span, scope) in Serves::of(plan).flat_map(|(_, serves)| &serves.scopes) {
@@ -148,7 +150,8 @@ fn without_effect(plan: &Plan) -> Vec<Mistake> {
     found
 }
 
-/// Relay agents on servers: the agent takes the port, and the server hears nothing (Q180557).
+/// Reports relay agents on DHCP servers. The agent takes the port, so the server receives nothing
+/// (Q180557).
 fn one_port_for_two(plan: &Plan) -> Vec<Mistake> {
     let agents = facts::<Relays>(plan)
         .filter(|(agents, _)| Serves::of(plan).any(|(servers, _)| servers[0] == agents[0]));
@@ -159,7 +162,8 @@ fn one_port_for_two(plan: &Plan) -> Vec<Mistake> {
     agents.map(remark).collect()
 }
 
-/// Agents whose server is a machine without the service. An address of nobody may be a cluster's.
+/// Reports relay agents that forward to a host without a DHCP server. Unknown addresses are
+/// skipped, since they may belong to a cluster.
 fn relays_to_nobody(plan: &Plan) -> Vec<Mistake> {
     let mut found = Vec::new();
     for (_, relays) in facts::<Relays>(plan) {
@@ -186,9 +190,9 @@ fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
         .map(|host| HostRef(host as u32))
 }
 
-/// Two servers that give out the same addresses know nothing of each other's leases.
+/// Reports pairs of servers that lease the same addresses, since neither knows the other's leases.
 fn ranges_of_two(plan: &Plan) -> Vec<Mistake> {
-    // Two of an entry say all about it.
+    // Two hosts from each entry suffice to detect an overlap within the entry.
     let each = Serves::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
     let mut servers: Vec<_> = each.collect();
     // The nodes of a cluster are one server.
@@ -217,14 +221,15 @@ fn ranges_of_two(plan: &Plan) -> Vec<Mistake> {
     found
 }
 
-/// The lowest address that both scopes give out.
+/// Returns the lowest address that both scopes lease, if any.
 fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
     if !one.is_active || !two.is_active {
         return None;
     }
     let (first, last) = (one.range.first.max(two.range.first), one.range.last.min(two.range.last));
     let exclusions = || one.exclusions.iter().chain(&two.exclusions);
-    // The first common address is free, or the first one behind an exclusion.
+    // The lowest candidate is either the first common address or the first address after an
+    // exclusion.
     let behind = exclusions().map(|exclusion| Ipv4Addr::from(u32::from(exclusion.last) + 1));
     let free = std::iter::once(first).chain(behind).filter(|address| {
         (first..=last).contains(address) && !exclusions().any(|e| e.contains(*address))
@@ -232,7 +237,7 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
     free.min()
 }
 
-/// Reservations for machines that never ask.
+/// Reports reservations for hosts that do not use DHCP.
 fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
     let asking: BTreeSet<_> = facts::<Asks>(plan)
         .flat_map(|(hosts, _)| hosts)
@@ -252,7 +257,7 @@ fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
     found
 }
 
-/// Subnets with clients whose broadcasts no server answers.
+/// Reports subnets with clients whose broadcasts no server answers.
 fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
     let stands_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
@@ -298,7 +303,7 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
     found
 }
 
-/// What DHCP says of registries.
+/// The DHCP hooks for registry setup.
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {

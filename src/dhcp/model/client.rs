@@ -1,4 +1,4 @@
-//! A host that gets its address by DHCP. Its disk remembers the last lease.
+//! The DHCP client service of a simulated host. The host's disk stores the last lease.
 
 use super::{adapter_of, events, open_ports, topic_of};
 use crate::{
@@ -14,25 +14,25 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{Death, Desk, Ear, Heard, Host, HostNotice, Life, Service, What, World};
 
-/// What a client tells those who watch.
+/// An event that a DHCP client emits to collectors.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum ClientNews {
-    /// It is on, and has none.
+    /// The client has started and has no address yet.
     Starts,
-    /// It has an address.
+    /// The client has a lease: its address, the server's address, and how it was obtained.
     Has(Ipv4Addr, Ipv4Addr, Obtained),
-    /// It has given itself one that leads nowhere.
+    /// The client has assigned itself an automatic private address, which is not routable.
     Private(Ipv4Addr),
-    /// It has none any more.
+    /// The client has lost this address, for the given reason.
     Lost(Ipv4Addr, Lost),
-    /// It was carried to another subnet: whether its lease is good there.
+    /// The host was moved to another subnet; `true` if its lease is valid there.
     Carried(bool),
-    /// Nobody answers it.
+    /// No server responded.
     NoServer,
 }
 
-/// A host whose adapter says "obtain an IP address automatically", and whether it gives that back when it is
-/// shut down.
+/// Returns the installation of a DHCP client ("obtain an IP address automatically"), with the
+/// injected bugs `planted`.
 pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMistake>) -> Installed {
     let says = "gets its address and WINS servers by DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
@@ -56,7 +56,7 @@ pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMista
     Installed { is_first: true, ..Installed::new(says, install) }
 }
 
-/// The one copy of a profile for all clients that have it.
+/// Interns `profile`, so that all clients with an equal profile share one copy.
 fn shared_profile(profile: ClientProfile, world: &mut World) -> Arc<ClientProfile> {
     let known: &mut Vec<Arc<ClientProfile>> = world.shared_mut();
     let place = known.iter().position(|known| **known == profile).unwrap_or_else(|| {
@@ -72,8 +72,8 @@ fn profile_of(version: HostProfile) -> ClientProfile {
         HostProfile::W2k => ClientProfile::w2k(),
         HostProfile::Wfw => ClientProfile::wfw(),
         HostProfile::W98 => ClientProfile::w98(),
-        // Which client a Linux machine has is not Samba's choice: this one does what RFC 2131 says, and no
-        // more.
+        // Samba does not determine the DHCP client of a Linux host. This profile follows RFC 2131
+        // and nothing more.
         HostProfile::Samba => ClientProfile::nt40(),
         HostProfile::W2k3 | HostProfile::Xp => ClientProfile::xp(),
         HostProfile::Later(_) => ClientProfile::vista(),
@@ -86,7 +86,7 @@ fn profile_of(version: HostProfile) -> ClientProfile {
 struct Automatic {
     client: DhcpClient,
     remembered: Option<Lease>,
-    /// It is on another subnet, and has not run since.
+    /// Whether the host was moved to another subnet and has not run since.
     carried: bool,
 }
 
@@ -230,18 +230,19 @@ impl Service for Automatic {
         if !std::mem::take(&mut self.carried) {
             return;
         }
-        // An address is that of a subnet: here the host has none until a server gives it one,
+        // An address belongs to a subnet, so the host has none here until a server assigns one.
         desk.set_address(None);
         desk.tell_news(ClientNews::Carried(false));
         self.tell(ClientInput::LinkUp, desk);
-        // unless it never noticed that it was away, and is back.
+        // The exception is a host that is back on its old subnet and never noticed that it was
+        // away.
         if self.client.address().is_some_and(|own| desk.set_address(Some(own))) {
             desk.tell_news(ClientNews::Carried(true));
         }
     }
 }
 
-/// The lease that a host uses.
+/// Returns the lease that `host` is using, if any.
 pub(super) fn lease_of(host: &Host) -> Option<&Lease> {
     host.service::<Automatic>()?.client.lease()
 }

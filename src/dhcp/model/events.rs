@@ -1,16 +1,16 @@
-//! What clients and servers write to the event log.
+//! The event log entries that DHCP clients and servers write.
 
 use winstorm_sim::LogEntry;
 
-/// Q244978.
+/// The client's entry when no server responds (Q244978).
 pub(super) const NO_SERVER: LogEntry = entry(1003, "no DHCP server answered");
-/// Q163055.
+/// The client's entry when it receives a DHCPNAK (Q163055).
 pub(super) const WAS_REFUSED: LogEntry = entry(1006, "a DHCP server refused the lease");
-/// Q162396.
+/// The client's entry for an address conflict (Q162396).
 pub(super) const IN_USE: LogEntry = entry(1008, "somebody else uses the leased address");
-/// Q163055.
+/// The server's entry when it sends a DHCPNAK (Q163055).
 pub(super) const HAS_REFUSED: LogEntry = entry(1011, "the DHCP server refused a client");
-/// Q165006.
+/// The server's entry when a scope is 80% full (Q165006).
 pub(super) const NEARLY_FULL: LogEntry = entry(1020, "a DHCP scope is four fifths full");
 
 pub(super) fn all() -> Vec<LogEntry> {

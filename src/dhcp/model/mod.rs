@@ -1,5 +1,5 @@
-//! DHCP in scenarios: hosts that get their addresses, servers with their scopes, relay agents on hosts and
-//! routers.
+//! The binding of DHCP to the simulator and the scenario language: clients, servers and their
+//! scopes, and relay agents on hosts and routers.
 
 mod checks;
 mod client;
@@ -18,7 +18,7 @@ use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Plan, Protocol, Watching};
 use winstorm_sim::{Addressees, Topic, World};
 
-/// What DHCP brings.
+/// The DHCP plugin.
 pub static DHCP: Protocol = Protocol {
     hosts: words::HOSTS,
     routers: words::ROUTERS,
@@ -42,12 +42,12 @@ pub static DHCP: Protocol = Protocol {
     ..Protocol::NOTHING
 };
 
-/// What servers and relay agents listen for.
+/// The broadcast topic to which servers and relay agents subscribe.
 const SERVERS: Topic = [0; 16];
-/// Where a message has its client's adapter (RFC 2131 2).
+/// The offset of the client's hardware address in a message (RFC 2131 section 2).
 const ADAPTER_AT: usize = 28;
 
-/// Tells a world how the ports of DHCP are read: answers concern the client that they name.
+/// Registers the DHCP ports with `world`, so that a reply is delivered only to the client it names.
 fn open_ports(world: &mut World) {
     world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
     world.open_port(CLIENT_PORT, |bytes| {
@@ -62,18 +62,18 @@ fn topic_of(adapter: [u8; 6]) -> Topic {
     topic
 }
 
-/// The adapter of a simulated host: an address of those that anybody may give out.
+/// Returns the hardware address of a simulated host, from the locally administered range.
 fn adapter_of(host: u32) -> [u8; 6] {
     let [a, b, c, d] = host.to_be_bytes();
     [2, 0, a, b, c, d]
 }
 
-/// How a server knows that adapter.
+/// Returns the client identifier of a simulated host.
 fn client_of(host: u32) -> ClientId {
     ClientId::from_hardware(HardwareAddress::ethernet(adapter_of(host)))
 }
 
-/// The name of the host that has this adapter.
+/// Returns the name of the host with the given hardware address.
 fn owner_of(adapter: &[u8], plan: &Plan) -> Option<String> {
     let host = u32::from_be_bytes(*adapter.last_chunk()?);
     Some(plan.hosts.get(host as usize)?.name.clone())

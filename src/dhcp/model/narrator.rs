@@ -1,4 +1,4 @@
-//! What DHCP servers and clients do, in words.
+//! Formats the events of DHCP servers and clients as trace text.
 
 use super::client::ClientNews;
 use super::server::server_of;
@@ -13,7 +13,7 @@ use winstorm_sim::{Happening, HostId, What, World};
 
 struct DhcpNarrator {
     plan: Arc<Plan>,
-    /// To whom a server has leased each address last, unless it has come back since.
+    /// The client to which each server last leased each address, until the address is freed.
     leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
 }
 
@@ -86,7 +86,7 @@ impl Narrator for DhcpNarrator {
                 self.leased.remove(&(host, address));
                 (Decision, format!("finds {address} in use"), address)
             }
-            // The timeline has these.
+            // The timeline already shows these events.
             ServerEvent::ChoseOther { .. }
             | ServerEvent::Exhausted { .. }
             | ServerEvent::NearlyFull { .. }

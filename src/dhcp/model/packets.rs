@@ -1,4 +1,4 @@
-//! Messages of DHCP in words (RFC 2131 3.1).
+//! Text descriptions of DHCP messages (RFC 2131 3.1).
 
 use crate::{DhcpMessage, OptionCode, SERVER_PORT};
 use dhcproto::v4::MessageType;
@@ -22,7 +22,8 @@ pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Opti
             .number(OptionCode::AddressLeaseTime)
             .map(|lease| format!(", lease {lease} s")),
     );
-    // RFC 2131 4.3.6.
+    // RFC 2131 4.3.6: a request with `ciaddr` set is a renewal if unicast, and a rebinding if
+    // broadcast.
     if message.kind == MessageType::Request && !message.client.is_unspecified() {
         says += if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
     }

@@ -1,4 +1,5 @@
-//! The relay agent of a host or router: carries what clients say to servers on other subnets.
+//! The relay agent service of a simulated host or router, which forwards client messages to servers
+//! on other subnets.
 
 use super::{SERVERS, open_ports};
 use crate::{
@@ -13,7 +14,7 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{Death, Desk, Ear, Heard, HostId, Service, World};
 
-/// Relays to these servers.
+/// Returns the installation of a relay agent that forwards to `servers`.
 pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> Installed {
     Installed::new(says, move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
@@ -22,7 +23,8 @@ pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> Installed {
     })
 }
 
-/// Hosts whose relay agent has the port of servers: a DHCP server beside it hears nothing (Q180557).
+/// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives
+/// nothing (Q180557).
 #[derive(Default)]
 pub(super) struct Occupied(pub BTreeSet<HostId>);
 
@@ -82,8 +84,10 @@ impl Service for Relay {
     }
 }
 
-/// Sends what a server or relay agent says, from its adapter with this address. A simulated subnet knows no
-/// adapters: a client without address is reached by a broadcast that concerns nobody else.
+/// Sends a message of a server or relay agent from the adapter with address `from`.
+///
+/// Simulated subnets have no hardware addressing, so a client without an address is reached by a
+/// broadcast that only it receives.
 pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], desk: &mut Desk<'_>) {
     let to = match to {
         Destination::Host(to) => to,

@@ -1,4 +1,5 @@
-//! What DHCP servers and clients promise whatever the faults, for `rules_hold`.
+//! Invariants that DHCP servers and clients must maintain under any faults, checked by
+//! `rules_hold`.
 
 use super::checks::DhcpSetup;
 use super::client::{ClientNews, lease_of};
@@ -11,26 +12,26 @@ use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_scenario::{HostRef, NamedRule, Referee, Refereed, RuleBook, Setup};
 use winstorm_sim::{DiskWiped, Happening, HostId, What};
 
-/// RFC 2131 3.1.
+/// Source: RFC 2131 section 3.1.
 const LEASE_KEPT: NamedRule = NamedRule {
     name: "lease-kept",
     says: "a DHCP server starts with every lease that it has given",
 };
-/// RFC 2131 1.6, 4.3.2.
+/// Source: RFC 2131 sections 1.6 and 4.3.2.
 const ONE_LEASE: NamedRule = NamedRule {
     name: "one-lease",
     says: "a DHCP server leases an address to one client at a time",
 };
-/// RFC 2131 4.3.3.
+/// Source: RFC 2131 section 4.3.3.
 const BAD_ADDRESS_RESTS: NamedRule = NamedRule {
     name: "bad-address-rests",
     says: "a DHCP server offers no address that it has just found in use",
 };
-/// RFC 2131 4.4.5.
+/// Source: RFC 2131 section 4.4.5.
 const LEASED_ONLY: NamedRule =
     NamedRule { name: "leased-only", says: "no host uses an address beyond the end of its lease" };
 
-/// Leases are counted in whole seconds, and clocks drift.
+/// The tolerance for time comparisons, since leases are counted in whole seconds and clocks drift.
 const SLACK: SimDuration = SimDuration::from_secs(5);
 
 pub(super) static BOOKS: &[RuleBook] = &[
@@ -46,18 +47,20 @@ pub(super) static BOOKS: &[RuleBook] = &[
     },
 ];
 
-/// By the host of each server; of a clustered one, by its first node.
+/// A checker of the server invariants. It keeps a ledger per server host, or per first node for a
+/// clustered server.
 #[derive(Default)]
 struct LeaseReferee(BTreeMap<HostRef, LeaseLedger>);
 
-/// What a server has said, and not taken back.
+/// The leases and bad addresses that a server has reported and not withdrawn.
 #[derive(Default)]
 struct LeaseLedger {
-    /// To whom, and when.
+    /// The client to which each address was leased, and when.
     leased: BTreeMap<Ipv4Addr, (HardwareAddress, SimTime)>,
     /// The latest address of each client.
     latest: BTreeMap<HardwareAddress, Ipv4Addr>,
-    /// When addresses were found in use, and until when they rest by the server's clock.
+    /// For each bad address, when it was found in use and until when it is withheld, by the
+    /// server's clock.
     bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
 }
 
@@ -73,7 +76,8 @@ impl Referee for LeaseReferee {
         let Some(server) = server_of(run.world.host(host)) else { return };
         let (name, wall) = (run.name_of(host), run.world.host(host).wall(at));
         if let Some(LeasesRead) = what.news() {
-            // Nobody waited for these to be written.
+            // Bad addresses may be lost in a restart, because the server does not wait for them to
+            // become durable.
             ledger.bad.clear();
             for (address, (to, then)) in
                 ledger.leased.extract_if(.., |&of, to| !has(server, of, to.0))
@@ -120,7 +124,8 @@ impl Referee for LeaseReferee {
 }
 
 impl LeaseLedger {
-    /// Notes a lease. Returned is another client that has the address, and since when.
+    /// Records a lease. If another client already holds the address, returns that client and the
+    /// time of its lease.
     fn lease(
         &mut self,
         server: &DhcpServer,
@@ -133,7 +138,7 @@ impl LeaseLedger {
         {
             self.may_have_ended(server, former);
         }
-        // It may have ended while its answer waited for the disk.
+        // The lease may have ended while its reply was waiting for the disk.
         if !has(server, address, client) {
             return None;
         }
@@ -158,9 +163,10 @@ fn client_name(client: HardwareAddress, run: &Refereed<'_>) -> String {
 
 #[derive(Default)]
 struct ExpiryReferee {
-    /// Of hosts that run with a lease: its address, and its end in the run's time and by the host's clock.
+    /// For each running host with a lease: the address, and its expiry in simulated time and by the
+    /// host's clock.
     leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
-    /// The same by their ends.
+    /// The hosts in `leases`, ordered by expiry.
     ends: BTreeSet<(SimTime, HostId)>,
 }
 
@@ -189,7 +195,7 @@ impl Referee for ExpiryReferee {
     fn time_passed(&mut self, now: SimTime, run: &mut Refereed<'_>) {
         while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK < now) {
             self.ends.pop_first();
-            // A clock that was set back makes a lease last longer.
+            // Setting the host's clock back legitimately extends its lease.
             if let Some((address, _, by_clock)) = self.leases.remove(&host)
                 && run.world.host(host).wall(now) >= by_clock + now.since(end)
             {

@@ -1,6 +1,8 @@
-//! A simulated DHCP server: the real machine, its lease file on the host's disk. As a resource of a cluster
-//! it runs where its group is, with the file on the shared disk; options that are changed there follow it in
-//! its checkpointed key (KB 816913).
+//! The DHCP server service of a simulated host: the server state machine, with its lease file on
+//! the host's disk.
+//!
+//! As a cluster resource, the server runs on the node that owns its group and keeps the file on the
+//! shared disk. Changed options follow it in its checkpointed registry key (KB 816913).
 
 use super::relay::{Occupied, send};
 use super::{SERVERS, events, open_ports};
@@ -23,16 +25,17 @@ use winstorm_sim::{
     What, World,
 };
 
-/// The file on the host's own disk.
+/// The path of the lease file on the host's local disk.
 const FILE: &str = "dhcp/dhcp.mdb";
 
-/// Where a clustered server has the options that were changed: a value for each, called by its number. This
-/// layout is our own.
+/// Returns the registry key in which a clustered server stores changed options, one value per
+/// option code. This layout is specific to winstorm.
 fn options_key() -> KeyPath {
     KeyPath::parse(&format!(r"{CONFIGURATION_W2K}\GlobalOptions")).expect("it is a path")
 }
 
-/// These options hold for all scopes from now on; an empty one is not sent any more.
+/// Sets `options` for all scopes, replacing any scope-level values. An empty value removes the
+/// option.
 pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
     for (code, value) in options.iter() {
         config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
@@ -43,7 +46,9 @@ pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
     }
 }
 
-/// The same for one scope. No scope can take back what the server says, so that goes to the other scopes.
+/// Sets `options` for the scope of `subnet` only.
+///
+/// A scope cannot unset a server-level option, so such an option is moved into the other scopes.
 fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet) {
     for (code, value) in options.iter() {
         for scope in &mut config.scopes {
@@ -58,7 +63,7 @@ fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet)
     }
 }
 
-/// A server with these scopes.
+/// Returns the installation of a DHCP server with the given configuration.
 pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> Installed {
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
         open_ports(world);
@@ -81,11 +86,11 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
     Installed { is_server: true, ..Installed::new(says, install) }
 }
 
-/// The lease file of a server cannot be read.
+/// The event that a server cannot start, because its lease file is unreadable.
 #[derive(Clone, Debug)]
 pub(super) struct DoesNotStart;
 
-/// A server has read its lease file, and runs.
+/// The event that a server has read its lease file and is running.
 #[derive(Clone, Debug)]
 pub(super) struct LeasesRead;
 
@@ -97,14 +102,16 @@ pub(super) struct ServerService {
     pub(super) is_clustered: bool,
     place: Option<ServicePlace>,
     server: Option<DhcpServer>,
-    /// Writes under way: when the disk is done with each, and its ticket.
+    /// The writes in progress, each with its completion time and ticket.
     writes: VecDeque<(SimTime, u64)>,
-    /// A write has failed: until the whole file is written anew nothing more may be appended.
+    /// Whether a write has failed. Nothing may then be appended until the file has been rewritten.
     broken: bool,
 }
 
 impl ServerService {
-    /// An administrator changes options. Whether that could be done: on a node only while it runs there.
+    /// Changes options for one scope, or for all if `scope` is `None`. Returns `true` on success.
+    ///
+    /// A clustered server accepts changes only on the node where it is running.
     pub(super) fn set_options(
         &mut self,
         options: &Options,
@@ -130,7 +137,7 @@ impl ServerService {
         self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
     }
 
-    /// Its configuration, with what was changed on any node.
+    /// Returns the configuration, including options that were changed on any cluster node.
     fn current(&self, desk: &Desk<'_>) -> DhcpConfig {
         let (mut config, mut changed) = (self.config.clone(), Options::default());
         let key = desk.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
@@ -143,7 +150,7 @@ impl ServerService {
         config
     }
 
-    /// Where its leases are.
+    /// Returns the drive that holds the lease file.
     fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> io::Result<Drive<'a>> {
         desk.drive(self.place.as_ref(), FILE).ok_or(io::ErrorKind::NotFound.into())
     }
@@ -172,7 +179,8 @@ impl ServerService {
         desk.tell_news(LeasesRead);
     }
 
-    /// The adapters at which it is reached: its cluster's address, or all of its host.
+    /// Returns the adapters on which the server listens: its virtual address if clustered, or else
+    /// all of the host's.
     fn adapters(&self, desk: &Desk<'_>) -> Vec<Adapter> {
         match &self.place {
             Some(place) => vec![desk.place_of(place.interface)],
@@ -268,7 +276,8 @@ impl Service for ServerService {
         if desk.shared::<Occupied>().0.contains(&host) {
             return None;
         }
-        // What a relay agent sends waits for the processor, as queries do.
+        // Unicast messages, such as those from relay agents, queue for the processor like name
+        // queries.
         let waits = !heard.broadcast && self.server.is_some();
         if !waits {
             self.served(heard, desk);
@@ -306,7 +315,7 @@ impl Service for ServerService {
 
     fn set_up(&mut self, desk: &mut Desk<'_>) {
         if self.is_clustered {
-            // Only a key that is there is watched for its checkpoint.
+            // A key must exist to be monitored for checkpointing.
             for key in KeyPath::parse(PARAMETERS).into_iter().chain([options_key()]) {
                 desk.set_up_registry(|registry| _ = registry.create(&key));
             }
@@ -345,7 +354,7 @@ impl Service for ServerService {
     }
 }
 
-/// The server of a host, while it runs.
+/// Returns the DHCP server on `host`, or `None` if it is not running.
 pub(super) fn server_of(host: &Host) -> Option<&DhcpServer> {
     host.service::<ServerService>()?.server.as_ref()
 }

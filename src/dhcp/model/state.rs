@@ -1,5 +1,5 @@
-//! Leases as tables: those that a server has given, and that which a client holds.
-//! And what its lane on a page says.
+//! The state tables for leases granted by servers and held by clients, and a server's lane on the
+//! timeline.
 
 use super::client::lease_of;
 use super::server::server_of;
@@ -33,7 +33,7 @@ pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
 }
 
 pub(super) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
-    // A cluster starts and stops the server without a word from it.
+    // The server emits no event when a cluster starts or stops it, so check whenever roles move.
     if matches!(what, What::Up) || what.moves_roles() {
         out.host_is(
             "dhcp",

@@ -1,4 +1,4 @@
-//! What DHCP measures: how long hosts are without an address, and what servers had to say.
+//! DHCP metrics: how long hosts go without an address, and counts of server events.
 
 use super::checks::DhcpSetup;
 use super::client::ClientNews;
@@ -37,25 +37,25 @@ impl News for ClientNews {}
 impl News for ServerEvent {}
 impl News for DoesNotStart {}
 
-/// Watches the hosts of a plan.
+/// Creates the DHCP collector, or returns `None` if the plan does not use DHCP.
 pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     DhcpSetup.is_in(plan).then(|| Box::<DhcpMeasures>::default() as _)
 }
 
 #[derive(Default)]
 struct DhcpMeasures {
-    /// Hosts that are on without an address, and since when.
+    /// The running hosts without an address, and when each began to wait.
     waiting: BTreeMap<HostId, SimTime>,
     times: Distribution,
     counts: BTreeMap<&'static str, u64>,
-    /// Those of them that were told to have found no server.
+    /// The waiting hosts that have already been reported as finding no server.
     alone: BTreeSet<HostId>,
-    /// Hosts that have one.
+    /// The hosts that have a leased address.
     served: BTreeSet<HostId>,
     line: Vec<(f64, f64)>,
-    /// What servers have said once.
+    /// The kinds of event that have already been reported for each server.
     told: BTreeSet<(HostId, &'static str)>,
-    /// Whether there is any DHCP in this run.
+    /// Whether any DHCP event has occurred in this run.
     seen: bool,
 }
 
@@ -125,7 +125,7 @@ impl Watcher for DhcpMeasures {
                     *self.counts.entry(LOST.name).or_default() += 1;
                     Some(format!("loses {address}: {}", words_of(why)))
                 }
-                // It goes on asking, and would say so every few minutes.
+                // Report this only once, since the client retries every few minutes.
                 ClientNews::NoServer => {
                     self.alone.insert(host).then(|| "finds no DHCP server".to_string())
                 }
@@ -164,7 +164,8 @@ impl Watcher for DhcpMeasures {
                 "write failed",
                 Some("cannot write its lease file: that client gets no answer".into()),
             ),
-            // A new one counts where it arrives: a server says it again if its answer was lost.
+            // New leases are counted at the client, because a server repeats the event if its reply
+            // is lost.
             ServerEvent::Leased { renewed: false, .. }
             | ServerEvent::Offered { .. }
             | ServerEvent::NotKnown { .. }
@@ -174,7 +175,7 @@ impl Watcher for DhcpMeasures {
             | ServerEvent::Damaged(_) => return None,
         };
         *self.counts.entry(kind).or_default() += 1;
-        // A server says the same to each of its clients: once is news.
+        // Report each kind of event once per server, since it recurs for every client.
         text.filter(|_| self.told.insert((host, kind)))
     }
 

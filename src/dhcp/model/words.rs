@@ -1,4 +1,4 @@
-//! The words of DHCP in scenario files.
+//! The DHCP keywords of scenario files.
 
 use super::checks::{Asks, Relays, Serves, place_of};
 use super::client::automatic;
@@ -30,7 +30,7 @@ words! { DhcpClientMistake {
 
 const PLANTED: &str = "Mistakes no version made, for `rules_hold` to find.";
 
-/// Keys of hosts.
+/// The DHCP keywords of a host entry.
 pub(super) static HOSTS: &[Word<Installed>] = &[
     word(
         key(
@@ -61,12 +61,12 @@ fn is_on(dhcp: &Item) -> bool {
     matches!(dhcp.value, Toml::Table(_) | Toml::Switch(true))
 }
 
-/// Whether the host of an entry gets its address by DHCP.
+/// Returns `true` if a host entry obtains its address by DHCP.
 pub(super) fn is_client(host: &Table) -> bool {
     host.get("dhcp").is_some_and(is_on)
 }
 
-/// The addresses that the host of an entry gives out.
+/// Returns the first and last address of each range that a host entry leases.
 pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
     let server = host.get("dhcp_server").and_then(Item::table);
     let scopes = server.into_iter().flat_map(|server| server.items("scopes"));
@@ -74,7 +74,7 @@ pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
     ranges.map(|range| (range.first, range.last)).collect()
 }
 
-/// Keys of routers.
+/// The DHCP keywords of a router entry.
 pub(super) static ROUTERS: &[Word<Installed>] = &[RELAY];
 
 const RELAY: Word<Installed> = word(
@@ -98,7 +98,7 @@ const RELAY: Word<Installed> = word(
     },
 );
 
-/// What administrators do at DHCP servers.
+/// The steps for administrator actions on DHCP servers.
 pub(super) static STEPS: &[Word<Step>] = &[word(
     key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
     "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when they renew.",
@@ -270,7 +270,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         let AddressRange { first, last } = scope.range;
         says.push(format!("{first} to {last}"));
         config.scopes.push(scope);
-        // What the new scope brings to those before it.
+        // Earlier scopes were valid, so any error comes from the new one.
         let errors = config.check();
         for error in &errors {
             let (span, hint) = place_of(error, node.span, table);
@@ -357,7 +357,7 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
         [("wins", OptionCode::NetBiosNameServers), ("dns", OptionCode::DomainNameServer)]
     {
         let addresses = build.addresses_of(table.items(key));
-        // Servers that are unknown have been told.
+        // Unknown servers have already been reported as errors.
         if table.get(key).is_some() && addresses.len() == table.items(key).len() {
             options.set_addresses(code, &addresses);
         }
@@ -382,7 +382,7 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
     options
 }
 
-/// The options of a table: `wins = a and b, node_type = H`.
+/// Describes the options in `table`, as in `wins = a and b, node_type = H`.
 fn in_words(table: &Table) -> String {
     let one = |key: &Key| {
         let values: Vec<&str> =

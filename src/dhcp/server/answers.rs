@@ -1,4 +1,4 @@
-//! What the server answers: offers, leases, refusals, and the options in them.
+//! The server's replies: offers, acknowledgements and refusals, and the options in them.
 
 use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
@@ -10,13 +10,14 @@ use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, Outbox};
 
-/// The least a client takes (RFC 2132 9.10), less IP and UDP headers and what comes before the options.
+/// The bytes of IP and UDP headers and fixed fields that precede the options. Every client accepts
+/// datagrams of `DATAGRAM_MIN` bytes (RFC 2132 9.10).
 const HEADERS: u16 = 28 + 240;
 const DATAGRAM_MIN: u16 = 576;
 
 pub(super) type ServerOut = Outbox<ServerOutput>;
 
-/// Those of a client without a reservation.
+/// The reservation options of a client that has no reservation.
 static NO_OPTIONS: Options = Options::NONE;
 
 impl DhcpServer {
@@ -26,7 +27,7 @@ impl DhcpServer {
 
     pub(super) fn send(&mut self, interface: Ipv4Addr, reply: &DhcpMessage, out: &mut ServerOut) {
         let mut reply = reply.clone();
-        // What the client can take was kept in the answer until now.
+        // The client's maximum message size was carried in the reply only to be read here.
         let takes = reply.options.get(OptionCode::MaxMessageSize).and_then(|v| v.try_into().ok());
         reply.options.remove(OptionCode::MaxMessageSize);
         let room = takes.map_or(self.config.profile.options_max, |size| {
@@ -55,7 +56,7 @@ impl DhcpServer {
         out.push(ServerOutput::Observe(ServerEvent::Offered { address, client }));
     }
 
-    /// The answer to a request that is granted.
+    /// Builds the DHCPACK for a granted request.
     pub(super) fn ack(&self, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
         self.with_lease(MessageType::Ack, asked, address)
     }
@@ -69,7 +70,8 @@ impl DhcpServer {
     ) {
         let mut reply = asked.request.reply(MessageType::Nak);
         reply.options.set_address(OptionCode::ServerIdentifier, asked.interface);
-        // Behind a relay the client cannot be reached at its address either (RFC 2131 4.3.2).
+        // The relay agent must broadcast the NAK, since the client cannot be reached at its address
+        // (RFC 2131 4.3.2).
         reply.broadcast |= !reply.relay.is_unspecified();
         echo_relay_information(asked.request, &mut reply);
         self.send(asked.interface, &reply, out);
@@ -77,7 +79,8 @@ impl DhcpServer {
         out.push(ServerOutput::Observe(ServerEvent::Refused { address, client, why }));
     }
 
-    /// RFC 2131 4.3.5: options for a host that has an address of its own; no lease.
+    /// Answers a DHCPINFORM with options but no lease, for a host that already has an address (RFC
+    /// 2131 4.3.5).
     pub(super) fn inform(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         if !self.config.profile.answers_inform || asked.request.client.is_unspecified() {
             return;
@@ -93,8 +96,10 @@ impl DhcpServer {
         self.send(asked.interface, &reply, out);
     }
 
-    /// The mask comes first, then the times and the server, as Windows orders them; then what the client
-    /// lists.
+    /// Builds a reply that carries a lease.
+    ///
+    /// As in Windows, the mask comes first, then the times and the server identifier, then the
+    /// options that the client requested.
     fn with_lease(&self, kind: MessageType, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
         let mut reply = asked.request.reply(kind);
         reply.client = asked.request.client;
@@ -121,7 +126,8 @@ impl DhcpServer {
         reply
     }
 
-    /// Options of the reservation, the scope and the server: the nearest wins (Q187742).
+    /// Returns the options of the reservation, the scope and the server, in order of precedence
+    /// (Q187742).
     fn layers(&self, asked: InHand<'_>) -> [&Options; 3] {
         let scope = &self.config.scopes[asked.scope];
         let reserved = self.pools[asked.scope].is_reserved_for(asked.client);
@@ -131,7 +137,8 @@ impl DhcpServer {
         [nearest, &scope.options, &self.config.options]
     }
 
-    /// What the client lists in option 55, in its order; without a list everything.
+    /// Adds the configured options that the client lists in option 55, in its order, or all of them
+    /// if it sent no list.
     fn add_configured(&self, asked: InHand<'_>, options: &mut Options) {
         let layers = self.layers(asked);
         let mut add = |code: OptionCode, value: &[u8]| {
@@ -156,7 +163,7 @@ impl DhcpServer {
     }
 }
 
-/// RFC 3046 2.2: what a relay added comes back to it, behind all other options.
+/// Copies the relay agent information from `request` to the end of `reply` (RFC 3046 2.2).
 fn echo_relay_information(request: &DhcpMessage, reply: &mut DhcpMessage) {
     if let Some(information) = request.options.get(OptionCode::RelayAgentInformation) {
         reply.options.set(OptionCode::RelayAgentInformation, information);

@@ -1,6 +1,8 @@
-//! What an administrator sets: scopes, exclusions, reservations and options; and what is wrong with it.
+//! The configuration of a DHCP server (scopes, exclusions, reservations and options) and its
+//! validation.
 //!
-//! [`DhcpConfig::check`] finds all mistakes at once. A server starts only with a configuration that has none.
+//! [`DhcpConfig::check`] reports all errors at once. A server starts only with a valid
+//! configuration.
 
 use super::profile::DhcpProfile;
 use crate::ClientId;
@@ -15,169 +17,133 @@ use winstorm_base::SimDuration;
 /// A DHCP server's configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpConfig {
-    /// The version.
+    /// The behavior of the server's Windows version.
     pub profile: DhcpProfile,
-    /// Options for every client, unless its scope or reservation says otherwise.
+    /// Options for every client, unless its scope or reservation overrides them.
     pub options: Options,
-    /// The scopes.
     pub scopes: Vec<ScopeConfig>,
 }
 
-/// The addresses of one subnet, and what goes with them.
+/// A scope: the addresses that are leased on one subnet, and their settings.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScopeConfig {
-    /// The subnet.
     pub subnet: ScopeSubnet,
-    /// The addresses that are given out.
+    /// The addresses available for leasing.
     pub range: AddressRange,
-    /// Parts of the range that are not.
+    /// The parts of `range` that are never leased.
     pub exclusions: Vec<AddressRange>,
-    /// Addresses kept for certain clients.
+    /// Addresses reserved for specific clients.
     pub reservations: Vec<Reservation>,
-    /// Options of the scope.
+    /// Options for every client of the scope.
     pub options: Options,
-    /// Whether it gives out addresses at all.
+    /// Whether the scope is activated. An inactive scope leases no addresses.
     pub is_active: bool,
-    /// How long a lease lasts; `None` is without end.
+    /// The lease duration, or `None` for infinite leases.
     pub lease: Option<SimDuration>,
-    /// Scopes with the same number share one physical network (a superscope): a client gets an address of
-    /// any.
+    /// The superscope id. Scopes with the same id share a physical network, and a client may get an
+    /// address from any of them.
     pub superscope: Option<u16>,
 }
 
-/// An address kept for a client.
+/// An address reserved for a specific client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reservation {
-    /// The address.
     pub address: Ipv4Addr,
-    /// For whom.
+    /// The client for which the address is reserved.
     pub client: ClientId,
-    /// Options for this client alone.
+    /// Options for this client only.
     pub options: Options,
 }
 
-/// A subnet.
+/// The subnet that a scope serves.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ScopeSubnet {
-    /// Its number.
+    /// The network address.
     pub address: Ipv4Addr,
-    /// Its mask.
     pub mask: Ipv4Addr,
 }
 
-/// Addresses that follow each other.
+/// An inclusive range of addresses.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct AddressRange {
-    /// The first.
+    /// The lowest address in the range.
     pub first: Ipv4Addr,
-    /// The last, which belongs to it.
+    /// The highest address in the range.
     pub last: Ipv4Addr,
 }
 
-/// A mistake in a configuration. Every one names the scope by its subnet.
+/// An error in a [`DhcpConfig`]. Scopes are identified by their subnet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum ConfigError {
-    /// The mask has ones behind zeros, or the address has bits that the mask does not cover.
+    /// The mask is not contiguous, or the address has bits set outside the mask.
     #[error("{0} is no subnet")]
     NoSubnet(ScopeSubnet),
-    /// Two scopes for the same addresses.
+    /// The subnets of two scopes overlap.
     #[error("the subnets {0} and {1} overlap")]
     SubnetsOverlap(ScopeSubnet, ScopeSubnet),
     /// The range ends before it begins.
     #[error("scope {scope}: the range {range} is empty")]
-    EmptyRange {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The range.
-        range: AddressRange,
-    },
-    /// The range has addresses of other subnets.
+    EmptyRange { scope: ScopeSubnet, range: AddressRange },
+    /// The range includes addresses outside the subnet.
     #[error("scope {scope}: the range {range} is not in the subnet")]
-    RangeOutside {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The range.
-        range: AddressRange,
-    },
-    /// The range has the address of the subnet itself or its broadcast address (Q177824).
+    RangeOutside { scope: ScopeSubnet, range: AddressRange },
+    /// The range or a reservation includes the subnet's network or broadcast address (Q177824).
     #[error("scope {scope}: {address} cannot be the address of a host")]
-    NoHost {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// An exclusion ends before it begins or has addresses that are not in the range.
+    NoHost { scope: ScopeSubnet, address: Ipv4Addr },
+    /// An exclusion ends before it begins or extends outside the range.
     #[error("scope {scope}: the exclusion {exclusion} is not in the range")]
-    ExclusionOutside {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The exclusion.
-        exclusion: AddressRange,
-    },
+    ExclusionOutside { scope: ScopeSubnet, exclusion: AddressRange },
     /// Two exclusions have addresses in common.
     #[error("scope {scope}: the exclusions {first} and {second} overlap")]
     ExclusionsOverlap {
-        /// The scope.
         scope: ScopeSubnet,
-        /// One.
+        /// The exclusion listed earlier.
         first: AddressRange,
-        /// The other.
+        /// The exclusion listed later.
         second: AddressRange,
     },
-    /// A reservation of an address of another subnet.
+    /// A reserved address is outside the subnet.
     #[error("scope {scope}: the reserved address {address} is not in the subnet")]
-    ReservationOutside {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// A reservation of an address that is excluded: it would never be given out.
+    ReservationOutside { scope: ScopeSubnet, address: Ipv4Addr },
+    /// A reserved address is excluded, so it would never be leased.
     #[error("scope {scope}: the reserved address {address} is excluded")]
-    ReservationExcluded {
-        /// The scope.
-        scope: ScopeSubnet,
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// One address for two clients, or two addresses for one.
+    ReservationExcluded { scope: ScopeSubnet, address: Ipv4Addr },
+    /// An address is reserved for two clients, or a client has two reservations.
     #[error("scope {scope}: {address} is reserved, or its client has a reservation already")]
     ReservedTwice {
-        /// The scope.
         scope: ScopeSubnet,
         /// The second reservation's address.
         address: Ipv4Addr,
     },
-    /// Option 46 is 1 (B), 2 (P), 4 (M) or 8 (H).
+    /// Option 46 is not one of 1 (B), 2 (P), 4 (M) and 8 (H).
     #[error("{place}: node type {value} does not exist: 1, 2, 4 or 8")]
     NodeType {
         /// Where the option is set.
         place: OptionPlace,
-        /// Its value.
+        /// The invalid node type.
         value: u8,
     },
-    /// An option cannot have this length.
+    /// An option has an invalid length.
     #[error("{place}: option {code} cannot have {length} bytes")]
     OptionLength {
         /// Where the option is set.
         place: OptionPlace,
-        /// The option.
+        /// The option code.
         code: u8,
-        /// The length of its value.
+        /// The length of the value, in bytes.
         length: usize,
     },
-    /// An option that the server makes itself.
+    /// An option that the server generates itself is set in the configuration.
     #[error("{place}: option {code} is not set by hand")]
     OwnOption {
         /// Where the option is set.
         place: OptionPlace,
-        /// The option.
+        /// The option code.
         code: u8,
     },
 }
 
-/// Where an option is set.
+/// The level of the configuration at which an option is set.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OptionPlace {
     /// For the whole server.
@@ -188,7 +154,7 @@ pub enum OptionPlace {
     Reservation(Ipv4Addr),
 }
 
-/// Options that the server makes itself for every answer.
+/// The options that the server generates itself and that cannot be configured.
 const OWN: [OptionCode; 9] = [
     OptionCode::SubnetMask,
     OptionCode::RequestedIpAddress,
@@ -202,7 +168,7 @@ const OWN: [OptionCode; 9] = [
 ];
 
 impl DhcpConfig {
-    /// All mistakes, in the order in which they stand.
+    /// Returns all errors, in the order in which they occur in the configuration.
     pub fn check(&self) -> Vec<ConfigError> {
         let mut errors = Vec::new();
         check_options(OptionPlace::Server, &self.options, &mut errors);
@@ -220,8 +186,8 @@ impl DhcpConfig {
 }
 
 impl ScopeConfig {
-    /// A scope without exclusions, reservations and options, for leases as the version's dialogs propose
-    /// them.
+    /// Creates an active scope without exclusions, reservations or options, using the profile's
+    /// default lease duration.
     pub fn new(subnet: ScopeSubnet, range: AddressRange, profile: &DhcpProfile) -> ScopeConfig {
         ScopeConfig {
             subnet,
@@ -235,7 +201,7 @@ impl ScopeConfig {
         }
     }
 
-    /// The lease in seconds, as option 51 says it.
+    /// Returns the lease duration in seconds, as encoded in option 51.
     pub(super) fn lease_seconds(&self) -> u32 {
         self.lease.map_or(u32::MAX, seconds)
     }
@@ -305,18 +271,18 @@ fn check_options(place: OptionPlace, options: &Options, errors: &mut Vec<ConfigE
 }
 
 impl ScopeSubnet {
-    /// The subnet of this address with so many leading ones in its mask, 32 at most.
+    /// Returns the subnet that contains `address` and has a prefix length of `ones`, capped at 32.
     pub fn new(address: Ipv4Addr, ones: u8) -> ScopeSubnet {
         let mask = u32::MAX.checked_shl(32 - u32::from(ones.min(32))).unwrap_or(0);
         ScopeSubnet { address: (u32::from(address) & mask).into(), mask: mask.into() }
     }
 
-    /// Whether the address is one of the subnet's.
+    /// Returns `true` if `address` is in the subnet.
     pub fn contains(self, address: Ipv4Addr) -> bool {
         u32::from(address) & u32::from(self.mask) == u32::from(self.address)
     }
 
-    /// The broadcast address.
+    /// Returns the subnet's directed broadcast address.
     pub fn broadcast(self) -> Ipv4Addr {
         (u32::from(self.address) | !u32::from(self.mask)).into()
     }
@@ -330,7 +296,8 @@ impl ScopeSubnet {
         self.contains(other.address) || other.contains(self.address)
     }
 
-    /// The subnet's number and its broadcast address; the smallest subnets have neither (RFC 3021).
+    /// Returns the network and broadcast addresses, or `None` for /31 and /32 subnets, which have
+    /// neither (RFC 3021).
     fn no_hosts(self) -> Option<[Ipv4Addr; 2]> {
         let hosts = !u32::from(self.mask);
         (hosts > 1).then(|| [self.address, self.broadcast()])
@@ -338,22 +305,22 @@ impl ScopeSubnet {
 }
 
 impl AddressRange {
-    /// From one address to another, both included.
+    /// Creates the range `first..=last`.
     pub fn new(first: Ipv4Addr, last: Ipv4Addr) -> AddressRange {
         AddressRange { first, last }
     }
 
-    /// Whether the address is one of them.
+    /// Returns `true` if `address` is in the range.
     pub fn contains(self, address: Ipv4Addr) -> bool {
         (self.first..=self.last).contains(&address)
     }
 
-    /// How many there are.
+    /// Returns the number of addresses in the range.
     pub fn len(self) -> u32 {
         (u32::from(self.last) + 1).saturating_sub(self.first.into())
     }
 
-    /// Whether there are none.
+    /// Returns `true` if the range ends before it begins.
     pub fn is_empty(self) -> bool {
         self.first > self.last
     }
@@ -364,7 +331,7 @@ impl AddressRange {
 }
 
 impl Reservation {
-    /// An address for the adapter with this hardware address.
+    /// Reserves `address` for the client with the given hardware address.
     pub fn new(address: Ipv4Addr, hardware: HardwareAddress) -> Reservation {
         let client = ClientId::from_hardware(hardware);
         Reservation { address, client, options: Options::default() }

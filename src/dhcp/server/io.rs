@@ -1,4 +1,4 @@
-//! What goes into the DHCP server and what comes out of it.
+//! The inputs, outputs and events of the DHCP server.
 
 use super::config::ScopeSubnet;
 use crate::message::DamagedMessage;
@@ -6,174 +6,153 @@ use crate::{Destination, HardwareAddress};
 use std::net::Ipv4Addr;
 use winstorm_base::ByteRange;
 
-/// What can happen to the server.
+/// An input to the DHCP server.
 #[derive(Clone, Debug)]
 pub enum ServerInput<'a> {
-    /// Something arrived on UDP port 67.
+    /// A datagram arrived on UDP port 67.
     Datagram {
-        /// The server's own address on the subnet where it came in.
+        /// The server's address on the subnet where the datagram arrived.
         interface: Ipv4Addr,
-        /// Whether it came by broadcast.
+        /// Whether the datagram was broadcast.
         broadcast: bool,
-        /// The payload.
+        /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// Somebody answered a ping of [`ServerOutput::Probe`]. Silence is told by the deadline.
+    /// A host answered a [`ServerOutput::Probe`]. If none does, the deadline expires instead.
     ProbeAnswered {
-        /// The address.
+        /// The address that was pinged.
         address: Ipv4Addr,
     },
-    /// This write and all before it are on the disk.
+    /// A write and all earlier writes have reached the disk.
     Durable {
-        /// As it was given.
+        /// The ticket of the write.
         ticket: u64,
     },
-    /// A write failed. Every write after it must fail too until the next [`ServerOutput::Replace`]: nothing
-    /// may stand behind a damaged record.
+    /// A write failed.
+    ///
+    /// All later writes must fail too until the next [`ServerOutput::Replace`], because nothing may
+    /// follow a damaged record.
     WriteFailed {
-        /// As it was given.
+        /// The ticket of the write.
         ticket: u64,
     },
-    /// An administrator deletes a lease, or says that a bad address is good again.
+    /// An administrator deletes a lease or clears a bad address.
     DeleteLease {
-        /// The address.
+        /// The address to free.
         address: Ipv4Addr,
     },
 }
 
-/// What the server asks of the world, or tells it.
+/// An output of the DHCP server: an action for the host, or an event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ServerOutput {
     /// Send a datagram from UDP port 67.
     Send {
-        /// The server's own address on the subnet it leaves by.
+        /// The server's address on the outgoing subnet.
         interface: Ipv4Addr,
-        /// Where to.
         to: Destination,
-        /// The payload.
+        /// The UDP payload.
         bytes: ByteRange,
     },
     /// Ping an address that is about to be offered.
     Probe {
-        /// The address.
         address: Ipv4Addr,
-        /// How often, before it counts as silent.
+        /// The number of unanswered pings after which the address counts as free.
         attempts: u8,
     },
-    /// Append to the lease file, and say when it is on the disk.
+    /// Append to the lease file, and report when the data is durable.
     Write {
-        /// What.
+        /// The bytes to append.
         bytes: ByteRange,
-        /// Comes back in [`ServerInput::Durable`].
+        /// The value to return in [`ServerInput::Durable`].
         ticket: u64,
     },
-    /// Replace the lease file as a whole: after a power cut it is the old one or the new one.
+    /// Replace the lease file atomically: a power cut leaves either the old or the new file.
     Replace {
-        /// The new file.
+        /// The contents of the new file.
         bytes: ByteRange,
-        /// Comes back in [`ServerInput::Durable`].
+        /// The value to return in [`ServerInput::Durable`].
         ticket: u64,
     },
-    /// Tell whoever watches.
+    /// Report an event to observers.
     Observe(ServerEvent),
 }
 
-/// Why a client is refused (NAK).
+/// The reason for a DHCPNAK.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Refusal {
-    /// The address is none of the client's subnet: the machine has moved.
+    /// The address is not on the client's subnet, so the host has moved.
     WrongSubnet,
-    /// Somebody else has it, or it is reserved, or the client has a reservation for another one.
+    /// Another client holds or has reserved the address, or the client has a reservation for a
+    /// different one.
     Taken,
-    /// The address is not given out here.
+    /// This server does not lease the address.
     NotGivenOut,
 }
 
-/// Something that happened.
+/// An event reported by the DHCP server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ServerEvent {
     /// A client was offered an address.
-    Offered {
-        /// Which.
-        address: Ipv4Addr,
-        /// To whom.
-        client: HardwareAddress,
-    },
-    /// A client has a lease, from the moment on in which it is on the disk.
+    Offered { address: Ipv4Addr, client: HardwareAddress },
+    /// A lease was granted. Reported once the lease is on disk.
     Leased {
-        /// Of which address.
         address: Ipv4Addr,
-        /// Who.
         client: HardwareAddress,
-        /// Whether it had it before.
+        /// Whether the client already held the lease.
         renewed: bool,
     },
-    /// A client was refused; 1011 in the event log (Q163055).
+    /// A client was sent a DHCPNAK (event 1011, Q163055).
     Refused {
-        /// The address it asked for.
+        /// The requested address.
         address: Ipv4Addr,
-        /// Who.
         client: HardwareAddress,
-        /// Why.
         why: Refusal,
     },
-    /// A client that asked for an address the server knows nothing of got no answer.
+    /// A request for an address that the server has no record of was left unanswered.
     NotKnown {
-        /// The address.
+        /// The requested address.
         address: Ipv4Addr,
-        /// Who.
         client: HardwareAddress,
     },
-    /// A client took another server's offer.
+    /// A client accepted another server's offer.
     ChoseOther {
-        /// Who.
         client: HardwareAddress,
-        /// The other server.
+        /// The server that the client chose.
         server: Ipv4Addr,
     },
-    /// A client gave its address back.
-    Released {
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// Somebody uses an address without a lease: a ping was answered, or a client said so.
+    /// A client released its address.
+    Released { address: Ipv4Addr },
+    /// An address is in use without a lease: a ping was answered, or a client declined the address.
     InUse {
-        /// The address.
         address: Ipv4Addr,
-        /// Whether a client said so (DHCPDECLINE).
+        /// `true` if a client sent a DHCPDECLINE, `false` if a ping was answered.
         declined: bool,
     },
-    /// A lease is over, and anybody may have its address.
-    Freed {
-        /// The address.
-        address: Ipv4Addr,
-    },
+    /// A lease has ended, and its address is available again.
+    Freed { address: Ipv4Addr },
     /// A client got no offer because no address is left.
-    Exhausted {
-        /// The scope.
-        scope: ScopeSubnet,
-    },
-    /// A scope is four fifths full; 1020 in the event log (Q165006).
+    Exhausted { scope: ScopeSubnet },
+    /// At least 80% of a scope is in use (event 1020, Q165006).
     NearlyFull {
-        /// The scope.
         scope: ScopeSubnet,
-        /// Addresses in use.
+        /// The number of addresses in use.
         used: u32,
-        /// Addresses in all.
+        /// The total number of addresses.
         size: u32,
     },
-    /// A message of a subnet for which there is no scope.
+    /// A message came from a subnet that has no scope.
     NoScope {
-        /// Our address there, or the relay's.
+        /// The address that identified the subnet, such as the server's or the relay agent's.
         at: Ipv4Addr,
     },
-    /// Bytes that are no DHCP message.
+    /// A datagram was not a valid DHCP message.
     Damaged(DamagedMessage),
-    /// The end of the lease file was torn off, as a power cut does.
+    /// The lease file ended in a torn record, as a power cut can cause.
     TornFile {
-        /// Bytes that are no whole record.
+        /// The number of trailing bytes that do not form a complete record.
         bytes: u32,
     },
-    /// The lease file could not be written: clients get no answer.
+    /// The lease file could not be written, so clients get no reply.
     WriteFailed,
 }

@@ -1,15 +1,16 @@
-//! Leases on disk: a log that is only appended to, and now and then written anew.
+//! The lease file: an append-only log that is rewritten from time to time.
 //!
 //! ```text
-//! file    "winstorm dhcp 1\n", then records
+//! file    "winstorm dhcp 1", a line feed, then records
 //! record  D7 | length of the body, 2 bytes | body | CRC-32 of length and body, 4 bytes      (big-endian)
-//! body    1 | address, 4 | end, 8 | length, client id | length, host name      leased
-//!         2 | address, 4 | end, 8                                              found in use
-//!         3 | address, 4                                                       free again
+//! body    1 | address, 4 | expiry, 8 | length, client id | length, host name      leased
+//!         2 | address, 4 | expiry, 8                                              found in use
+//!         3 | address, 4                                                          freed
 //! ```
-//! An end is in seconds since 1970. The last record about an address counts. A power cut can only tear what
-//! was written last: reading ends at the first record that is not whole, and the next write replaces the
-//! file. What was reported durable lies before.
+//!
+//! Expiry times are in seconds since 1970. The last record for an address wins. A power cut can
+//! tear only the most recent writes, so reading stops at the first incomplete record and the next
+//! write replaces the file. Everything that was reported durable precedes that point.
 
 use crate::ClientId;
 use std::collections::BTreeMap;
@@ -18,40 +19,40 @@ use winstorm_base::WallTime;
 
 const HEADER: &[u8] = b"winstorm dhcp 1\n";
 const MARK: u8 = 0xD7;
-/// Mark and length before the body, checksum behind it.
+/// The bytes around a record's body: the mark and length before it, and the checksum after it.
 const FRAME: usize = 3 + 4;
 
-/// What is known of an address that cannot be given to just anybody.
+/// The stored state of an address that is leased or was found in use.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoredLease {
-    /// Whose it is; `None` for an address that somebody uses without a lease.
+    /// The leaseholder, or `None` for an address that is in use without a lease.
     pub holder: Option<Holder>,
-    /// Until when; whole seconds.
+    /// The expiry time, in whole seconds.
     pub until: WallTime,
 }
 
-/// Who holds a lease.
+/// The client that holds a lease.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Holder {
-    /// To the server.
+    /// The identifier by which the server recognizes the client.
     pub client: ClientId,
-    /// To people: the host name it sent, or nothing.
+    /// The host name that the client sent, for display. May be empty.
     pub name: Box<[u8]>,
 }
 
-/// What a file held.
+/// The contents of a lease file.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct LeaseFile {
-    /// The leases, expired ones among them.
+    /// The leases, including expired ones.
     pub leases: BTreeMap<Ipv4Addr, StoredLease>,
-    /// Bytes at the end that are no whole record.
+    /// The number of trailing bytes that do not form a complete record.
     pub torn: usize,
-    /// Records read, so that one knows when writing the file anew is worth it.
+    /// The number of records read, used to decide when to rewrite the file.
     pub records: usize,
 }
 
 impl LeaseFile {
-    /// Reads a file; an empty one is that of a new server.
+    /// Parses a lease file. An empty file belongs to a new server.
     pub fn open(bytes: &[u8]) -> LeaseFile {
         let mut file = LeaseFile::default();
         let Some(mut rest) = bytes.strip_prefix(HEADER) else {
@@ -69,7 +70,7 @@ impl LeaseFile {
         file
     }
 
-    /// A whole file with these leases.
+    /// Appends a complete file containing `leases` to `out`. Returns the number of records written.
     pub fn write<'a>(
         leases: impl Iterator<Item = (Ipv4Addr, &'a StoredLease)>,
         out: &mut Vec<u8>,
@@ -79,7 +80,7 @@ impl LeaseFile {
     }
 }
 
-/// Appends what has become of an address; `None` is free.
+/// Appends a record of the new state of `address` to `out`. `None` means that the address is free.
 pub fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut Vec<u8>) {
     let start = out.len();
     out.extend_from_slice(&[MARK, 0, 0]);
@@ -109,7 +110,8 @@ pub fn append(address: Ipv4Addr, lease: Option<&StoredLease>, out: &mut Vec<u8>)
 
 type LeaseRecord = (Ipv4Addr, Option<StoredLease>);
 
-/// The first record, and what follows it.
+/// Returns the first record and the remaining bytes, or `None` if the record is incomplete or
+/// damaged.
 fn read_record(bytes: &[u8]) -> Option<(LeaseRecord, &[u8])> {
     let (&[mark, high, low], _) = bytes.split_first_chunk::<3>()?;
     let end = usize::from(u16::from_be_bytes([high, low])) + FRAME;
@@ -153,8 +155,8 @@ mod tests {
         StoredLease { holder: Some(Holder { client, name }), until: WallTime(secs * 1_000_000_000) }
     }
 
-    /// After every write the file is cut at every byte: all leases written before must be there, and the one
-    /// that was being written either whole or not at all.
+    /// Truncates the file at every byte after each write. All earlier leases must survive, and the
+    /// lease being written must be complete or absent.
     #[test]
     fn a_file_cut_anywhere_keeps_all_that_was_durable() {
         let mut bytes = Vec::new();

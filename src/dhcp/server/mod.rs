@@ -1,8 +1,9 @@
-//! The DHCP server as a machine.
+//! The DHCP server state machine.
 //!
-//! An offer keeps its address for a while and is not written down. A lease is written before the client hears
-//! of it: [`ServerOutput::Write`], then [`ServerInput::Durable`], then the DHCPACK. Deadlines: the next look
-//! at the database, and the end of the pings for each address that is about to be offered.
+//! An offer holds its address for a limited time and is not written to disk. A lease is written
+//! before it is acknowledged: [`ServerOutput::Write`], then [`ServerInput::Durable`], then the
+//! DHCPACK. The server's deadlines are the next database cleanup, and the end of the pings for each
+//! address about to be offered.
 
 mod answers;
 mod config;
@@ -27,46 +28,51 @@ use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime};
 
-/// Answers that wait for the disk at most. A disk that keeps more waiting hangs: the clients ask again.
+/// The maximum number of replies waiting for the disk. Beyond it the disk is considered hung, and
+/// clients have to retry.
 const HELD_MAX: usize = 10_000;
 
-/// Addresses that are pinged at a time. Chosen: clients ask again before a thousand others are through.
+/// The maximum number of addresses being pinged at once. Chosen: clients retry before a thousand
+/// other probes finish.
 const PROBING_MAX: usize = 1_000;
 
-/// The file is written anew when it has this many records for each lease, and at least [`RECORDS_MIN`].
+/// The number of records per lease at which the lease file is rewritten, provided that it has at
+/// least [`RECORDS_MIN`].
 const RECORDS_PER_LEASE: usize = 4;
 
-/// Shorter files are not worth writing anew.
+/// The number of records below which the lease file is not worth rewriting.
 const RECORDS_MIN: usize = 1_000;
 
-/// A DHCP server. Power loss is dropping it and reading the lease file again.
+/// A DHCP server. A power cut is modeled by dropping it and reading the lease file again.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpServer {
     config: DhcpConfig,
-    /// One for each scope.
+    /// The address pool of each scope.
     pools: Vec<Pool>,
     probing: Vec<Probing>,
     held: VecDeque<HeldReply>,
-    /// Records in the lease file; `None` if it must be written anew before anything is appended.
+    /// The number of records in the lease file, or `None` if the file must be rewritten before
+    /// anything is appended.
     records: Option<usize>,
     last_ticket: u64,
     cleanup_at: SimTime,
-    /// Bytes that the start found torn off, until they are reported.
+    /// The number of torn bytes found at the end of the lease file at start-up, until they are
+    /// reported.
     torn: u32,
 }
 
-/// A client that waits while its address is pinged.
+/// A pending offer whose address is being pinged.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Probing {
     address: Ipv4Addr,
     client: ClientId,
     until: SimTime,
     interface: Ipv4Addr,
-    /// Its DHCPDISCOVER.
+    /// The client's DHCPDISCOVER.
     request: DhcpMessage,
 }
 
-/// An answer that waits for the disk.
+/// A reply that is waiting for its write to become durable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct HeldReply {
     ticket: u64,
@@ -75,18 +81,22 @@ struct HeldReply {
     event: ServerEvent,
 }
 
-/// What a message needs on its way through the server.
+/// A request being handled, with the context derived from it.
 #[derive(Copy, Clone)]
 struct InHand<'a> {
     client: &'a ClientId,
-    /// The scope of the subnet on which the client is.
+    /// The index of the scope for the client's subnet.
     scope: usize,
     interface: Ipv4Addr,
     request: &'a DhcpMessage,
 }
 
 impl DhcpServer {
-    /// A server with the leases of its file. A configuration with mistakes is given back with them.
+    /// Creates a server with the leases in `file`.
+    ///
+    /// # Errors
+    ///
+    /// Returns every error found in `config`.
     pub fn new(
         config: DhcpConfig,
         file: LeaseFile,
@@ -111,7 +121,11 @@ impl DhcpServer {
         Ok(server)
     }
 
-    /// An administrator changes the configuration. Leases stay; one with mistakes is not put in force.
+    /// Replaces the configuration, keeping the existing leases.
+    ///
+    /// # Errors
+    ///
+    /// Returns every error found in `config`. The previous configuration then stays in force.
     pub fn configure(&mut self, config: DhcpConfig) -> Result<(), Vec<ConfigError>> {
         let errors = config.check();
         if !errors.is_empty() {
@@ -124,17 +138,17 @@ impl DhcpServer {
         Ok(())
     }
 
-    /// All leases, expired ones and bad addresses included, in the order of the scopes.
+    /// Returns all leases in scope order, including expired ones and bad addresses.
     pub fn leases(&self) -> impl Iterator<Item = (Ipv4Addr, &StoredLease)> {
         self.pools.iter().flat_map(Pool::leases)
     }
 
-    /// The lease of an address, expired or not.
+    /// Returns the lease for `address`, even if it has expired.
     pub fn lease_at(&self, address: Ipv4Addr) -> Option<&StoredLease> {
         self.pools[self.scope_of(address)?].lease(address)
     }
 
-    /// Leases of subnets without a scope are forgotten.
+    /// Rebuilds the pools from `leases`, discarding leases whose subnet has no scope.
     fn fill_pools(&mut self, leases: impl IntoIterator<Item = (Ipv4Addr, StoredLease)>) {
         self.pools = self.config.scopes.iter().map(Pool::new).collect();
         for (address, lease) in leases {
@@ -145,17 +159,17 @@ impl DhcpServer {
         }
     }
 
-    /// How long after its end a lease stays its client's.
+    /// Returns how long `lease` stays reserved for its client after it expires.
     fn grace(&self, lease: &StoredLease) -> SimDuration {
         if lease.holder.is_some() { self.config.profile.grace } else { SimDuration::ZERO }
     }
 
-    /// The scope whose subnet has this address.
+    /// Returns the index of the scope whose subnet contains `address`.
     fn scope_of(&self, address: Ipv4Addr) -> Option<usize> {
         self.config.scopes.iter().position(|scope| scope.subnet.contains(address))
     }
 
-    /// The scopes on the wire of `scope`, itself first.
+    /// Returns `scope`, followed by the other active scopes of its superscope.
     fn scopes_of_wire(&self, scope: usize) -> impl Iterator<Item = usize> + use<> {
         let scopes = &self.config.scopes;
         let superscope = scopes[scope].superscope;
@@ -175,7 +189,7 @@ impl DhcpServer {
     ) {
         let request = match DhcpMessage::decode(bytes) {
             Ok(request) if request.is_request => request,
-            // Answers of other servers, seen because they were broadcast.
+            // Ignore broadcast replies from other servers.
             Ok(_) => return,
             Err(damage) => {
                 return out.push(ServerOutput::Observe(ServerEvent::Damaged(damage)));
@@ -183,7 +197,8 @@ impl DhcpServer {
         };
         let Some(client) = ClientId::of(&request) else { return };
         let relayed = !request.relay.is_unspecified();
-        // A client that renews may be anywhere; all others are where the message comes from.
+        // A renewing client may be on any subnet. Any other client is on the subnet that the
+        // message came from.
         let at = match (relayed, broadcast || request.client.is_unspecified()) {
             (true, _) => request.relay,
             (false, true) => interface,
@@ -206,7 +221,7 @@ impl DhcpServer {
         }
     }
 
-    /// Frees what is over, and reports scopes that run full.
+    /// Frees expired leases and reports scopes that are nearly full.
     fn clean_up(&mut self, now: Now, out: &mut Outbox<ServerOutput>) {
         for scope in 0..self.pools.len() {
             self.reclaim(scope, now, out);
@@ -231,7 +246,7 @@ impl DhcpServer {
         }
     }
 
-    /// Writes down what has become of an address. Returned is the ticket.
+    /// Writes the new state of `address` to the lease file and returns the write's ticket.
     fn write(
         &mut self,
         address: Ipv4Addr,
@@ -267,7 +282,7 @@ impl DhcpServer {
     }
 }
 
-/// A scope is reported from here on (Q165006).
+/// The percentage of addresses in use at which a scope is reported as nearly full (Q165006).
 const NEARLY_FULL_PERCENT: u64 = 80;
 
 impl Machine for DhcpServer {

@@ -1,7 +1,9 @@
-//! The addresses of one scope: who has which, and which is next.
+//! The address pool of one scope: which client holds which address, and which address to offer
+//! next.
 //!
-//! An address is free, offered, leased or found in use. The lowest free one goes first. Nothing is looked for
-//! among thousands: what was freed is kept in order, and above it lies what nobody ever had.
+//! An address is free, offered, leased or found in use. The lowest free address is offered first.
+//! Finding it needs no search: freed addresses are kept sorted, and the addresses above them have
+//! never been used.
 
 use super::config::ScopeConfig;
 use super::lease_file::{Holder, StoredLease};
@@ -10,35 +12,35 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime, WallTime};
 
-/// What an address is to a client that asks for it.
+/// The availability of an address to the client that requests it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Availability {
-    /// The client has it, has just been offered it, or it is reserved for it.
+    /// The address is leased to, offered to or reserved for this client.
     Own,
-    /// Nobody has it.
+    /// The address is unassigned.
     Free,
-    /// Somebody else has it, or the client has a reservation for another one.
+    /// The address belongs to another client, or this client has a reservation for a different one.
     Taken,
-    /// It is not given out here.
+    /// The scope does not lease this address.
     Outside,
 }
 
-/// The addresses of one scope.
+/// The address pool of one scope.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct Pool {
     bindings: BTreeMap<Ipv4Addr, Binding>,
     by_client: BTreeMap<ClientId, Ipv4Addr>,
     reserved: BTreeMap<Ipv4Addr, ClientId>,
     reserved_for: BTreeMap<ClientId, Ipv4Addr>,
-    /// Free addresses below `fresh`.
+    /// The free addresses below `fresh`.
     freed: BTreeSet<Ipv4Addr>,
-    /// From here on, what is not bound is free.
+    /// The address from which on every unbound address is free.
     fresh: u32,
-    /// Leases and bad addresses by the time at which others may have them.
+    /// Leases and bad addresses, ordered by the time at which they become available again.
     ends: BTreeSet<(WallTime, Ipv4Addr)>,
-    /// Offers by the time at which others may have them.
+    /// Offers, ordered by the time at which they expire.
     offers: BTreeSet<(SimTime, Ipv4Addr)>,
-    /// How many addresses can be given out.
+    /// The number of addresses that can be leased.
     size: u32,
 }
 
@@ -71,25 +73,25 @@ impl Pool {
         }
     }
 
-    /// The address that the client has, was offered, or that is reserved for it.
+    /// Returns the address that is reserved for, leased to or offered to `client`.
     pub(super) fn address_of(&self, client: &ClientId) -> Option<Ipv4Addr> {
         self.reservation(client).or_else(|| self.by_client.get(client).copied())
     }
 
-    /// The address reserved for the client, unless somebody else still has it: until then the client is one
-    /// as any other.
+    /// Returns the address reserved for `client`, unless it is still bound to another. Until it is
+    /// free, the client is treated like any other.
     fn reservation(&self, client: &ClientId) -> Option<Ipv4Addr> {
         let reserved = *self.reserved_for.get(client)?;
         let binding = self.bindings.get(&reserved);
         binding.is_none_or(|binding| binding.client() == Some(client)).then_some(reserved)
     }
 
-    /// Whether an address is reserved for the client.
+    /// Returns `true` if `client` has a reservation.
     pub(super) fn is_reserved_for(&self, client: &ClientId) -> bool {
         self.reserved_for.contains_key(client)
     }
 
-    /// The lease of an address.
+    /// Returns the lease or bad-address entry for `address`. Offers are not included.
     pub(super) fn lease(&self, address: Ipv4Addr) -> Option<&StoredLease> {
         match self.bindings.get(&address)? {
             Binding::Stored { lease, .. } => Some(lease),
@@ -97,7 +99,7 @@ impl Pool {
         }
     }
 
-    /// All leases and bad addresses, in order.
+    /// Returns all leases and bad addresses, in address order.
     pub(super) fn leases(&self) -> impl Iterator<Item = (Ipv4Addr, &StoredLease)> {
         self.bindings.iter().filter_map(|(&address, binding)| match binding {
             Binding::Stored { lease, .. } => Some((address, lease)),
@@ -105,12 +107,12 @@ impl Pool {
         })
     }
 
-    /// Addresses in use, and how many there are in all.
+    /// Returns the number of addresses in use and the total number.
     pub(super) fn usage(&self) -> (u32, u32) {
         (self.ends.len() as u32, self.size)
     }
 
-    /// What this address is to this client.
+    /// Returns the availability of `address` to `client`.
     pub(super) fn standing(
         &self,
         scope: &ScopeConfig,
@@ -130,13 +132,13 @@ impl Pool {
         }
     }
 
-    /// The lowest free address.
+    /// Returns the lowest free address, or `None` if the scope is exhausted.
     pub(super) fn lowest_free(&mut self, scope: &ScopeConfig) -> Option<Ipv4Addr> {
         while let Some(&address) = self.freed.first() {
             if is_given_out(scope, address) {
                 return Some(address);
             }
-            // It was leased before the scope was changed.
+            // The address was leased before the scope was reconfigured.
             self.freed.remove(&address);
         }
         self.lowest_fresh(scope)
@@ -160,7 +162,8 @@ impl Pool {
         self.bindings.contains_key(&address) || self.reserved.contains_key(&address)
     }
 
-    /// Keeps an address for a client to which it is offered.
+    /// Holds `address` for `client` until the offer expires. Does nothing if the address is leased
+    /// or bad.
     pub(super) fn offer(&mut self, address: Ipv4Addr, client: &ClientId, until: SimTime) {
         if matches!(self.bindings.get(&address), Some(Binding::Stored { .. })) {
             return;
@@ -169,7 +172,8 @@ impl Pool {
         self.offers.insert((until, address));
     }
 
-    /// Notes a lease or a bad address; others may have it `grace` after its end.
+    /// Records a lease or a bad address. The address becomes available again `grace` after it
+    /// expires.
     pub(super) fn store(&mut self, address: Ipv4Addr, lease: StoredLease, grace: SimDuration) {
         let end = lease.until + grace;
         self.bind(address, Binding::Stored { lease, end });
@@ -188,7 +192,7 @@ impl Pool {
         self.bindings.insert(address, binding);
     }
 
-    /// Anybody may have the address from now on.
+    /// Makes `address` available to any client.
     pub(super) fn free(&mut self, address: Ipv4Addr) {
         if let Some(client) = self.unbind(address) {
             self.by_client.remove(&client);
@@ -208,7 +212,7 @@ impl Pool {
         client
     }
 
-    /// Frees what is over by now. Returned are the addresses whose leases are gone.
+    /// Frees expired offers and leases. Returns the addresses whose leases were removed.
     pub(super) fn reclaim(&mut self, now: Now) -> Vec<Ipv4Addr> {
         while let Some(&(until, address)) = self.offers.first() {
             if until > now.time {
@@ -228,20 +232,20 @@ impl Pool {
     }
 }
 
-/// Whether the scope gives this address out to anybody.
+/// Returns `true` if `address` is in the scope's range and not excluded.
 fn is_given_out(scope: &ScopeConfig, address: Ipv4Addr) -> bool {
     scope.range.contains(address) && !scope.exclusions.iter().any(|e| e.contains(address))
 }
 
 impl StoredLease {
-    /// A lease of this client.
+    /// Creates a lease for `client`, truncating the host name to `NAME_MAX` bytes.
     pub(super) fn held(client: ClientId, name: &[u8], until: WallTime) -> StoredLease {
         let name = name[..name.len().min(NAME_MAX)].into();
         StoredLease { holder: Some(Holder { client, name }), until }
     }
 }
 
-/// Bytes of a host name that are kept: what DNS allows for a label.
+/// The maximum number of host name bytes stored: the length limit of a DNS label.
 const NAME_MAX: usize = 63;
 
 #[cfg(test)]
@@ -259,7 +263,8 @@ mod tests {
         ClientId::from_bytes(&[1, n]).expect("short enough")
     }
 
-    /// Addresses 10 to 19 without 13 and 14; 16 is reserved for client 200.
+    /// Returns a scope with addresses 10 to 19, excluding 13 and 14. Address 16 is reserved for
+    /// client 200.
     fn scope() -> ScopeConfig {
         let range = AddressRange::new(address(10), address(19));
         let mut scope =
@@ -274,7 +279,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever happens, the pool gives what a plain list would: the lowest address that nobody has.
+        /// After any sequence of operations, the pool agrees with a plain list on the lowest free
+        /// address.
         #[test]
         fn the_lowest_free_address_is_next(steps in proptest::collection::vec((0u8..4, 0u8..30), 0..80)) {
             let scope = scope();
@@ -286,7 +292,7 @@ mod tests {
                 prop_assert_eq!(pool.lowest_free(&scope), free(&taken));
                 let chosen = match what {
                     0 => free(&taken),
-                    // A client that asks for a certain address.
+                    // The client requests a specific address.
                     1 => Some(address(10 + n % 10)),
                     _ => None,
                 };

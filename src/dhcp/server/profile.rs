@@ -1,7 +1,7 @@
-//! What differs between versions of the DHCP server, as values.
+//! The differences between versions of the Windows DHCP server, as data.
 //!
-//! Every field can be set on its own; the functions give the documented defaults. Where no document was found
-//! the field says that its value was chosen.
+//! Each field can be set individually; the constructors supply the documented defaults. Where no
+//! documentation was found, the field's comment notes that its value was chosen.
 
 use crate::planted::DhcpServerMistake;
 use winstorm_base::SimDuration;
@@ -9,53 +9,55 @@ use winstorm_base::SimDuration;
 /// The behaviour of one version of the Windows DHCP server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DhcpProfile {
-    /// The version, as scenario files write it.
+    /// The version name, as written in scenario files.
     pub label: &'static str,
-    /// Mistakes that a scenario has planted.
+    /// The bugs that a scenario has injected.
     pub planted: Vec<DhcpServerMistake>,
-    /// The lease that the dialogs propose: 3 days in NT 4.0, 8 in Windows 2000 (Q236339, Q158016).
+    /// The default lease duration: 3 days in NT 4.0 and 8 days in Windows 2000 (Q236339, Q158016).
     pub lease: SimDuration,
-    /// How long an offer that nobody has taken keeps its address. 15 minutes in 3.5 and 3.51 (Q138222,
-    /// Q148939); later chosen as 2 minutes, which ISC's server takes.
+    /// The time for which an unaccepted offer holds its address: 15 minutes in 3.5 and 3.51
+    /// (Q138222, Q148939). For later versions, chosen as 2 minutes, as in ISC's server.
     pub offer_hold: SimDuration,
-    /// A client that takes another server's offer does not free the address of this one's: that stays kept
-    /// for all of `offer_hold` (Q138222, Q148939).
+    /// Whether an offered address stays held for all of `offer_hold` even after the client accepts
+    /// another server's offer (Q138222, Q148939).
     pub keeps_unchosen: bool,
-    /// How long an expired lease stays its client's: a day (Q153072).
+    /// The time for which an expired lease stays reserved for its client: one day (Q153072).
     pub grace: SimDuration,
-    /// How long an address that was found in use is not given out. Chosen as an hour: long enough for
-    /// somebody to look, short enough to heal by itself.
+    /// The time for which an address that was found in use is withheld. Chosen as one hour: long
+    /// enough for an administrator to investigate, and short enough to recover unattended.
     pub bad_for: SimDuration,
-    /// Pings before an address is offered that was never leased, 0 to 5 (ConflictDetectionAttempts, Q161430).
+    /// The number of pings, 0 to 5, before offering an address that is not already leased
+    /// (ConflictDetectionAttempts, Q161430).
     pub probes: u8,
-    /// Wait for an answer to each ping (Q161430).
+    /// The timeout for each ping (Q161430).
     pub probe_wait: SimDuration,
-    /// Says no (NAK) to clients that ask for addresses which cannot be theirs here. Otherwise only to those
-    /// whose address somebody else has.
+    /// Whether the server sends a NAK for any address that is invalid for the client here.
+    /// Otherwise it does so only if another client holds the address.
     pub authoritative: bool,
-    /// Gives a free address to a client that says it has it, although the server knows nothing of it: so a
-    /// server whose database was lost is healed by renewals. Not established for Windows; chosen as ISC's and
-    /// Kea's servers do.
+    /// Whether the server grants a free address that a client claims although there is no record of
+    /// it, so that renewals rebuild a lost database. Not established for Windows; chosen to match
+    /// the ISC and Kea servers.
     pub adopts: bool,
-    /// DHCPINFORM is answered (RFC 2131, which Windows 2000 brought).
+    /// Whether the server answers DHCPINFORM (RFC 2131, supported since Windows 2000).
     pub answers_inform: bool,
-    /// A DECLINE that names the address as RFC 1541 did, in `ciaddr`, is ignored (Q247066, 4.0 SP4 on).
+    /// Whether the server ignores a DHCPDECLINE that carries the address in `ciaddr`, as in RFC
+    /// 1541 (Q247066, 4.0 SP4 and later).
     pub ignores_old_decline: bool,
-    /// Requests of other subnets of the same wire are refused (Q163055, 4.0 SP2): superscopes are not looked
-    /// at.
+    /// Whether the server ignores superscopes and refuses requests for other subnets on the same
+    /// physical network (Q163055, 4.0 SP2).
     pub refuses_other_subnets: bool,
-    /// Requests for addresses of a scope that is switched off are refused, although another server may have
-    /// leased them (Q228597, 4.0 SP4 and SP5).
+    /// Whether the server refuses requests for addresses in an inactive scope, although another
+    /// server may have leased them (Q228597, 4.0 SP4 and SP5).
     pub refuses_when_off: bool,
-    /// Bytes for options in an answer; the rest is left out (Q121006).
+    /// The maximum size of the options in a reply, in bytes. Further options are omitted (Q121006).
     pub options_max: u16,
-    /// Time between two looks at the database: what has expired is freed, what runs full is reported
-    /// (DatabaseCleanupInterval).
+    /// The interval between database cleanups, which free expired leases and report nearly full
+    /// scopes (DatabaseCleanupInterval).
     pub cleanup: SimDuration,
 }
 
 impl DhcpProfile {
-    /// Windows NT 3.51.
+    /// Returns the profile of Windows NT 3.51.
     pub fn nt351() -> DhcpProfile {
         DhcpProfile {
             label: "nt351",
@@ -66,7 +68,7 @@ impl DhcpProfile {
         }
     }
 
-    /// Windows NT 4.0 with this service pack.
+    /// Returns the profile of Windows NT 4.0 with the given service pack.
     pub fn nt40_sp(service_pack: u8) -> DhcpProfile {
         DhcpProfile {
             refuses_other_subnets: service_pack == 2,
@@ -76,7 +78,7 @@ impl DhcpProfile {
         }
     }
 
-    /// Windows NT 4.0 with its last service pack.
+    /// Returns the profile of Windows NT 4.0 with its last service pack.
     pub fn nt40() -> DhcpProfile {
         DhcpProfile {
             label: "nt40",
@@ -87,7 +89,7 @@ impl DhcpProfile {
         }
     }
 
-    /// Windows 2000.
+    /// Returns the profile of Windows 2000.
     pub fn w2k() -> DhcpProfile {
         DhcpProfile {
             label: "w2k",
@@ -110,7 +112,8 @@ impl DhcpProfile {
         }
     }
 
-    /// Windows Server 2003. Nothing that is modelled here differs from Windows 2000.
+    /// Returns the profile of Windows Server 2003, whose modeled behavior equals that of Windows
+    /// 2000.
     pub fn w2k3() -> DhcpProfile {
         DhcpProfile { label: "w2k3", ..DhcpProfile::w2k() }
     }

@@ -1,4 +1,4 @@
-//! What the server does with each type of message (RFC 2131 4.3).
+//! The server's handling of each DHCP message type (RFC 2131 4.3).
 
 use super::answers::ServerOut;
 use super::io::{Refusal, ServerEvent, ServerOutput};
@@ -11,10 +11,11 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, WallTime};
 
 impl DhcpServer {
-    /// RFC 2131 4.3.1: the client's own address, else the one it asks for, else the next free one.
+    /// Handles a DHCPDISCOVER by offering the client's existing address, else the requested one,
+    /// else the lowest free one (RFC 2131 4.3.1).
     pub(super) fn discover(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
-        // The offer answers the message with which the pings began: a client that gives each try another
-        // number never takes it (Q147872).
+        // The offer answers the message that started the pings, so a client that uses a new
+        // transaction id for each retry never accepts it (Q147872).
         if self.probing.iter().any(|probing| probing.client == *asked.client) {
             return;
         }
@@ -38,14 +39,14 @@ impl DhcpServer {
         let profile = &self.config.profile;
         let probes = profile.probes.min(PROBES_MAX);
         let until = now.time + profile.probe_wait * probes.into();
-        // What was leased before is not pinged (Q161430).
+        // An address that is already leased is not pinged (Q161430).
         if probes == 0 || self.pools[scope].lease(address).is_some() {
             return self.offer(InHand { scope, ..asked }, address, now, out);
         }
         if self.probing.len() >= PROBING_MAX {
             return;
         }
-        // Nobody else is offered it meanwhile.
+        // Hold the address, so that it is not offered to another client during the pings.
         self.pools[scope].offer(address, asked.client, until + self.config.profile.offer_hold);
         self.probing.push(Probing {
             address,
@@ -57,7 +58,7 @@ impl DhcpServer {
         out.push(ServerOutput::Probe { address, attempts: probes });
     }
 
-    /// The address that the client has here or that is reserved for it, unless somebody else uses it.
+    /// Returns the client's existing or reserved address in `scope`, unless another host uses it.
     fn own_address(&self, scope: usize, asked: &InHand<'_>) -> Option<Ipv4Addr> {
         let address = self.pools[scope].address_of(asked.client)?;
         (self.standing(scope, address, asked) == Availability::Own).then_some(address)
@@ -72,7 +73,7 @@ impl DhcpServer {
         self.pools[scope].standing(&self.config.scopes[scope], address, asked.client)
     }
 
-    /// Somebody answered the ping: the address is bad, and the client gets another one.
+    /// Handles a reply to a ping: marks the address as bad and picks another one for the client.
     pub(super) fn probe_answered(&mut self, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
         let Some(n) = self.probing.iter().position(|probing| probing.address == address) else {
             return;
@@ -89,7 +90,7 @@ impl DhcpServer {
         }
     }
 
-    /// Nobody answered the pings.
+    /// Offers the addresses whose pings have timed out.
     pub(super) fn probes_over(&mut self, now: Now, out: &mut ServerOut) {
         while let Some(n) = self.probing.iter().position(|probing| probing.until <= now.time) {
             let Probing { address, client, interface, request, .. } = self.probing.remove(n);
@@ -110,13 +111,14 @@ impl DhcpServer {
         out.push(ServerOutput::Observe(ServerEvent::InUse { address, declined }));
     }
 
-    /// Ends are whole seconds, as they are written down.
+    /// Returns the time `after` from now, rounded down to whole seconds as in the lease file.
     fn end(&self, now: Now, after: SimDuration) -> WallTime {
         let end = now.wall + after;
         if end == WallTime::NEVER { end } else { WallTime(end.secs() * 1_000_000_000) }
     }
 
-    /// RFC 2131 4.3.2: which of the four states the client is in shows in what it fills in.
+    /// Handles a DHCPREQUEST. The fields that are set show which of the four states the client is
+    /// in (RFC 2131 4.3.2).
     pub(super) fn request(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
         let (request, chosen) = (asked.request, asked.request.server());
         if let Some(server) = chosen.filter(|&server| server != asked.interface) {
@@ -128,8 +130,8 @@ impl DhcpServer {
             return;
         };
         let client = request.hardware;
-        // RENEWING and REBINDING: the address is in `ciaddr`. SELECTING names the server, INIT-REBOOT does
-        // not.
+        // In RENEWING and REBINDING the address is in `ciaddr`. SELECTING names the server;
+        // INIT-REBOOT does not.
         let wire: Vec<usize> = if self.config.profile.refuses_other_subnets {
             vec![asked.scope]
         } else {
@@ -146,11 +148,12 @@ impl DhcpServer {
                 self.lease(asked, address, now, out);
             }
             Availability::Taken => {
-                // A reservation came between: the client has to move, and its address is free.
+                // If a reservation has superseded the client's lease, the client must move and its
+                // address is freed.
                 self.give_up(asked, address, out);
                 self.refuse(asked, address, Refusal::Taken, out);
             }
-            // The offer was kept too short, or the client's address was never written down.
+            // The offer has expired, or the client's lease was never recorded.
             Availability::Free if chosen.is_some() || self.config.profile.adopts => {
                 self.lease(asked, address, now, out);
             }
@@ -161,7 +164,8 @@ impl DhcpServer {
         }
     }
 
-    /// A scope that is switched off gives nothing, and leaves refusals to others, as a rule (Q228597).
+    /// Handles a message for an inactive scope. Normally it is ignored, but some versions refuse
+    /// requests (Q228597).
     pub(super) fn is_off(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         let request = asked.request;
         let is_for_others = request.server().is_some_and(|server| server != asked.interface);
@@ -177,7 +181,7 @@ impl DhcpServer {
         }
     }
 
-    /// The client took another server's offer: ours is taken back (RFC 2131 3.1.4).
+    /// Withdraws the offer to a client that has accepted another server's offer (RFC 2131 3.1.4).
     fn other_chosen(&mut self, asked: InHand<'_>, server: Ipv4Addr, out: &mut ServerOut) {
         self.probing.retain(|probing| probing.client != *asked.client);
         let keeps = self.config.profile.keeps_unchosen;
@@ -193,7 +197,8 @@ impl DhcpServer {
         out.push(ServerOutput::Observe(ServerEvent::ChoseOther { client, server }));
     }
 
-    /// Only a server that knows all about its subnets may refuse what another one may have given.
+    /// Sends a DHCPNAK if the server is authoritative. Otherwise stays silent, because another
+    /// server may have leased the address.
     fn refuse_or_not(
         &mut self,
         asked: InHand<'_>,
@@ -208,7 +213,7 @@ impl DhcpServer {
         out.push(ServerOutput::Observe(ServerEvent::NotKnown { address, client }));
     }
 
-    /// Writes the lease down; the client hears of it when it is on the disk.
+    /// Writes the lease to disk and queues the DHCPACK until the write is durable.
     fn lease(&mut self, asked: InHand<'_>, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
         if self.held.len() >= HELD_MAX {
             return;
@@ -218,7 +223,8 @@ impl DhcpServer {
         let name = asked.request.options.text(OptionCode::Hostname).unwrap_or_default();
         let lease = StoredLease::held(asked.client.clone(), name, until);
         let pool = &mut self.pools[asked.scope];
-        // Who takes an offer has nothing, whatever is still written of it here (RFC 2131 4.3.2).
+        // A client that accepts an offer has no lease, whatever is still recorded here (RFC 2131
+        // 4.3.2).
         let renewed = pool.lease(address).is_some() && asked.request.server().is_none();
         pool.store(address, lease.clone(), self.config.profile.grace);
         let writes = renewed || !self.makes(DhcpServerMistake::LeaseNotWritten);
@@ -237,18 +243,18 @@ impl DhcpServer {
         self.config.profile.planted.contains(&mistake)
     }
 
-    /// RFC 2131 4.3.3. RFC 1541 had the address in `ciaddr`.
+    /// Handles a DHCPDECLINE (RFC 2131 4.3.3). Under RFC 1541 the address was in `ciaddr`.
     pub(super) fn decline(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
         let old = (!self.config.profile.ignores_old_decline).then_some(asked.request.client);
         let Some(address) = asked.request.requested().or(old) else { return };
         let Some(scope) = self.scope_of(address) else { return };
-        // Only its holder can say so, or else anybody could empty a scope.
+        // Only the holder may decline an address. Otherwise any host could exhaust a scope.
         if self.standing(scope, address, &asked) == Availability::Own {
             self.mark_bad(address, true, now, out);
         }
     }
 
-    /// RFC 2131 4.3.4.
+    /// Handles a DHCPRELEASE (RFC 2131 4.3.4).
     pub(super) fn release(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
         let address = asked.request.client;
         if self.give_up(asked, address, out) {
@@ -256,7 +262,7 @@ impl DhcpServer {
         }
     }
 
-    /// Frees an address if it is the client's. Returned is whether it was.
+    /// Frees `address` if it is leased to the requesting client. Returns `true` if it was.
     fn give_up(&mut self, asked: InHand<'_>, address: Ipv4Addr, out: &mut ServerOut) -> bool {
         let Some(scope) = self.scope_of(address) else { return false };
         let pool = &mut self.pools[scope];
@@ -270,5 +276,5 @@ impl DhcpServer {
     }
 }
 
-/// ConflictDetectionAttempts goes from 0 to 5 (Q161430).
+/// The maximum value of ConflictDetectionAttempts (Q161430).
 const PROBES_MAX: u8 = 5;

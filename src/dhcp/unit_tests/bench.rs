@@ -1,7 +1,7 @@
-//! A server, a relay and clients on two subnets, stepped by hand.
+//! A test bench with a server, a relay agent and clients on two subnets, stepped manually.
 //!
-//! The server is 10.0.0.1 on the first subnet; the relay joins the second, where it is 10.0.1.1. Messages
-//! arrive at once. The disk is an array of bytes.
+//! The server is 10.0.0.1 on the first subnet. The relay agent connects the second subnet, where it
+//! is 10.0.1.1. Messages arrive instantly, and the disk is a byte array.
 
 use crate::*;
 use std::collections::{BTreeSet, VecDeque};
@@ -25,7 +25,8 @@ pub fn mac(n: u8) -> [u8; 6] {
     [2, 0, 0, 0, 0, n]
 }
 
-/// Both subnets, each with the addresses 100 to 109; WINS servers and node type for all.
+/// Returns a configuration that leases addresses 100 to 109 on both subnets, with server-wide WINS
+/// servers and node type.
 pub fn config(profile: DhcpProfile) -> DhcpConfig {
     let scope = |address: fn(u8) -> Ipv4Addr| {
         let range = AddressRange::new(address(100), address(109));
@@ -48,7 +49,7 @@ pub struct Host {
     pub said: Vec<ClientOutput>,
 }
 
-/// A datagram on its way, by who gets it.
+/// A datagram in flight, by recipient.
 enum Frame {
     Server { broadcast: bool, bytes: Vec<u8> },
     Relay(Ipv4Addr, Vec<u8>),
@@ -61,13 +62,13 @@ pub struct Bench {
     pub relay: RelayAgent,
     pub hosts: Vec<Host>,
     pub disk: Vec<u8>,
-    /// Writes wait until they are let through.
+    /// Whether writes are held back until the test releases them.
     pub disk_hangs: bool,
     pub waiting: Vec<u64>,
     pub events: Vec<ServerEvent>,
-    /// Every message that was sent, by whomever.
+    /// Every message sent by any host, with its time.
     pub messages: Vec<(SimTime, DhcpMessage)>,
-    /// Addresses that somebody uses without asking.
+    /// Addresses that are in use without a lease.
     pub squatters: BTreeSet<Ipv4Addr>,
     pub router_answers: bool,
     frames: VecDeque<Frame>,
@@ -93,7 +94,7 @@ impl Bench {
         }
     }
 
-    /// A client of this version that is started now.
+    /// Adds and starts a client with `profile`. Returns its index.
     pub fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
         let n = self.hosts.len();
         let chance = RestingStream::new(&format!("host/{n}/dhcp"));
@@ -105,7 +106,7 @@ impl Bench {
         n
     }
 
-    /// The host starts again with what its disk remembers.
+    /// Restarts host `n` with the lease stored on its disk.
     pub fn restart(&mut self, n: usize) {
         let remembered = self.hosts[n].disk.clone();
         self.tell(n, ClientInput::Start { remembered });
@@ -127,7 +128,7 @@ impl Bench {
         self.settle();
     }
 
-    /// The server's machine loses its power and starts again with what the disk has.
+    /// Cuts the server's power and restarts it from the lease file on disk.
     pub fn restart_server(&mut self, config: DhcpConfig) {
         let file = LeaseFile::open(&self.disk);
         self.server = Some(DhcpServer::new(config, file, self.now).expect("no mistakes"));
@@ -137,13 +138,13 @@ impl Bench {
         self.hosts[n].client.address()
     }
 
-    /// The last message of this type.
+    /// Returns the last message of type `kind`.
     pub fn last(&self, kind: MessageType) -> &DhcpMessage {
         let found = self.messages.iter().rev().find(|(_, message)| message.kind == kind);
         &found.unwrap_or_else(|| panic!("no {kind:?}")).1
     }
 
-    /// When messages of this type were sent, in whole seconds.
+    /// Returns the times at which messages of type `kind` were sent, in whole seconds.
     pub fn times(&self, kind: MessageType) -> Vec<u64> {
         let sent = self.messages.iter().filter(|(_, message)| message.kind == kind);
         sent.map(|(time, _)| time.since(SimTime::ZERO).secs()).collect()

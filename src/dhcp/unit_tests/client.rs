@@ -1,4 +1,5 @@
-//! What clients of each version do: start, renewal, end of a lease, no server, an address in use.
+//! Tests of each client version: start-up, renewal, expiry, a missing server, and address
+//! conflicts.
 
 use super::bench::{Bench, SERVER, config, near};
 use crate::*;
@@ -51,7 +52,8 @@ fn a_lease_is_renewed_at_half_its_time_and_lost_at_its_end() {
     bench.server = None;
     bench.messages.clear();
     bench.run(HOUR * 7);
-    // From 8:00 on; T2 is at 11:00, the end at 12:00. The waits halve, down to a minute.
+    // Renewal starts at 8:00, T2 is at 11:00 and expiry at 12:00. The waits halve, down to one
+    // minute.
     let asked = bench.times(MessageType::Request);
     assert_eq!(asked[..3], [8 * 3600, 9 * 3600 + 1800, 10 * 3600 + 900]);
     let t2 = 11 * 3600;
@@ -111,7 +113,7 @@ fn a_reboot_asks_for_the_old_address() {
     assert!(bench.times(MessageType::Discover).is_empty());
     let request = bench.last(MessageType::Request);
     assert_eq!((request.requested(), request.server()), (Some(near(101)), None));
-    // A lease that ended meanwhile is only a wish.
+    // If the lease expired while the host was off, its address is only a preference.
     bench.tell(n, ClientInput::ShutDown);
     bench.run(HOUR * 9);
     bench.restart(n);

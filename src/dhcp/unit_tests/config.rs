@@ -1,10 +1,10 @@
-//! Every mistake and note of a configuration, and where it is.
+//! Tests of every configuration error and its location.
 
 use super::bench::{config, far, mac, near};
 use crate::*;
 use std::net::Ipv4Addr;
 
-/// The complaints about a configuration in which something is changed.
+/// Returns the error messages for the default configuration after applying `change`.
 fn mistakes(change: impl FnOnce(&mut DhcpConfig)) -> Vec<String> {
     let mut config = config(DhcpProfile::w2k());
     change(&mut config);

@@ -1,4 +1,4 @@
-//! Bytes: frames of real programs, our own, damage of every kind.
+//! Tests of the wire format: frames from real programs, our own frames, and every kind of damage.
 
 use super::bench::{Bench, config, mac, near};
 use crate::*;
@@ -6,7 +6,8 @@ use proptest::prelude::*;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// A message from its hexadecimal parts: 44 bytes of header, 192 of zeros, magic cookie and options.
+/// Builds a message from hexadecimal parts: a 44-byte header, 192 zero bytes, then the magic cookie
+/// and options.
 fn frame(header: &str, options: &str) -> Vec<u8> {
     let mut bytes = hex(header);
     bytes.resize(236, 0);
@@ -21,7 +22,7 @@ fn hex(text: &str) -> Vec<u8> {
     digits.chunks(2).map(|pair| byte(pair).expect("hexadecimal")).collect()
 }
 
-/// Frames of ISC's dhclient and dhcpd 4.4.3, captured.
+/// Uses frames captured from ISC dhclient and dhcpd 4.4.3.
 #[test]
 fn real_frames_are_read_and_written_again() {
     let discover = frame(
@@ -61,13 +62,13 @@ fn real_frames_are_read_and_written_again() {
     }
 }
 
-/// Our own frames, byte for byte. Wireshark reads them without complaint.
+/// Pins our own frames byte for byte. Wireshark decodes them without errors.
 #[test]
 fn our_frames_are_pinned() {
     let mut bench = Bench::new(config(DhcpProfile::w2k()));
     let n = bench.boot(ClientProfile::w2k(), false);
     bench.run(SimDuration::from_secs(5));
-    // The address of the other subnet: refused.
+    // A request for an address on the other subnet is refused.
     bench.hosts[n].disk.as_mut().expect("a lease").address = super::bench::far(7);
     bench.restart(n);
     let kinds = [
@@ -200,7 +201,7 @@ proptest! {
         prop_assert_eq!(DhcpMessage::decode(&bytes), Ok(message));
     }
 
-    /// Machines take whatever comes: random bytes, and messages with damaged places.
+    /// The state machines must accept any input, including random bytes and corrupted messages.
     #[test]
     fn no_bytes_make_a_machine_panic(
         message in any_message(),

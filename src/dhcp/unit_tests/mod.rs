@@ -1,4 +1,4 @@
-//! Tests of the DHCP machines: bytes, the server alone, and all three machines on one bench.
+//! Tests of DHCP: the wire format, the server alone, and all three state machines together.
 
 mod bench;
 mod client;

@@ -1,4 +1,4 @@
-//! What a client was told survives a power cut of its server, whenever it comes.
+//! Tests that an acknowledged lease survives a power cut of the server at any moment.
 
 use super::bench::{Bench, config};
 use crate::*;
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, seeds};
 
-/// Whose addresses are, by the DHCPACKs that were sent.
+/// Returns the holder of each address, according to the DHCPACKs that were sent.
 fn acknowledged(bench: &Bench) -> BTreeMap<Ipv4Addr, ClientId> {
     let mut leases = BTreeMap::new();
     for (_, message) in &bench.messages {
@@ -47,7 +47,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
             }
             _ => bench.run(SimDuration::from_hours(draw.between(1, 5))),
         }
-        // All that was written since the last answer may be on the disk or not, to the byte.
+        // Any prefix of the bytes written since the last reply may have reached the disk.
         let leases = acknowledged(&bench);
         for cut in durable.min(bench.disk.len())..=bench.disk.len() {
             assert_kept(&bench.disk[..cut], &leases, &format!("step {step}, byte {cut}"));
@@ -102,7 +102,7 @@ fn a_server_goes_on_with_the_leases_of_its_file() {
             bench.boot(ClientProfile::nt40(), false);
         });
         bench.run(SimDuration::from_hours(draw.between(1, 30)));
-        // Rubbish behind the last record, as a torn write leaves it.
+        // Append garbage after the last record, as a torn write would.
         let torn: Vec<u8> = (0..draw.below(30)).map(|_| draw.next_u64() as u8).collect();
         bench.disk.extend(&torn);
         let before = acknowledged(&bench);

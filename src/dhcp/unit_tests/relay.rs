@@ -1,4 +1,4 @@
-//! Between subnets: the relay, and what the server makes of its messages.
+//! Tests of the relay agent, and of how the server handles relayed messages.
 
 use super::bench::{Bench, RELAY, config, far, mac, near};
 use crate::*;
@@ -14,13 +14,14 @@ fn a_client_behind_a_relay_gets_an_address_of_its_subnet() {
     bench.run(SimDuration::from_secs(20));
     assert_eq!(bench.address(n), Some(far(100)));
     assert_eq!(bench.last(MessageType::Ack).relay, RELAY);
-    // It renews without the relay, and may be anywhere.
+    // The client renews by unicast, bypassing the relay agent, from whatever subnet it is on.
     bench.run(SimDuration::from_hours(5));
     assert!(bench.last(MessageType::Ack).relay.is_unspecified());
     assert_eq!(bench.last(MessageType::Ack).client, far(100));
 }
 
-/// What a relay with two servers makes of a request with these fields.
+/// Returns the messages that a relay agent with two servers sends for a request modified by
+/// `change`.
 fn relayed(change: impl FnOnce(&mut DhcpMessage)) -> Vec<(Destination, DhcpMessage)> {
     let mut message =
         DhcpMessage::request(MessageType::Discover, 7, HardwareAddress::ethernet(mac(1)));

@@ -1,4 +1,4 @@
-//! What the server answers, and when it does not (RFC 2131 4.3).
+//! Tests of how the server replies, and when it stays silent (RFC 2131 4.3).
 
 use super::bench::{Bench, SERVER, config, far, mac, near};
 use crate::*;
@@ -9,7 +9,7 @@ fn hardware(n: u8) -> HardwareAddress {
     HardwareAddress::ethernet(mac(n))
 }
 
-/// What the server answers at once to one message of client `n`.
+/// Sends one message from client `n` and returns the server's immediate reply.
 fn ask(
     bench: &mut Bench,
     kind: MessageType,
@@ -21,7 +21,7 @@ fn ask(
     let mut bytes = Vec::new();
     message.encode(308, &mut bytes);
     let sent = bench.messages.len();
-    // Only who renews at its server knows where that is.
+    // Only a client that already has an address sends by unicast.
     let broadcast = message.client.is_unspecified() || kind == MessageType::Decline;
     bench.ask_server(ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes });
     bench.messages.get(sent).map(|(_, message)| message.clone())
@@ -44,7 +44,7 @@ fn have(address: Ipv4Addr) -> impl FnOnce(&mut DhcpMessage) {
     move |message| message.client = address
 }
 
-/// Client `n` gets a lease; returned is its address.
+/// Obtains a lease for client `n` and returns its address.
 fn lease(bench: &mut Bench, n: u8) -> Ipv4Addr {
     let offer = ask(bench, MessageType::Discover, n, |_| ()).expect("an offer");
     let ack = ask(bench, MessageType::Request, n, choose(offer.yours, SERVER)).expect("an answer");
@@ -58,11 +58,12 @@ fn bench_with(change: impl FnOnce(&mut DhcpConfig)) -> Bench {
     Bench::new(config)
 }
 
-/// RFC 2131 4.3.2, state by state, for a server that knows all about its subnets and one that does not.
+/// Covers each client state of RFC 2131 4.3.2, for an authoritative and a non-authoritative server.
 #[test]
 fn requests_are_granted_refused_or_ignored() {
     use MessageType::{Ack, Nak};
-    // Client 1 has 10.0.0.100. All others ask for an address the server did not give them.
+    // Client 1 holds 10.0.0.100. The other clients request addresses that the server did not lease
+    // to them.
     let kind = |authoritative, adopts, n, change: &dyn Fn(&mut DhcpMessage)| {
         let mut bench = bench_with(|config| {
             (config.profile.authoritative, config.profile.adopts) = (authoritative, adopts);
@@ -132,7 +133,8 @@ fn an_exhausted_scope_is_silent_until_a_lease_is_over() {
     assert!(matches!(bench.events.last(), Some(ServerEvent::Exhausted { .. })));
     ask(&mut bench, MessageType::Release, 1, have(near(100)));
     assert_eq!(lease(&mut bench, 3), near(100));
-    // Eight hours of lease, one of grace, in which the address still is its client's.
+    // The lease lasts eight hours, followed by one hour of grace in which the address stays
+    // reserved.
     bench.run(SimDuration::from_mins(8 * 60 + 30));
     assert_eq!(ask(&mut bench, MessageType::Discover, 4, |_| ()), None);
     assert_eq!(lease(&mut bench, 2), near(101));
@@ -165,7 +167,7 @@ fn an_address_that_answers_pings_is_not_offered() {
     bench.squatters.insert(near(100));
     assert_eq!(ask(&mut bench, MessageType::Discover, 1, |_| ()), None);
     bench.run(SimDuration::from_secs(3));
-    // It asks again with another number: the offer has the first one (Q147872).
+    // The client retries with a new transaction id, but the offer carries the first one (Q147872).
     assert_eq!(ask(&mut bench, MessageType::Discover, 1, |message| message.xid = 78), None);
     bench.run(SimDuration::from_secs(2));
     let (time, offer) = bench.messages.last().expect("an offer");
@@ -175,7 +177,7 @@ fn an_address_that_answers_pings_is_not_offered() {
     assert!(bench.events.contains(&in_use));
     ask(&mut bench, MessageType::Request, 1, choose(near(101), SERVER));
     assert!(ask(&mut bench, MessageType::Discover, 1, |_| ()).is_some(), "leased before: no ping");
-    // After an hour the address may be good again.
+    // After an hour the bad address becomes available again.
     bench.squatters.clear();
     bench.run(SimDuration::from_hours(2));
     ask(&mut bench, MessageType::Discover, 2, |_| ());
@@ -237,7 +239,7 @@ fn a_reservation_waits_until_the_address_is_left() {
     assert_eq!(renew(1, near(100)), Some(MessageType::Nak));
     assert_eq!(renew(2, near(101)), Some(MessageType::Nak), "now it is free");
     assert_eq!([lease(&mut bench, 2), lease(&mut bench, 1)], [near(100), near(101)]);
-    // Somebody uses it without asking: its client gets another one meanwhile.
+    // Another host uses the reserved address, so its client gets a different one for now.
     ask(&mut bench, MessageType::Decline, 2, wish(near(100)));
     assert_eq!(lease(&mut bench, 2), near(102));
 }

@@ -1,10 +1,12 @@
-//! Long stories by chance: whatever clients and servers go through, no address has two holders.
+//! Long randomized runs, which check that no address ever has two holders, whatever happens to
+//! clients and servers.
 
 use super::bench::{Bench, config};
 use crate::*;
 use winstorm_base::{SimDuration, Streams, seeds};
 
-/// Machines of all versions on two subnets, more than there are addresses on one of them.
+/// The number of hosts, of all versions, on the two subnets. It exceeds the addresses available on
+/// one subnet.
 const HOSTS: u64 = 14;
 
 fn profile(n: u64) -> ClientProfile {
@@ -23,7 +25,7 @@ fn no_address_has_two_holders() {
     for seed in seeds(80) {
         let mut draw = Streams::new(seed).stream("story");
         let server = DhcpProfile { probes: (seed % 3) as u8, ..DhcpProfile::w2k() };
-        // Short leases, so that much happens in little time.
+        // Use short leases, so that many events fit into a short run.
         let config = || {
             let mut config = config(server.clone());
             config
@@ -41,7 +43,7 @@ fn no_address_has_two_holders() {
                     bench.boot(profile(n as u64), draw.below(3) == 0);
                 }
                 0 => bench.tell(n, ClientInput::ShutDown),
-                // Without a shut-down before it is a power cut.
+                // A restart without a preceding shutdown is a power cut.
                 1 | 2 => bench.restart(n),
                 3 => bench.tell(n, ClientInput::Release),
                 4 => bench.tell(n, ClientInput::Renew),

@@ -1,4 +1,4 @@
-//! How a resolver is set up, what goes into it and what comes out.
+//! The configuration, inputs and outputs of a resolver.
 
 use super::profile::ResolverProfile;
 use crate::name::DnsName;
@@ -8,56 +8,58 @@ use winstorm_base::{ByteRange, SimTime};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{AskingProgram, LookupPart, LookupWay};
 
-/// What is set up at a host. It goes before what a lease says.
+/// The static resolver configuration of a host, which takes precedence over DHCP options.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResolverConfig {
-    /// Its system.
+    /// The behavior of the host's operating system.
     pub profile: ResolverProfile,
     /// DNS servers, the preferred one first.
     pub servers: Vec<Ipv4Addr>,
     /// The primary suffix.
     pub domain: Option<DnsName>,
-    /// Suffixes that are tried instead of it (Q162844).
+    /// The suffix search list, which is used instead of the primary suffix (Q162844).
     pub search: Vec<DnsName>,
     /// The hosts file.
     pub hosts_file: BTreeMap<DnsName, Ipv4Addr>,
 }
 
-/// What can happen to a resolver.
+/// An input to a resolver.
 #[derive(Clone, Debug)]
 pub enum ResolverInput<'a> {
-    /// The host has these addresses from now on.
+    /// The host's addresses have changed to these.
     Addresses(Vec<Ipv4Addr>),
-    /// A lease names these servers and this domain.
+    /// A DHCP lease supplies these DNS servers and this domain.
     Lease(&'a [Ipv4Addr], Option<DnsName>),
-    /// A program looks for a name, with a number that comes back in [`ResolverOutput::Resolved`].
+    /// A program looks up a name. The request number is returned in [`ResolverOutput::Resolved`].
     Resolve(u32, NetbiosName, AskingProgram),
-    /// What came of [`ResolverOutput::AskNetbios`] with this number.
+    /// The result of the [`ResolverOutput::AskNetbios`] with this request number.
     Netbios(u32, &'a [Ipv4Addr], LookupWay),
-    /// A datagram has come from there to this port.
+    /// A datagram arrived: its source, the local port and the payload.
     Datagram(SocketAddrV4, u16, &'a [u8]),
     /// `ipconfig /flushdns`.
     Flush,
 }
 
-/// What a resolver asks of its host, or tells it.
+/// An output of a resolver: an action for the host, or a lookup result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ResolverOutput {
-    /// Send a datagram from this port.
+    /// Send a datagram: the local port, the destination and the payload.
     Send(u16, SocketAddrV4, ByteRange),
-    /// Send one from [`CLIENT_PORT`](crate::CLIENT_PORT) to this port of all neighbours.
+    /// Multicast a datagram from [`CLIENT_PORT`](crate::CLIENT_PORT) to this port on the local
+    /// link.
     Multicast(u16, ByteRange),
-    /// Have NetBT look for a name; [`ResolverInput::Netbios`] with this number must follow.
+    /// Look up a name through NetBT. A [`ResolverInput::Netbios`] with the same request number must
+    /// follow.
     AskNetbios(u32, NetbiosName, LookupPart),
-    /// A look-up has ended.
+    /// A lookup has finished.
     Resolved {
-        /// As it was asked.
+        /// The request number from [`ResolverInput::Resolve`].
         request: u32,
-        /// When it began.
+        /// The time at which the lookup began.
         started: SimTime,
-        /// None if nobody knows the name.
+        /// The addresses found. Empty if the lookup failed.
         addresses: Vec<Ipv4Addr>,
-        /// Who knew it, or why DNS did not.
+        /// The source that resolved the name, or the reason why DNS failed.
         way: LookupWay,
     },
 }

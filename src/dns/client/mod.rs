@@ -1,4 +1,4 @@
-//! The resolver of a host.
+//! The name resolver of a host.
 
 mod io;
 mod profile;
@@ -19,12 +19,13 @@ use std::sync::Arc;
 use update::DynamicUpdate;
 use winstorm_base::{Machine, Now, Outbox, SimTime, earliest};
 
-/// Look-ups under way at most; a further one fails at once.
+/// The maximum number of lookups in progress. Further lookups fail immediately.
 const SEARCHES_MAX: usize = 256;
-/// Seconds of life in answers to neighbours (RFC 4795 2.8).
+/// The TTL, in seconds, of responses to link-local queries (RFC 4795 2.8).
 const ON_LINK_TTL: u32 = 30;
 
-/// Finds names for the programs of a host, answers its neighbours, and registers it.
+/// A resolver, which looks up names for a host's programs, answers link-local queries, and
+/// registers the host in DNS.
 #[derive(Debug)]
 pub struct Resolver {
     station: DnsStation,
@@ -33,7 +34,8 @@ pub struct Resolver {
 }
 
 impl Resolver {
-    /// That of a computer, without addresses yet. Its transaction ids follow `last_id`.
+    /// Creates the resolver of the host named `computer`, without any addresses. Transaction ids
+    /// start after `last_id`.
     pub fn new(config: Arc<ResolverConfig>, computer: &str, last_id: u16) -> Resolver {
         let station = DnsStation {
             config,
@@ -47,22 +49,23 @@ impl Resolver {
         Resolver { station, searches: Vec::new(), update: DynamicUpdate::default() }
     }
 
-    /// The servers that it asks now, and the suffixes that it tries.
+    /// Returns the DNS servers and the search suffixes currently in use.
     pub fn settings(&self) -> (&[Ipv4Addr], Vec<DnsName>) {
         (self.station.servers(), self.station.suffixes())
     }
 
-    /// Its primary suffix, or that of its lease.
+    /// Returns the primary DNS suffix, or else the domain from the DHCP lease.
     pub fn domain(&self) -> Option<&DnsName> {
         self.station.domain()
     }
 
-    /// What `ipconfig /displaydns` shows: names, until when they are kept, and the answers.
+    /// Returns the cached names with their expiry times and answers, like `ipconfig /displaydns`.
     pub fn cached(&self, now: SimTime) -> impl Iterator<Item = (&DnsName, &(SimTime, DnsAnswer))> {
         self.station.cache.iter(now)
     }
 
-    /// The ports on which it answers neighbours, each with the name that it has there.
+    /// Returns the ports on which the resolver answers link-local queries, each with the host's
+    /// name for that protocol.
     pub fn names_on_link(&self) -> impl Iterator<Item = (u16, DnsName)> + use<> {
         let (profile, name) = (&self.station.config.profile, self.station.name.as_ref());
         let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));

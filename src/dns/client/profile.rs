@@ -1,46 +1,50 @@
-//! What differs between the resolvers of systems, as values. `docs/dns.md` has them side by side.
+//! The differences between the resolvers of operating systems, as data. `docs/dns.md` compares
+//! them.
 
 use NameSource::*;
 use std::ops::Range;
 use winstorm_base::SimDuration;
 use winstorm_wire::Suffix;
 
-/// Where a name is looked for.
+/// A source in which a name can be looked up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameSource {
     /// The hosts file.
     HostsFile,
     /// DNS, with each suffix in turn.
     Dns,
-    /// The neighbours, by LLMNR.
+    /// The local link, by LLMNR.
     Llmnr,
-    /// The neighbours, by mDNS.
+    /// The local link, by mDNS.
     Mdns,
-    /// NetBIOS, all of it, as the node type says.
+    /// All NetBIOS methods, in the order that the node type specifies.
     Netbios,
-    /// Of NetBIOS only LMHOSTS and the servers.
+    /// NetBIOS, restricted to LMHOSTS and WINS servers.
     Wins,
-    /// Of NetBIOS only the broadcast.
+    /// NetBIOS, restricted to broadcast.
     Broadcast,
-    /// In the order of file sharing: all of the order of socket programs.
+    /// A placeholder in the file sharing order that expands to the whole order for socket programs.
     Sockets,
 }
 
-/// Stages, one after the other. The sources of a stage are asked at once, and the first answer wins.
+/// A sequence of stages. The sources within a stage are queried concurrently, and the first answer
+/// wins.
 pub type SourceOrder = Vec<Vec<NameSource>>;
 
-/// Whom a question is sent to while nobody answers.
+/// The schedule on which a query is sent to DNS servers until one responds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RetrySchedule {
-    /// One try after the other: the place of the server (the last, if there are fewer) or `None` for all, and
-    /// the wait in milliseconds.
+    /// A list of attempts. Each has a server index (clamped to the last server) or `None` for all
+    /// servers, and a timeout in milliseconds.
     Tries(&'static [(Option<usize>, u64)]),
-    /// So many rounds in which each server has its turn, with this wait in milliseconds.
+    /// A number of rounds in which each server is tried in turn, and the timeout per attempt in
+    /// milliseconds.
     Rounds(usize, u64),
 }
 
 impl RetrySchedule {
-    /// Which of so many `servers` get the question after `sent` tries, and the wait; `None` gives up.
+    /// Returns which of the `servers` servers to query after `sent` attempts, and the timeout.
+    /// Returns `None` if the schedule is exhausted.
     pub(super) fn next(self, sent: usize, servers: usize) -> Option<(Range<usize>, SimDuration)> {
         let last = servers.checked_sub(1)?;
         let (place, wait) = match self {
@@ -57,39 +61,41 @@ impl RetrySchedule {
 /// The behaviour of one system's resolver.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ResolverProfile {
-    /// For socket programs.
+    /// The lookup order for socket programs.
     pub order: SourceOrder,
-    /// For file and printer sharing.
+    /// The lookup order for file and printer sharing.
     pub smb_order: SourceOrder,
-    /// With which suffix socket programs ask NetBIOS.
+    /// The NetBIOS suffix used in lookups for socket programs.
     pub sockets_suffix: Suffix,
-    /// After this long the next stage begins although DNS is still silent.
+    /// The time after which the next stage starts even if DNS has not responded, or `None` to wait
+    /// for DNS.
     pub head_start: Option<SimDuration>,
-    /// How DNS servers are asked.
+    /// The schedule for querying DNS servers.
     pub retries: RetrySchedule,
-    /// Without a search list: how often the own domain is shortened from the left, down to two labels.
+    /// The number of leading labels that devolution may strip from the host's domain, down to two
+    /// labels. Applies only without a search list.
     pub devolution: u8,
-    /// A short name is asked for as it is too, last, and even after a time-out.
+    /// Whether a short name is finally also queried without a suffix, even after a timeout.
     pub asks_bare_name: bool,
-    /// The longest that an address is kept (MaxCacheTtl).
+    /// The maximum time for which a positive answer is cached (MaxCacheTtl).
     pub cache_life: SimDuration,
-    /// The longest that "no such name" is (MaxNegativeCacheTtl).
+    /// The maximum time for which a negative answer is cached (MaxNegativeCacheTtl).
     pub negative_cache_life: SimDuration,
-    /// Whether it asks and answers by LLMNR.
+    /// Whether the resolver sends and answers LLMNR queries.
     pub llmnr: bool,
-    /// The same for mDNS.
+    /// Whether the resolver sends and answers mDNS queries.
     pub mdns: bool,
-    /// How often either is sent.
+    /// The number of times that an LLMNR or mDNS query is sent.
     pub multicast_tries: u8,
-    /// The wait after each.
+    /// The timeout after each LLMNR or mDNS query.
     pub multicast_timeout: SimDuration,
-    /// NetBIOS is asked only when all else has failed ("learning mode").
+    /// Whether NetBIOS is queried only after all other sources have failed ("learning mode").
     pub netbios_last: bool,
-    /// Whether NetBIOS is asked for names with a dot.
+    /// Whether NetBIOS is queried for names that contain a dot.
     pub netbios_for_dotted: bool,
-    /// Whether domain controllers are looked for in DNS first.
+    /// Whether domain controllers are looked up in DNS first.
     pub locates_by_dns: bool,
-    /// Whether it registers its host's addresses by dynamic update.
+    /// Whether the resolver registers the host's addresses by dynamic update.
     pub register: bool,
 }
 
@@ -98,8 +104,10 @@ fn in_turn(sources: &[NameSource]) -> SourceOrder {
 }
 
 impl ResolverProfile {
-    /// NT 4.0 with this service pack (Q139270, Q198550, Q214467); without any, older systems too. File
-    /// sharing does not ask DNS unless it is told to (EnableDns).
+    /// Returns the profile of NT 4.0 with the given service pack (Q139270, Q198550, Q214467).
+    /// Service pack 0 also covers older systems.
+    ///
+    /// File sharing does not use DNS unless EnableDns is set.
     pub fn nt40(service_pack: u8) -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Netbios]),
@@ -130,7 +138,8 @@ impl ResolverProfile {
         }
     }
 
-    /// Windows 2000 (KB172218, cc977482). File sharing tries ports 445 and 139 at once (KB204279).
+    /// Returns the profile of Windows 2000 (KB172218, cc977482). File sharing tries ports 445 and
+    /// 139 concurrently (KB204279).
     pub fn w2k() -> ResolverProfile {
         ResolverProfile {
             smb_order: vec![vec![HostsFile], vec![Dns, Netbios]],
@@ -150,7 +159,7 @@ impl ResolverProfile {
         }
     }
 
-    /// Windows XP and Server 2003 (KB2834226).
+    /// Returns the profile of Windows XP and Server 2003 (KB2834226).
     pub fn xp() -> ResolverProfile {
         ResolverProfile {
             retries: RetrySchedule::Tries(&[
@@ -165,13 +174,15 @@ impl ResolverProfile {
         }
     }
 
-    /// Windows Vista and 7, Server 2008: LLMNR twice before NetBIOS, as captured.
+    /// Returns the profile of Windows Vista, 7 and Server 2008, which send two LLMNR queries before
+    /// NetBIOS, as captured.
     pub fn vista() -> ResolverProfile {
         let (order, smb_order) = (in_turn(&[HostsFile, Dns, Llmnr, Netbios]), in_turn(&[Sockets]));
         ResolverProfile { order, smb_order, llmnr: true, ..ResolverProfile::xp() }
     }
 
-    /// Windows 8, Server 2012: all at once ("smart multi-homed name resolution").
+    /// Returns the profile of Windows 8 and Server 2012, which query all sources concurrently
+    /// ("smart multi-homed name resolution").
     pub fn w8() -> ResolverProfile {
         ResolverProfile {
             order: vec![vec![HostsFile], vec![Dns, Llmnr, Netbios]],
@@ -179,7 +190,8 @@ impl ResolverProfile {
         }
     }
 
-    /// Windows 10 of 2016 and its server, as captured: a silent DNS server has 7 s to itself.
+    /// Returns the profile of the 2016 releases of Windows 10 and Server. As captured, DNS gets a
+    /// head start of 7 seconds.
     pub fn w2016() -> ResolverProfile {
         ResolverProfile {
             order: vec![vec![HostsFile], vec![Dns], vec![Netbios, Mdns, Llmnr]],
@@ -188,13 +200,13 @@ impl ResolverProfile {
         }
     }
 
-    /// Later builds of Windows 10, Windows 11 and their servers.
+    /// Returns the profile of later Windows 10 builds, Windows 11 and their server editions.
     pub fn w10() -> ResolverProfile {
         ResolverProfile { mdns: true, netbios_for_dotted: false, ..ResolverProfile::w2016() }
     }
 
-    /// Samba 4.17 on glibc 2.36 as measured: `hosts: files dns wins` with winbind, and smbclient's default
-    /// `name resolve order`.
+    /// Returns the profile of Samba 4.17 on glibc 2.36, as measured with `hosts: files dns wins`,
+    /// winbind, and smbclient's default `name resolve order`.
     pub fn glibc() -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Netbios]),
@@ -208,7 +220,8 @@ impl ResolverProfile {
         }
     }
 
-    /// The same on musl 1.2.3, which has no nsswitch and asks all servers at once.
+    /// Returns the profile of Samba on musl 1.2.3, which has no nsswitch and queries all servers
+    /// concurrently.
     pub fn musl() -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns]),
@@ -218,8 +231,10 @@ impl ResolverProfile {
         }
     }
 
-    /// The same with systemd-resolved 252 and Debian's `hosts:` line, which never gets to WINS. Of a silent
-    /// server only the total of 120 s was measured.
+    /// Returns the profile of Samba with systemd-resolved 252 and Debian's `hosts:` line, which
+    /// never reaches WINS.
+    ///
+    /// For an unresponsive server, only the total timeout of 120 seconds was measured.
     pub fn resolved() -> ResolverProfile {
         ResolverProfile {
             order: in_turn(&[HostsFile, Dns, Llmnr]),
@@ -232,7 +247,8 @@ impl ResolverProfile {
         }
     }
 
-    /// The order of socket programs, or that of file sharing, without what is switched off.
+    /// Returns the effective lookup order, without disabled sources: for file sharing if `is_smb`,
+    /// or else for socket programs.
     pub fn stages(&self, is_smb: bool) -> SourceOrder {
         let written = if is_smb { &self.smb_order } else { &self.order };
         let whole = |stage: &Vec<_>| {

@@ -1,4 +1,4 @@
-//! One look-up on its way through the stages of its order.
+//! A single name lookup and its progress through the stages of the resolution order.
 
 use super::io::ResolverOutput;
 use super::profile::NameSource;
@@ -11,14 +11,14 @@ use winstorm_base::{Outbox, SimTime};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{AskingProgram, LookupPart, LookupWay};
 
-/// What a look-up works with during one input.
+/// The resolver state, time and outbox that a lookup uses while one input is handled.
 pub(super) struct SearchTurn<'a> {
     pub station: &'a mut DnsStation,
     pub now: SimTime,
     pub out: &'a mut Outbox<ResolverOutput>,
 }
 
-/// A question to DNS servers or neighbours that has no answer yet.
+/// An unanswered DNS, LLMNR or mDNS query.
 #[derive(Debug)]
 struct OpenQuery {
     port: u16,
@@ -30,19 +30,20 @@ struct OpenQuery {
     failed: BTreeSet<Ipv4Addr>,
 }
 
+/// A name lookup in progress.
 #[derive(Debug)]
 pub(super) struct NameSearch {
     pub request: u32,
     started: SimTime,
     netbios_name: NetbiosName,
-    /// `None` for one that only NetBIOS can have.
+    /// The name in DNS form, or `None` if only NetBIOS can resolve it.
     name: Option<DnsName>,
     stages: VecDeque<Vec<NameSource>>,
-    /// When the next stage begins although DNS has not ended.
+    /// The time at which the next stage starts even if the DNS stage has not finished.
     overtakes_at: SimTime,
     candidates: VecDeque<DnsName>,
     open: Vec<OpenQuery>,
-    /// Answers that NetBT owes.
+    /// The number of outstanding NetBT lookups.
     awaited: usize,
     found: Vec<Ipv4Addr>,
     way: LookupWay,
@@ -107,7 +108,9 @@ impl NameSearch {
         self.open.iter().map(|query| query.due).fold(self.overtakes_at, SimTime::min)
     }
 
-    /// Repeats what is due and begins the stages whose turn it is. False when the look-up has ended.
+    /// Retransmits the queries that are due and starts the next stages.
+    ///
+    /// Returns `false` once the lookup has finished and its result has been emitted.
     pub fn goes_on(&mut self, turn: &mut SearchTurn<'_>) -> bool {
         while self.found.is_empty() {
             let is_idle = self.open.is_empty() && self.awaited == 0;
@@ -128,7 +131,7 @@ impl NameSearch {
         false
     }
 
-    /// What it has come to so far.
+    /// Takes the addresses found so far and returns them as the result of the lookup.
     pub fn end(&mut self) -> ResolverOutput {
         let addresses = std::mem::take(&mut self.found);
         ResolverOutput::Resolved {
@@ -164,7 +167,7 @@ impl NameSearch {
             NameSource::Netbios => self.ask_netbios(LookupPart::All, turn),
             NameSource::Wins => self.ask_netbios(LookupPart::Servers, turn),
             NameSource::Broadcast => self.ask_netbios(LookupPart::Broadcast, turn),
-            // The profile has put its stages in its place.
+            // The profile has already expanded `Sockets` into its stages.
             NameSource::Sockets => {}
         }
     }
@@ -208,7 +211,7 @@ impl NameSearch {
         });
     }
 
-    /// Sends a question once more, or gives it up.
+    /// Sends the open query at index `place`, or abandons it if no retries are left.
     fn send(&mut self, place: usize, turn: &mut SearchTurn<'_>) {
         let (query, profile, servers) =
             (&mut self.open[place], &turn.station.config.profile, turn.station.servers());
@@ -227,14 +230,15 @@ impl NameSearch {
         if let Some(wait) = wait {
             (query.sent, query.due) = (query.sent + 1, turn.now + wait);
         } else if self.open.remove(place).port == PORT {
-            // Nobody tries further suffixes at servers that are silent; glibc still tries the bare name.
+            // No resolver tries further suffixes when the servers do not respond, but glibc still
+            // tries the bare name.
             self.way = LookupWay::DnsSilent;
             self.candidates.retain(DnsName::is_short);
             self.next_candidate(turn);
         }
     }
 
-    /// Takes an answer, if it is to one of its questions.
+    /// Handles a response. Ignores it unless it matches an open query of this lookup.
     pub fn answered(
         &mut self,
         from: SocketAddrV4,
@@ -277,7 +281,7 @@ impl NameSearch {
     }
 }
 
-/// A short name as mDNS has it (RFC 6762 3).
+/// Returns the mDNS form of a single-label name, `name.local` (RFC 6762 section 3).
 pub(super) fn on_link(name: &DnsName) -> Option<DnsName> {
     format!("{name}.local").parse().ok()
 }

@@ -1,4 +1,5 @@
-//! What all look-ups of a host share: its name, its settings with what a lease adds, and its cache.
+//! State shared by all lookups of a host: the host name, the static and DHCP-supplied settings, and
+//! the cache.
 
 use super::io::{ResolverConfig, ResolverOutput};
 use crate::cache::AnswerCache;
@@ -10,7 +11,7 @@ use winstorm_base::Outbox;
 #[derive(Debug)]
 pub(super) struct DnsStation {
     pub config: Arc<ResolverConfig>,
-    /// `None` if its computer's name can be none in DNS.
+    /// The host's DNS name, or `None` if the computer name is not a valid DNS name.
     pub name: Option<DnsName>,
     pub addresses: Vec<Ipv4Addr>,
     pub leased_servers: Vec<Ipv4Addr>,
@@ -33,8 +34,10 @@ impl DnsStation {
         self.config.domain.as_ref().or(self.leased_domain.as_ref())
     }
 
-    /// The search list; without one the primary suffix, that of the lease, and the parents of the primary
-    /// one.
+    /// Returns the suffix search list.
+    ///
+    /// If none is configured, returns the primary suffix, the suffix from the DHCP lease, and the
+    /// parents of the primary suffix.
     pub fn suffixes(&self) -> Vec<DnsName> {
         let ResolverConfig { search, domain, profile, .. } = &*self.config;
         if !search.is_empty() {
@@ -48,7 +51,7 @@ impl DnsStation {
         all
     }
 
-    /// What DNS is asked for, one after the other, to find a name.
+    /// Returns the names to query, in order, to resolve `name`.
     pub fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
         let mut all =
             Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.under(suffix)));

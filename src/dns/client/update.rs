@@ -1,14 +1,15 @@
-//! A host registers its addresses: at its start, when they change, and once a day (KB246804).
+//! DNS dynamic update: a host registers its addresses at startup, when they change, and once a day
+//! (KB246804).
 
 use super::io::ResolverOutput;
 use super::station::{DnsStation, send_to};
 use crate::{DnsBody, DnsMessage, DnsStatus};
 use winstorm_base::{Outbox, SimDuration, SimTime};
 
-/// Seconds that others may keep its record (DefaultRegistrationTTL).
+/// The time to live of the registered record, in seconds (DefaultRegistrationTTL).
 const TTL: u32 = 1200;
 const REFRESH: SimDuration = SimDuration::from_days(1);
-/// After no server has answered.
+/// The delay before the next attempt when no server has answered.
 const RETRY: SimDuration = SimDuration::from_mins(5);
 
 #[derive(Default, Debug)]

@@ -18,14 +18,16 @@ use winstorm_wire::name_calls::{NameCall, NameReply};
 pub struct ResolverService {
     config: Arc<ResolverConfig>,
     computer: Box<str>,
-    /// It is there before the host has an address, to hear of the lease.
+    /// The resolver state machine. It exists before the host has an address so that it can be
+    /// notified of the DHCP lease.
     pub(super) machine: Resolver,
-    /// The subnets on which it answers neighbours.
+    /// The subnets on which the resolver answers LLMNR and mDNS queries.
     listens_on: Vec<SubnetId>,
     is_carried: bool,
 }
 
-/// A question to neighbours concerns who has the name.
+/// Opens the LLMNR and mDNS ports so that a query is delivered only to the hosts that have the
+/// queried name.
 pub(super) fn open_ports(world: &mut World) {
     for port in [LLMNR_PORT, MDNS_PORT] {
         world.open_port(port, |bytes| {
@@ -51,7 +53,7 @@ impl ResolverService {
         }
     }
 
-    /// Its primary suffix, or that of its lease.
+    /// Returns the primary DNS suffix, or else the suffix from the DHCP lease.
     pub fn domain(&self) -> Option<&DnsName> {
         self.machine.domain()
     }
@@ -77,7 +79,8 @@ impl ResolverService {
                         out.bytes(bytes),
                     );
                 }
-                // Subnets here know no multicast groups: it is a broadcast that no router passes on.
+                // Simulated subnets have no multicast groups, so multicast is sent as a broadcast
+                // that routers do not forward.
                 ResolverOutput::Multicast(port, bytes) => {
                     for (interface, on, own) in Vec::from_iter(desk.adapters()) {
                         let everybody = SocketAddrV4::new(desk.broadcast_of(on), port);
@@ -97,7 +100,7 @@ impl ResolverService {
         }
     }
 
-    /// From now on it answers on these subnets, and on no others.
+    /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
     fn listen(&mut self, subnets: Vec<SubnetId>, desk: &mut Desk<'_>) {
         let before = std::mem::replace(&mut self.listens_on, subnets);
         for (port, name) in self.machine.names_on_link() {
@@ -137,7 +140,7 @@ impl Service for ResolverService {
 
     fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
         self.listen(Vec::new(), desk);
-        // Two lives of a host must not repeat each other's transaction ids.
+        // A restarted host must not repeat the transaction IDs that it used before.
         let last_id = hash_bytes(&desk.time().0.to_le_bytes()) as u16;
         self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
     }

@@ -1,4 +1,4 @@
-//! DNS in scenarios: resolvers of hosts, and servers with their zones.
+//! The DNS plugin: host resolvers, and servers with their zones, in scenarios.
 
 mod client;
 mod narrator;
@@ -17,7 +17,7 @@ pub use client::ResolverService;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{Protocol, Watching};
 
-/// What DNS brings.
+/// The DNS plugin.
 pub static DNS: Protocol = Protocol {
     setup: Some(&setup::DnsSetup),
     steps: zones::STEPS,

@@ -1,4 +1,4 @@
-//! What DNS servers do, in words.
+//! Formats DNS server events as trace text.
 
 use super::server::DnsNews;
 use crate::{DnsServerEvent, DnsStatus};

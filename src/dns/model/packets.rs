@@ -1,4 +1,4 @@
-//! Messages of DNS, LLMNR and mDNS in words.
+//! Describes DNS, LLMNR and mDNS messages as text.
 
 use crate::{DnsBody, DnsMessage, DnsName, DnsStatus, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_base::figures::some_of;
@@ -45,7 +45,8 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     })
 }
 
-/// The objects that a name stands for: a look-up is known by its NetBIOS name.
+/// Returns the trace objects that `name` refers to. NetBIOS forms are included because lookups are
+/// identified by NetBIOS name.
 pub(super) fn about(name: &DnsName) -> Vec<String> {
     let short = name.label().as_str().to_uppercase();
     vec![name.to_string(), format!("{short}<20>"), format!("{short}<00>")]

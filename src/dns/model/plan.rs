@@ -1,4 +1,4 @@
-//! DNS in a plan.
+//! Accessors for the DNS parts of a plan.
 
 use crate::{DnsServerConfig, ResolverConfig};
 use std::sync::Arc;
@@ -6,13 +6,13 @@ use winstorm_scenario::{HostRef, WorldPlan};
 
 /// Extends [`WorldPlan`] with the accessors of this protocol.
 pub trait DnsPlanExt {
-    /// The resolver of a host; `None` for one that has NetBIOS only.
+    /// Returns the resolver configuration of `host`, or `None` if the host uses only NetBIOS.
     fn resolver_of(&self, host: HostRef) -> Option<&Arc<ResolverConfig>>;
 
-    /// The DNS server of a host.
+    /// Returns the DNS server configuration of `host`, or `None` if the host is not a DNS server.
     fn dns_server_of(&self, host: HostRef) -> Option<&DnsServerConfig>;
 
-    /// All DNS servers.
+    /// Returns every DNS server with its configuration.
     fn dns_servers(&self) -> impl Iterator<Item = (HostRef, &DnsServerConfig)>;
 }
 

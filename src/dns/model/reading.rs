@@ -1,4 +1,4 @@
-//! How the resolver of a host is read.
+//! Reads a host's resolver configuration from the scenario file.
 
 use super::words::PARAMETERS;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
@@ -13,7 +13,8 @@ pub fn dns_name(build: &mut Build<'_>, text: &str, span: Span) -> Option<DnsName
     text.parse::<DnsName>().map_err(|why| build.mistake(span, why.to_string())).ok()
 }
 
-/// Addresses of DNS servers. A host that is none stays silent, which may be meant.
+/// Reads a list of DNS server addresses. A host that is not a DNS server is only a warning, because
+/// its silence may be intended.
 pub(super) fn dns_addresses(build: &mut Build<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
     for node in nodes {
         let entry = node.text().and_then(|name| build.entry_of(*build.hosts_by_name.get(name)?));

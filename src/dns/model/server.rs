@@ -1,4 +1,4 @@
-//! The DNS server of a simulated host. Its zones outlast everything but the loss of its disk.
+//! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
 use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
 use std::net::SocketAddrV4;
@@ -7,7 +7,7 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{Death, Desk, Heard, News, Service};
 
-/// What a server tells those who watch.
+/// A DNS server event for the collectors and the trace, with the name it concerns.
 #[derive(Clone, Debug)]
 pub(super) struct DnsNews(pub DnsName, pub DnsServerEvent);
 
@@ -25,7 +25,8 @@ impl DnsService {
     }
 }
 
-/// Who has asked gets the answer from the address that he has asked.
+/// Carries out the server's outputs. A reply to the sender of `asked` is sent from the address that
+/// the request was sent to.
 fn act(out: &Outbox<DnsServerOutput>, asked: Option<&Heard<'_>>, desk: &mut Desk<'_>) {
     for output in &out.items {
         match *output {

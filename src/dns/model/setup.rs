@@ -1,4 +1,4 @@
-//! Resolvers and DNS servers from the file to the world.
+//! Reads resolvers and DNS servers from the scenario file and installs them in the world.
 
 use super::client::{ResolverService, open_ports};
 use super::plan::DnsPlanExt;
@@ -103,7 +103,7 @@ fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> D
     config
 }
 
-/// Tells those who judge look-ups of names that NetBIOS does not have.
+/// Records the names that DNS provides and NetBIOS does not, for the oracles that evaluate lookups.
 fn promise_names(plan: &mut WorldPlan) {
     let mut given = Vec::new();
     for (first, hosts) in plan.by_group() {

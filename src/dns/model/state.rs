@@ -1,4 +1,5 @@
-//! Zones, settings and cached answers as tables. And what a server's lane on a page says.
+//! State tables for zones, resolver settings and cached answers, and the label of a DNS server's
+//! timeline lane.
 
 use super::client::ResolverService;
 use super::plan::DnsPlanExt;

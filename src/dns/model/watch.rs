@@ -1,4 +1,4 @@
-//! What DNS servers did, in figures.
+//! Metrics for DNS servers.
 
 use super::plan::DnsPlanExt;
 use super::server::DnsNews;

@@ -1,4 +1,4 @@
-//! How servers and their zones are read, and changed in a step.
+//! Reads DNS servers and their zones from the scenario file, and implements the `set_zone` step.
 
 use super::plan::DnsPlanExt;
 use super::reading::{dns_addresses, dns_name};
@@ -14,7 +14,7 @@ use winstorm_scenario::grammar::{Kind, key};
 use winstorm_scenario::{Build, HostProfile, HostRef, Step, Word, WorldPlan, away, table_word};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// What administrators do at DNS servers.
+/// The steps that model administration of a DNS server.
 pub(super) static STEPS: &[Word<Step>] = &[table_word(
     key("set_zone", Kind::Table(&CHANGE), "Changes records of a DNS zone, or its WINS record."),
     "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use WINS forward lookup\".",
@@ -107,7 +107,8 @@ fn read_zone(build: &mut Build<'_>, host: HostRef, table: &Table) -> Option<Zone
     Some(zone)
 }
 
-/// Those of a zone, or of GlobalNames. An alias without a dot is within the zone.
+/// Reads the records of `zone`, or of GlobalNames if `zone` is `None`. An alias target without a
+/// dot is relative to the zone.
 fn read_records(build: &mut Build<'_>, table: &Table, zone: Option<&DnsName>) -> ZoneRecords {
     let whole = |name: DnsName| {
         zone.filter(|zone| !name.is_in(zone)).and_then(|zone| name.under(zone)).unwrap_or(name)
@@ -145,7 +146,7 @@ fn is_global(zone: &DnsName) -> bool {
     zone.as_str() == "globalnames"
 }
 
-/// Records with these changes; one without addresses goes.
+/// Returns `records` with `changes` applied. A record with no addresses is deleted.
 fn merged(mut records: ZoneRecords, changes: ZoneRecords) -> ZoneRecords {
     records.extend(changes);
     records.retain(|_, data| *data != ZoneData::Addresses(Vec::new()));
@@ -210,7 +211,7 @@ fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     Some(given.into_iter().fold(step, Step::tells))
 }
 
-/// What follows a record's name.
+/// Describes a record as the text that follows its name.
 pub(super) fn in_words(data: &ZoneData) -> String {
     match data {
         ZoneData::Alias(to) => format!("is an alias of {to}"),
@@ -220,9 +221,11 @@ pub(super) fn in_words(data: &ZoneData) -> String {
     }
 }
 
-/// The short names that records give to addresses: who is sent there is right, as with a static mapping.
+/// Returns the short names that `records` define, with their holders.
+///
+/// A lookup that returns such a holder counts as correct, as it does for a static mapping.
 pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given> {
-    /// Aliases are followed so far.
+    /// The maximum number of records followed in an alias chain.
     const DEPTH: usize = 8;
     let zones = Vec::from_iter(plan.dns_servers().flat_map(|(_, config)| &config.zones));
     let find = |name: &DnsName| {
@@ -253,14 +256,15 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
     given
 }
 
-/// A name that DNS gives to a host stands in no table of NetBT.
+/// Records the names that DNS assigns to hosts as aliases, because they appear in no NetBT name
+/// table.
 pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[Given]) {
     plan.parts
         .of_mut()
         .extend(given.iter().filter_map(|Given(name, _, by)| Some(AliasOf(*name, by.ok()?))));
 }
 
-/// The two NetBIOS names that DNS can stand in for.
+/// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
 pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<Given> {
     let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new(label, suffix));
     names.into_iter().flatten().map(|name| Given(name, false, holder)).collect()

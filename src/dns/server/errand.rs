@@ -1,4 +1,5 @@
-//! What a server has asked of others, and who waits for it.
+//! Requests that the DNS server has sent to forwarders or to WINS, and the clients that wait for
+//! them.
 
 use crate::{DnsBody, DnsMessage, DnsName, PORT};
 use std::collections::VecDeque;
@@ -7,22 +8,23 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::name_service::compose;
 use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
-/// A request that is not answered yet.
+/// A client request that has not been answered yet.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct DnsAsker {
     pub from: SocketAddrV4,
     pub id: u16,
     pub name: DnsName,
-    /// Where its name has led so far.
+    /// The alias targets followed so far, in order.
     pub aliases: Vec<DnsName>,
 }
 
-/// What is asked.
+/// The kind of an upstream request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ErrandKind {
-    /// A query or an update goes on to a forwarder.
+    /// A query or update that is passed to a forwarder.
     Forward(DnsBody),
-    /// WINS is asked; its yes and its no live for so many seconds.
+    /// A WINS query. `ttl` and `negative_ttl` are the lifetimes, in seconds, of a positive and a
+    /// negative answer.
     Wins { name: NetbiosName, ttl: u32, negative_ttl: u32 },
 }
 
@@ -30,7 +32,7 @@ pub(super) enum ErrandKind {
 pub(super) struct DnsErrand {
     pub name: DnsName,
     pub kind: ErrandKind,
-    /// The first is being asked, the others are left.
+    /// The servers still to try. The first is the one being queried.
     pub servers: VecDeque<Ipv4Addr>,
     pub timeout: SimDuration,
     pub due: SimTime,
@@ -38,7 +40,8 @@ pub(super) struct DnsErrand {
 }
 
 impl DnsErrand {
-    /// Where its request goes now, and its bytes; `None` if nobody is left.
+    /// Returns the destination and encoded bytes of the next request, or `None` if no server is
+    /// left.
     pub fn request(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
         let (port, bytes) = match &self.kind {
             ErrandKind::Forward(body) => {

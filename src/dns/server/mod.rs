@@ -1,4 +1,4 @@
-//! A DNS server as Windows has it, for names and their addresses.
+//! A model of the Windows DNS server, limited to resolving names to addresses.
 
 mod errand;
 mod replicas;
@@ -17,45 +17,47 @@ use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::{AnswerAt, seconds};
 
-/// How long a forwarder is waited for (ForwardingTimeout).
+/// How long to wait for a forwarder's response (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
-/// A longer chain of aliases is taken for a loop.
+/// The maximum length of an alias chain. A longer chain is treated as a loop.
 const ALIASES_MAX: usize = 8;
-/// Questions to others at a time, and requests that wait for one of them; more are dropped.
+/// The maximum number of concurrent upstream requests, and of client requests waiting on each.
+/// Excess requests are dropped.
 const WAITING_MAX: usize = 1024;
-/// Names in a zone, beyond which no new one is registered.
+/// The maximum number of names in a zone. A full zone refuses to register new names.
 const RECORDS_MAX: usize = 2_000_000;
 
-/// What a server asks of its host, or tells it.
+/// An action or event that the DNS server passes to its host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DnsServerOutput {
-    /// Send a datagram from port 53: questions to WINS too (Q160828).
+    /// Sends a datagram from port 53. Queries to WINS also use that source port (Q160828).
     Send(SocketAddrV4, ByteRange),
-    /// Something happened to a name.
+    /// Reports an event that concerns a name.
     Observe(DnsName, DnsServerEvent),
 }
 
-/// What a server has done.
+/// An event reported by the DNS server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DnsServerEvent {
-    /// It has answered a query.
+    /// The server answered a query.
     Answered(DnsStatus),
-    /// It has asked WINS, and got an address or a no.
+    /// WINS answered the server's query with an address, or with a negative response (`None`).
     WinsSaid(Option<Ipv4Addr>),
-    /// It has asked WINS in vain.
+    /// No WINS server answered the server's query.
     WinsSilent,
-    /// It has taken a host's update.
+    /// The server accepted a dynamic update from a host.
     Updated,
-    /// It has not, for this reason.
+    /// The server refused a dynamic update for the given reason.
     UpdateRefused(&'static str),
 }
 
 type DnsOut = Outbox<DnsServerOutput>;
 
-/// The server. Its input is a datagram to port 53, after its sender.
+/// The DNS server state machine. Each input is the source address and payload of a datagram sent to
+/// port 53.
 #[derive(Debug)]
 pub struct DnsServer {
-    /// Its zones as they are now; an administrator may change them.
+    /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
     cache: AnswerCache,
     errands: BTreeMap<u16, DnsErrand>,
@@ -64,7 +66,7 @@ pub struct DnsServer {
 }
 
 impl DnsServer {
-    /// One with these zones.
+    /// Creates a server with the given zones and settings.
     pub fn new(config: DnsServerConfig) -> DnsServer {
         DnsServer {
             config,
@@ -75,7 +77,8 @@ impl DnsServer {
         }
     }
 
-    /// Forgets what a restart takes. Zones stay, and what replicas are owed.
+    /// Clears the cache and the pending requests, as a restart does. Zones and updates queued for
+    /// replicas are kept.
     pub fn restart(&mut self) {
         (self.cache, self.errands) = Default::default();
     }
@@ -92,7 +95,7 @@ impl DnsServer {
                 return reply(asker, DnsBody::Answer(DnsAnswer::failed()), out);
             }
             AnswerAt::Wins(Zone { wins, ttl, .. }) => {
-                // The workstation's name, not the server's (Q173161).
+                // WINS is queried for the workstation name, not the server name (Q173161).
                 let Ok(name) = NetbiosName::new(name.label().as_str(), Suffix::WORKSTATION) else {
                     return reply(
                         asker,
@@ -141,7 +144,7 @@ impl DnsServer {
         let place = match self.config.zone_of(&name).map_err(|all| beyond(all, &asker)) {
             Ok(place) => place,
             Err(servers) if servers.is_empty() => return refuse(asker, "it has no such zone", out),
-            // A real client finds the zone's server by its SOA record, and goes there itself.
+            // A real client finds the zone's server from the SOA record and contacts it directly.
             Err(servers) => {
                 let (kind, servers, timeout) =
                     (ErrandKind::Forward(update), servers.into(), FORWARDER_TIMEOUT);
@@ -176,7 +179,8 @@ impl DnsServer {
         reply(asker, DnsBody::Updated(DnsStatus::Done), out);
     }
 
-    /// Asks others, unless they are being asked the same.
+    /// Starts an upstream request, or adds the waiting clients to an identical request that is
+    /// already pending.
     fn begin(&mut self, mut errand: DnsErrand, now: SimTime, out: &mut DnsOut) {
         if let Some(same) =
             self.errands.values_mut().find(|it| it.name == errand.name && it.kind == errand.kind)
@@ -191,7 +195,7 @@ impl DnsServer {
         }
     }
 
-    /// Asks the first who is left, or gives up.
+    /// Sends the request to the first remaining server, or fails it if no server is left.
     fn ask(&mut self, id: u16, errand: DnsErrand, now: SimTime, out: &mut DnsOut) {
         if let Some((to, bytes)) = errand.request(id) {
             self.errands.insert(id, DnsErrand { due: now + errand.timeout, ..errand });
@@ -215,7 +219,10 @@ impl DnsServer {
         errand.waiting.into_iter().for_each(|asker| reply(asker, body.clone(), out));
     }
 
-    /// `None` if it is no answer to a question of this server. The name must be the same too (Q197294).
+    /// Handles a response from WINS.
+    ///
+    /// Returns `None` if the packet does not answer a pending query. The name must match as well as
+    /// the ID (Q197294).
     fn wins_said(
         &mut self,
         from: Ipv4Addr,
@@ -247,7 +254,8 @@ impl DnsServer {
         Some(())
     }
 
-    /// The same for a response of another DNS server.
+    /// Handles a response from another DNS server. Returns `None` if the message does not answer a
+    /// forwarded request.
     fn server_said(
         &mut self,
         from: Ipv4Addr,
@@ -327,7 +335,8 @@ impl Machine for DnsServer {
     }
 }
 
-/// The forwarders, but for one that has itself passed the request on: two servers may name each other.
+/// Returns `forwarders` without the one that forwarded this request, because two servers may
+/// forward to each other.
 fn beyond(forwarders: &[Ipv4Addr], asker: &DnsAsker) -> Vec<Ipv4Addr> {
     let has_asked =
         |server| asker.aliases.is_empty() && asker.from == SocketAddrV4::new(server, PORT);

@@ -1,14 +1,16 @@
-//! Updates on their way to the other servers of a zone. Active Directory's own replication is not simulated:
-//! each update is passed on as it came, one at a time, until it is confirmed.
+//! Updates queued for the other servers of a zone.
+//!
+//! Active Directory replication is not simulated. Each update is forwarded unchanged, one at a
+//! time, and is retransmitted until it is acknowledged.
 
 use crate::{DnsBody, DnsMessage, DnsName};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// Chosen: the delay of a change notification within a site.
+/// The retransmission interval, chosen to match the change notification delay within a site.
 const RETRY: SimDuration = SimDuration::from_secs(15);
 
-/// What one other server has not confirmed.
+/// The updates that one replica has not acknowledged.
 #[derive(Default, Debug)]
 pub(super) struct ReplicaBacklog {
     waiting: BTreeMap<DnsName, DnsBody>,
@@ -24,7 +26,7 @@ impl ReplicaBacklog {
         self.sent.take_if(|(message, _)| message.id == id);
     }
 
-    /// What is to be sent now.
+    /// Returns the update to send or retransmit now, if one is due.
     pub fn next(&mut self, last_id: &mut u16, now: SimTime) -> Option<&DnsMessage> {
         if self.sent.is_none() {
             let (name, body) = self.waiting.pop_first()?;

@@ -1,53 +1,55 @@
-//! What a server knows by itself: zones, and whom it asks for the rest.
+//! The configuration of a DNS server: its zones, and the servers it queries for other names.
 
 use crate::{DnsAnswer, DnsName};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// What a zone says of a name.
+/// The records that a zone holds for one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ZoneData {
-    /// A records that were typed in.
+    /// Static A records.
     Addresses(Vec<Ipv4Addr>),
-    /// A records that a host has registered, with their time to live in seconds.
+    /// Dynamically registered A records, with their time to live in seconds.
     Registered(Vec<Ipv4Addr>, u32),
-    /// A CNAME record; for the name under which domain controllers are listed, an SRV record.
+    /// A CNAME record, or an SRV record if the name is the one under which domain controllers are
+    /// listed.
     Alias(DnsName),
 }
 
-/// The WINS record of a zone: names that it lacks are asked of WINS (Q164176).
+/// The WINS record of a zone. Names that are not in the zone are looked up in WINS (Q164176).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WinsLookup {
-    /// In order; none if the zone has no such record.
+    /// The WINS servers, in query order. Empty if the zone has no WINS record.
     pub servers: Vec<Ipv4Addr>,
-    /// How long each is waited for (`L`).
+    /// How long to wait for each WINS server (`L`).
     pub timeout: SimDuration,
-    /// How long an answer is kept (`C`).
+    /// How long an answer from WINS is cached (`C`).
     pub cache: SimDuration,
 }
 
-/// A zone.
+/// A DNS zone, or a conditional forwarder for one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Zone {
-    /// Its name.
     pub name: DnsName,
-    /// By whole name.
+    /// The records, keyed by fully qualified name.
     pub records: BTreeMap<DnsName, ZoneData>,
-    /// How long others may keep its answers, negative ones too.
+    /// How long answers from this zone may be cached, including negative answers.
     pub ttl: SimDuration,
-    /// Whether hosts may register.
+    /// Whether hosts may register by dynamic update.
     pub dynamic_update: bool,
-    /// Other servers that have it and are told of updates, as Active Directory would tell them.
+    /// The other servers that hold this zone. They are sent its updates, in place of Active
+    /// Directory replication.
     pub replicas: Vec<Ipv4Addr>,
-    /// With any, it is a conditional forwarder and has nothing itself.
+    /// The servers to forward to. If not empty, the zone is a conditional forwarder and holds no
+    /// records.
     pub forwarders: Vec<Ipv4Addr>,
-    /// Its WINS record.
+    /// The zone's WINS record.
     pub wins: WinsLookup,
 }
 
 impl Zone {
-    /// An empty one, with the times that Windows proposes.
+    /// Creates an empty zone with the Windows default times.
     pub fn new(name: DnsName) -> Zone {
         Zone {
             name,
@@ -65,22 +67,23 @@ impl Zone {
     }
 }
 
-/// All that a server has on its disk.
+/// The persistent configuration and zone data of a DNS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DnsServerConfig {
-    /// Its zones.
     pub zones: Vec<Zone>,
-    /// Asked in turn for names outside them; without any there are no such names.
+    /// The servers queried, in order, for names outside `zones`. If there are none, such names do
+    /// not exist.
     pub forwarders: Vec<Ipv4Addr>,
-    /// The GlobalNames zone, by single label (cc816610).
+    /// The GlobalNames zone, keyed by single label (cc816610).
     pub global_names: BTreeMap<DnsName, ZoneData>,
-    /// Whether it goes before the zone that was asked; Microsoft's documents say both.
+    /// Whether GlobalNames takes precedence over the queried zone. Microsoft's documents state both
+    /// orders.
     pub global_names_first: bool,
-    /// Whether a host whose name is in it may not register (BlockUpdates).
+    /// Whether dynamic updates are refused for names that are in GlobalNames (BlockUpdates).
     pub block_updates: bool,
 }
 
-/// Where the answer for a name is.
+/// The source of the answer for a name.
 pub(super) enum AnswerAt<'a> {
     Here(DnsAnswer),
     Alias(&'a DnsName),
@@ -89,7 +92,8 @@ pub(super) enum AnswerAt<'a> {
 }
 
 impl DnsServerConfig {
-    /// The place of the zone that a name belongs to, or else who is asked for it.
+    /// Returns the index of the zone that contains `name`, or as the error the forwarders to query
+    /// instead.
     pub(super) fn zone_of(&self, name: &DnsName) -> Result<usize, &[Ipv4Addr]> {
         let around = self.zones.iter().enumerate().filter(|(_, zone)| name.is_in(&zone.name));
         match around.max_by_key(|(_, zone)| zone.name.as_str().len()) {
@@ -99,8 +103,10 @@ impl DnsServerConfig {
         }
     }
 
-    /// `is_target`: an alias has led here. GlobalNames is not asked then, or `erp` could not point at
-    /// `erp.plant`.
+    /// Determines the source of the answer for `name`.
+    ///
+    /// `is_target` is `true` if `name` is the target of an alias. GlobalNames is then skipped,
+    /// because otherwise `erp` could not point to `erp.plant`.
     pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerAt<'_> {
         let zone = match self.zone_of(name) {
             Ok(place) => &self.zones[place],
@@ -126,7 +132,7 @@ impl DnsServerConfig {
     }
 }
 
-/// As a time to live (RFC 2181 8).
+/// Converts a duration to a time to live in seconds, capped as RFC 2181 section 8 requires.
 pub(super) fn seconds(time: SimDuration) -> u32 {
     time.secs().min(i32::MAX as u64) as u32
 }

@@ -1,4 +1,4 @@
-//! A failure, and the way to run its history again with something changed.
+//! A failed run, and the means to replay it with changes.
 
 use super::chronicle::{Chronicle, Suspect};
 use crate::run::{RunOptions, run};
@@ -8,10 +8,10 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{Breach, ExpectationResult, RunResult};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
-/// About so many events before a failure are put into words.
+/// The approximate number of events before a failure that are traced.
 const TOLD_EVENTS: u64 = 600_000;
 
-/// A run that has failed.
+/// A failed run under diagnosis.
 pub struct Inquest<'a> {
     pub(super) plan: &'a Arc<Plan>,
     pub(super) result: &'a RunResult,
@@ -20,23 +20,25 @@ pub struct Inquest<'a> {
     stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
-/// Why a question about a failure has no answer.
+/// An error that prevents a failure from being diagnosed.
 #[derive(Debug, thiserror::Error)]
 pub enum InquestError {
-    /// Somebody wanted the program to end.
+    /// The user interrupted the program.
     #[error("interrupted")]
     Stopped,
-    /// The plan does not hold together.
+    /// The plan is inconsistent.
     #[error(transparent)]
     Build(#[from] BuildError),
-    /// The program failed in one of the runs.
+    /// A run panicked with this message.
     #[error("{0}")]
     Panicked(String),
 }
 
 impl<'a> Inquest<'a> {
-    /// About one of the expectations of `result`; `None` if that has not failed. `stopped` is asked from time
-    /// to time whether to give up.
+    /// Creates a diagnosis of `failure`, one of the expectations of `result`. Returns `None` if
+    /// that expectation did not fail.
+    ///
+    /// `stopped` is polled periodically to decide whether to give up.
     pub fn new(
         plan: &'a Arc<Plan>,
         result: &'a RunResult,
@@ -46,7 +48,7 @@ impl<'a> Inquest<'a> {
         Some(Inquest { plan, result, failure, breach: failure.breach.as_ref()?, stopped })
     }
 
-    /// The expectation that has failed; `None` for a rule.
+    /// Returns the failed expectation, or `None` if a built-in invariant failed.
     pub(super) fn expectation(&self) -> Option<&ExpectPlan> {
         self.plan.expects.get(self.place()?).map(|expect| &**expect)
     }
@@ -55,7 +57,7 @@ impl<'a> Inquest<'a> {
         self.result.expectations.iter().position(|one| one == self.failure)
     }
 
-    /// Runs again: with the same seed and as far, unless `options` say otherwise.
+    /// Replays the run with the same seed and end time, unless `options` overrides them.
     pub(super) fn again(&self, options: RunOptions<'_>) -> Result<RunResult, InquestError> {
         let mut goes_on = |_| !(self.stopped)();
         let options = RunOptions {
@@ -72,12 +74,12 @@ impl<'a> Inquest<'a> {
         if (self.stopped)() { Err(InquestError::Stopped) } else { Ok(result) }
     }
 
-    /// How another run fails by the same expectation or rule, if it does.
+    /// Returns the violation of the same expectation or invariant in the run `other`, if any.
     pub(super) fn breach_of<'r>(&self, other: &'r RunResult) -> Option<&'r Breach> {
         self.outcome_in(other)?.breach.as_ref().filter(|it| it.rule == self.breach.rule)
     }
 
-    /// What came of the same expectation or rules in another run.
+    /// Returns the result of the same expectation or invariants in the run `other`.
     pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
         match self.breach.rule {
             None => other.expectations.get(self.place()?),
@@ -85,13 +87,13 @@ impl<'a> Inquest<'a> {
         }
     }
 
-    /// How many runs like this one make so many events: work is limited by a count, so that answers are the
-    /// same on every machine.
+    /// Returns how many runs like this one fit in a budget of `events` events. Work is limited by
+    /// count rather than time, so that the results are the same on every computer.
     pub(super) fn runs_within(&self, events: u64) -> usize {
         (events / self.result.events.max(1)) as usize
     }
 
-    /// What happened up to `until` in a run with these options.
+    /// Replays the run with `options` and returns its causal trace up to `until`.
     pub(super) fn chronicle(
         &self,
         until: SimTime,
@@ -117,7 +119,7 @@ impl<'a> Inquest<'a> {
     }
 }
 
-/// Options for a run in which this has no effect.
+/// Returns the options for a run in which `suspect` is disabled.
 pub(super) fn without(suspect: Suspect) -> RunOptions<'static> {
     match suspect {
         Suspect::Fault(occurrence) => {

@@ -1,4 +1,4 @@
-//! All that happened in a run, in words, each thing with the message that brought it about.
+//! A causal trace of a run: every action as text, linked to the message that triggered it.
 
 use crate::narration::packet_in_words;
 use crate::tracer::{TraceLine, Tracer};
@@ -10,34 +10,35 @@ use winstorm_scenario::{Plan, StepRef};
 use winstorm_sim::kind;
 use winstorm_sim::net::Postmark;
 
-/// Of more deeds than this the older half is forgotten, faults and steps aside.
+/// The maximum number of actions kept. Beyond it, the older half is discarded, except for faults
+/// and steps.
 const DEEDS_MAX: usize = 1_000_000;
 
-/// What a scenario does to a run, and a run can be made without.
+/// A fault occurrence or step that can be disabled to test whether it caused a failure.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Suspect {
-    /// An occurrence of a fault, by its place among those of the run.
+    /// A fault occurrence, by its index in the run.
     Fault(usize),
     Step(StepRef),
 }
 
-/// An incident, or the sending of a message.
+/// An entry in a causal trace: an incident, or the sending of a message.
 #[derive(Debug)]
 pub(super) struct Deed {
-    /// Of a message `says` is a noun phrase.
+    /// The incident. For a message, its description is a noun phrase.
     pub incident: Incident,
     pub letter: Option<Letter>,
     pub suspect: Option<Suspect>,
     pub prompt: Prompt,
 }
 
-/// What made a host act.
+/// The stimulus that made a host act.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Prompt {
-    /// The message of this number.
+    /// The receipt of the message with this number.
     Message(u64),
     Deadline,
-    /// A fault hit it.
+    /// A fault that affected the host.
     Fault,
     Other,
 }
@@ -45,13 +46,13 @@ pub(super) enum Prompt {
 pub(super) struct Chronicle {
     plan: Arc<Plan>,
     actors: Vec<String>,
-    /// Before this only faults and steps are kept.
+    /// The start of the full trace. Before this time, only faults and steps are kept.
     pub from: SimTime,
-    /// When those are.
+    /// The times of the steps, and of the start and end of each fault.
     pub marked: BTreeSet<SimTime>,
-    /// In order.
+    /// The recorded actions, in chronological order.
     pub deeds: Vec<Deed>,
-    /// Places of messages among them, by number.
+    /// The index in `deeds` of each message, by message number.
     letters: BTreeMap<u64, usize>,
 }
 
@@ -68,12 +69,12 @@ impl Chronicle {
         }
     }
 
-    /// What an actor is called.
+    /// Returns the name of `actor`.
     pub fn name(&self, actor: ActorId) -> &str {
         &self.actors[actor.0 as usize]
     }
 
-    /// Who did it, as a reason says it.
+    /// Returns the name under which an explanation shows the actor of `deed`.
     pub fn who(&self, deed: &Deed) -> &str {
         match deed.incident.kind {
             IncidentKind::Fault | IncidentKind::Heal => "fault",
@@ -81,33 +82,34 @@ impl Chronicle {
         }
     }
 
-    /// The message that brought a deed about.
+    /// Returns the sending of the message that triggered `deed`, if it was recorded.
     pub fn prompted_by(&self, deed: &Deed) -> Option<&Deed> {
         let Prompt::Message(number) = deed.prompt else { return None };
         self.letters.get(&number).map(|&place| &self.deeds[place])
     }
 
-    /// All of the moments from `before` deeds ahead of one to `after` deeds behind it.
+    /// Returns an excerpt covering the times from `before` actions before the index `place` to
+    /// `after` actions after it.
     pub fn excerpt(&self, place: usize, before: usize, after: usize) -> Option<Excerpt> {
         let at =
             |place: usize| self.deeds.get(place).or(self.deeds.last()).map(|deed| deed.incident.at);
         let (from, until) = (at(place.saturating_sub(before))?.max(self.from), at(place + after)?);
         let first = self.deeds.partition_point(|deed| deed.incident.at < from);
         let within = self.deeds[first..].iter().take_while(|deed| deed.incident.at <= until);
-        // A storm may have any number at one moment.
+        // Limit the rows, because a storm can have any number of actions at one instant.
         let rows = within
             .take(2 * (before + after))
             .map(|deed| (deed.incident.clone(), deed.letter.clone()));
         (from <= until).then(|| Excerpt { from, until, rows: rows.collect() })
     }
 
-    /// Hands the deeds over, and begins anew.
+    /// Removes and returns all recorded actions.
     pub fn take(&mut self) -> Vec<Deed> {
         self.letters.clear();
         std::mem::take(&mut self.deeds)
     }
 
-    /// Adds what an event has brought.
+    /// Records the incidents and packet events of a dispatched event.
     pub fn add(&mut self, line: &TraceLine<'_>) {
         let (at, payload) = (line.dispatched.event.time, line.dispatched.event.payload);
         let (index, of) = (payload & kind::INDEX, payload & !kind::INDEX);
@@ -117,7 +119,7 @@ impl Chronicle {
             (None, kind::BEGIN) => Prompt::Fault,
             (None, _) => Prompt::Other,
         };
-        // A fault or a step is the first thing that its event tells.
+        // A fault or step is always the first incident of its event.
         let mut suspect = match of {
             kind::BEGIN => Some(Suspect::Fault(index as usize)),
             kind::STEP => Some(Suspect::Step(StepRef(index))),

@@ -1,8 +1,9 @@
-//! The nearest run that passes, and where the failing one parts from it.
+//! Finds the nearest passing run, and where the failing run diverges from it.
 //!
-//! Nearest is the same seed with one fault less, the latest first: the two runs are one up to that moment.
-//! Failing that, it is the seed whose faults are most alike. Two seeds differ in every millisecond, so what
-//! is compared is who does what how often, of that which the failure is about.
+//! The nearest run is the same seed with one fault removed, trying the latest fault first; the two
+//! runs are identical up to that fault. Failing that, it is the seed with the most similar faults.
+//! Two seeds differ in every millisecond, so the comparison covers only which host does what and
+//! how often, among the actions relevant to the failure.
 
 use super::case::{Inquest, InquestError, without};
 use super::chronicle::Suspect;
@@ -12,22 +13,23 @@ use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::SimDuration;
 use winstorm_scenario::metrics::{NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
 
-/// Events that the search among faults may take, and that among seeds; and how many runs each has all the
-/// same.
+/// The event budget of the search over faults, and of the search over seeds. `SEARCH_RUNS` bounds
+/// the number of runs (min, max) regardless.
 const SEARCH_EVENTS: u64 = 30_000_000;
 const SEARCH_RUNS: (usize, usize) = (2, 100);
 
-/// The nearest of so many passing seeds is taken.
+/// The number of passing seeds from which the nearest is chosen.
 const SEEDS_COMPARED: usize = 8;
 
-/// What comes so much earlier or later is the same thing, shifted.
+/// The largest time difference at which two actions count as the same action, shifted.
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
 impl Inquest<'_> {
-    /// The nearest run that passes, or what was tried in vain.
+    /// Returns the nearest passing run, or a summary of the attempts if none passes.
     ///
     /// # Errors
-    /// [`InquestError`].
+    ///
+    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
     pub fn nearest(&self) -> Result<Result<NearRun, NonePasses>, InquestError> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(SEARCH_RUNS.0, SEARCH_RUNS.1);
         let begun =
@@ -50,7 +52,7 @@ impl Inquest<'_> {
         Ok(nearest.ok_or(NonePasses { faults: begun.min(runs), seeds: runs }))
     }
 
-    /// How many faults before the failure only one of the two runs has.
+    /// Returns the number of faults before the failure that occur in only one of the two runs.
     fn distance(&self, other: &RunResult) -> u32 {
         let mut balance: BTreeMap<String, i32> = BTreeMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
@@ -60,10 +62,11 @@ impl Inquest<'_> {
         balance.into_values().map(i32::unsigned_abs).sum()
     }
 
-    /// Where the failing run parts from another, up to the failure.
+    /// Compares the failing run with `other`, up to the time of the failure.
     ///
     /// # Errors
-    /// [`InquestError`].
+    ///
+    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
     pub fn diff(&self, other: NearRun) -> Result<Parting, InquestError> {
         let (at, chronicle, focus) = self.scene()?;
         let verdict = self.again(options_of(other))?.verdict();
@@ -86,8 +89,8 @@ fn options_of(other: NearRun) -> RunOptions<'static> {
     }
 }
 
-/// Pairs what both runs do, and puts all in the order of time, from the last pair before the first
-/// difference.
+/// Pairs the actions common to both runs and sorts all rows by time, starting at the last pair
+/// before the first difference.
 fn side_by_side(
     ours: Vec<Reason>,
     theirs: Vec<Reason>,
@@ -96,8 +99,8 @@ fn side_by_side(
     let mut rows: Vec<[Option<Reason>; 2]> =
         ours.into_iter().map(|reason| [Some(reason), None]).collect();
     let mut left = theirs;
-    // First what is the same to the nanosecond, so that a fault that is missing is not paired with its next
-    // time. Only with another seed may the same thing come at any time.
+    // Pair exact matches first, so that a missing fault is not paired with its next occurrence.
+    // Only with a different seed may matching actions be arbitrarily far apart.
     let any = matches!(other, NearRun::Seed(_)).then_some(u64::MAX);
     for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
         let key = |it: &Reason| (it.who.clone(), without_figures(&it.says));

@@ -1,5 +1,6 @@
-//! Excerpts for the message diagram of a page: the start of a run, which of a small one is all of it, and the
-//! time around each beginning and end of a fault and each step. Between them nothing is put into words.
+//! Records excerpts for the message diagram of a report page: the start of the run (all of a small
+//! run), and the time around each step and each start and end of a fault. Nothing is traced in
+//! between.
 
 use super::chronicle::Chronicle;
 use crate::tracer::{TraceLine, Tracer};
@@ -9,32 +10,35 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::Excerpt;
 
-/// Rows from the start on, and rows that the moments share; a row has some 80 bytes on the page.
+/// The number of rows recorded from the start of the run. The excerpts around faults and steps
+/// share `ROWS_AROUND` more. A row takes about 80 bytes on the page.
 const ROWS_AT_START: usize = 6_000;
 const ROWS_AROUND: usize = 18_000;
-/// Of more moments the later ones get none.
+/// The maximum number of moments that get an excerpt; later ones get none.
 const MOMENTS_MAX: usize = 600;
 /// How long before its moment an excerpt begins.
 const LEAD: SimDuration = SimDuration::from_secs(2);
 
-/// Takes excerpts of the run that it traces.
+/// A tracer that records excerpts of a run.
 pub struct ExcerptTaker {
     chronicle: Chronicle,
-    /// From when on so many rows are wanted.
+    /// The number of additional rows allowed from each time on.
     allowances: BTreeMap<SimTime, usize>,
-    /// The first of these moments.
+    /// The earliest time in `allowances`.
     next: SimTime,
     left: usize,
-    /// A stretch that is wanted whole.
+    /// An interval that is recorded in full.
     asked: Option<(SimTime, SimTime)>,
-    /// Since when it listens, if it does; and the latest event that it has heard.
+    /// The start of the current excerpt, or `None` if not recording.
     since: Option<SimTime>,
+    /// The time of the latest recorded event.
     heard: SimTime,
     taken: Vec<Excerpt>,
 }
 
 impl ExcerptTaker {
-    /// For a run of this plan; the stretch that is `asked` for is taken however much happens in it.
+    /// Creates a recorder for a run of `plan`. The interval `asked` is recorded in full, however
+    /// many events it has.
     pub fn new(plan: &Arc<Plan>, asked: Option<(SimTime, SimTime)>) -> ExcerptTaker {
         let (chronicle, start) = (Chronicle::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
         let (allowances, taken) = Default::default();
@@ -50,7 +54,7 @@ impl ExcerptTaker {
         }
     }
 
-    /// The excerpts, in order.
+    /// Returns the excerpts in chronological order.
     pub fn finish(mut self) -> Vec<Excerpt> {
         self.close(SimTime::MAX);
         self.taken
@@ -98,7 +102,7 @@ impl Tracer for ExcerptTaker {
     fn line(&mut self, line: &TraceLine<'_>) {
         let before = self.chronicle.deeds.len();
         self.chronicle.add(line);
-        // A broadcast that hundreds take is as long as many rows.
+        // A broadcast with hundreds of receivers takes as much space as many rows.
         let rows = self.chronicle.deeds.len() - before + line.postmarks.len() / 8;
         (self.left, self.heard) = (self.left.saturating_sub(rows), line.dispatched.event.time);
     }

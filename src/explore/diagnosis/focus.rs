@@ -1,7 +1,7 @@
-//! What a failure is about, and how near to that each thing is that happened.
+//! Determines the subject of a failure, and how relevant each traced action is to it.
 //!
-//! No condition has to say so: hosts and objects have one name everywhere, so those that the words of a
-//! failure mention are its subject.
+//! Conditions need not declare their subject. Hosts and objects have the same name everywhere, so
+//! the subject is whatever the text of the failure mentions.
 
 use super::case::Inquest;
 use super::chronicle::{Chronicle, Deed};
@@ -9,33 +9,34 @@ use std::collections::BTreeSet;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, Letter, mentions};
 
-/// So many of the latest deeds about the objects say who else is involved.
+/// The number of most recent actions on the failure's objects whose participants count as involved.
 const INVOLVING_DEEDS: usize = 12;
 
-/// How near to a failure something is.
+/// How relevant an action is to a failure, from least to most.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Nearness {
-    /// It is about the whole of a host that had to do with the failure's objects or hosts.
+    /// The action concerns, as a whole, a host that interacted with the failure's objects or hosts.
     Involved,
-    /// It is about the whole of a host that the failure names.
+    /// The action concerns, as a whole, a host that the failure names.
     Host,
-    /// It is about an object that the failure names.
+    /// The action concerns an object that the failure names.
     Object,
-    /// And such a host did it, or got it.
+    /// The action concerns a named object, and a named host performed or received it.
     Both,
 }
 
 pub(super) struct Focus {
-    /// The failure in words, and when it was.
+    /// The description of the failure, which occurred at `at`.
     pub what: String,
     pub at: SimTime,
-    /// The beginnings of the words in which an expectation says what it wants.
+    /// The word stems of the expectation's description.
     topics: BTreeSet<String>,
     objects: Vec<String>,
     hosts: BTreeSet<ActorId>,
     involved: BTreeSet<ActorId>,
-    /// Hosts that have called for an involved one in vain since the last deed about the objects, and when
-    /// that was. It is for them to act, so what they do instead is the reason that nothing happens.
+    /// The hosts that have failed to reach an involved host since the last action on the objects,
+    /// and the time of that action. These hosts are the ones expected to act, so what they do
+    /// instead explains why nothing happens.
     survivors: (BTreeSet<ActorId>, SimTime),
 }
 
@@ -45,7 +46,7 @@ impl Focus {
         let of_hosts =
             chronicle.deeds.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
         let known: BTreeSet<&String> = of_hosts.flat_map(|deed| &deed.incident.about).collect();
-        // What was found is nearer than what was asked for, which may be of all hosts.
+        // Prefer the observed state to the expectation's text, which may cover all hosts.
         let objects = [what, condition].into_iter().map(|text| {
             Vec::from_iter(known.iter().filter(|it| mentions(text, it)).map(|it| it.to_string()))
         });
@@ -70,7 +71,7 @@ impl Focus {
             at,
         };
         if focus.objects.is_empty() {
-            // Then it is about what the message was about by which it broke.
+            // The failure names no object, so use the objects of the message that triggered it.
             let mut last = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at == at);
             let prompt = last.find_map(|deed| {
                 chronicle.prompted_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
@@ -95,17 +96,18 @@ impl Focus {
         focus
     }
 
-    /// Whether a deed speaks of what was expected: of an election, a datagram, event 1148.
+    /// Returns whether an action mentions the topic of the expectation, such as an election, a
+    /// datagram or event 1148.
     pub fn is_on_topic(&self, deed: &Deed) -> bool {
         self.objects.is_empty() && stems(&deed.incident.says).any(|stem| self.topics.contains(stem))
     }
 
-    /// Whether the failure names this host.
+    /// Returns whether the failure names `host`.
     pub fn names(&self, host: ActorId) -> bool {
         self.hosts.contains(&host)
     }
 
-    /// `None` for what has nothing to do with it.
+    /// Returns the relevance of an action to the failure, or `None` if it is unrelated.
     pub fn nearness(&self, deed: &Deed) -> Option<Nearness> {
         let incident = &deed.incident;
         let is_named = parties(deed).any(|party| self.hosts.contains(&party));
@@ -118,7 +120,7 @@ impl Focus {
             true if is_named => Some(Nearness::Both),
             true => Some(Nearness::Object),
             false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
-                // A host has many names and files; most have nothing to do with it.
+                // A host has many names and files, most of which are unrelated to the failure.
                 Some(if incident.about.is_empty() { Nearness::Object } else { Nearness::Host })
             }
             false if is_whole && is_named => Some(Nearness::Host),
@@ -131,7 +133,8 @@ impl Focus {
         }
     }
 
-    /// Whether a fault hits a host that the failure names, or a step names one of its objects.
+    /// Returns whether a fault targets a host that the failure names, or a step names one of its
+    /// objects.
     pub fn is_hit_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
         let is_victim =
             |&host: &ActorId| deed.incident.about.iter().any(|it| it == chronicle.name(host));
@@ -139,8 +142,8 @@ impl Focus {
             || self.objects.iter().any(|it| mentions(&deed.incident.says, it))
     }
 
-    /// Whether a fault or step touches hosts or objects of the failure, or may have: one without victims hits
-    /// the network.
+    /// Returns whether a fault or step may affect the hosts or objects of the failure. A fault
+    /// without target hosts affects the network, so it always may.
     pub fn is_touched_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
         let incident = &deed.incident;
         let hosts = self.hosts.iter().chain(&self.involved).map(|&host| chronicle.name(host));
@@ -152,7 +155,7 @@ impl Focus {
     }
 }
 
-/// Who did it, and who got it or should have.
+/// Returns the actor of an action, and its actual and intended recipients.
 fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
     let others = deed.letter.iter().flat_map(|letter| {
         let missed = letter.lost.iter().filter_map(|lost| lost.1);
@@ -161,7 +164,8 @@ fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
     others.chain([deed.incident.actor])
 }
 
-/// The beginnings of long words and of long numbers; short ones are in every sentence.
+/// Returns the prefixes of the long words and numbers in `text`. Short ones occur in every
+/// sentence.
 fn stems(text: &str) -> impl Iterator<Item = &str> {
     text.split(' ').filter_map(|word| {
         let number = word.get(..4).filter(|stem| stem.bytes().all(|c| c.is_ascii_digit()));

@@ -1,5 +1,7 @@
-//! Questions about a run that has failed: what led to it, where a run that passes parts from it, and from
-//! when on it was certain. A run is a function of scenario and seed, so each is answered by running again.
+//! Diagnoses a failed run: what led to the failure, where a passing run diverges from it, and from
+//! when it was inevitable.
+//!
+//! A run is a function of its scenario and seed, so each question is answered by running it again.
 
 mod case;
 mod chronicle;

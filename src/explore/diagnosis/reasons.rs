@@ -1,4 +1,5 @@
-//! Deeds as reasons: each in a sentence with what prompted it, repetitions as one, and how much each says.
+//! Turns traced actions into reasons: describes each with its trigger, merges repetitions, and
+//! weighs how informative each is.
 
 use super::chronicle::{Chronicle, Deed, Prompt};
 use super::focus::{Focus, Nearness};
@@ -8,38 +9,41 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{IncidentKind, Letter, Reason};
 use winstorm_sim::net::DropCause;
 
-/// A message is late that took longer: the shortest time for which any of the protocols waits for an answer.
+/// The transit time above which a message counts as late. This is the shortest response timeout of
+/// any protocol.
 const LATE: SimDuration = SimDuration::from_millis(250);
 
-/// What a host does again within this many of the deeds near a failure is a repetition.
+/// The number of recent relevant actions among which an identical action counts as a repetition.
 const REPEATS_WITHIN: usize = 8;
 
-/// What an expired deadline had waited for is looked for among so many deeds near the failure.
+/// The number of relevant actions searched for the message that an expired deadline was waiting
+/// for.
 const AWAITED_WITHIN: usize = 30;
 
-/// What a deed weighs more that speaks of what was expected.
+/// The extra weight of an action that mentions the topic of the expectation.
 const ON_TOPIC: usize = 6;
 
-/// A reason with what it is chosen by.
+/// A candidate reason for a failure, with the data used to rank it.
 pub(super) struct Clue {
     pub reason: Reason,
-    /// The place of its deed in the chronicle.
+    /// The index of the action in the causal trace.
     pub place: usize,
-    /// Who did what, without the figures.
+    /// The actor and description, without numbers.
     pub shape: String,
-    /// The same, and of a host that the failure does not name only its role.
+    /// The `shape`, with the host reduced to its role unless the failure names it.
     pub likeness: String,
-    /// How much it says.
+    /// How informative the reason is; higher is better.
     pub weight: i32,
 }
 
-/// What hosts did near a failure, the latest first.
+/// Returns the clues from the host actions relevant to a failure, latest first.
 pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
     let of_hosts = chronicle.deeds.iter().enumerate().rev().filter(|(_, deed)| is_news(deed));
     let near: Vec<(usize, &Deed, Nearness)> =
         of_hosts.filter_map(|(place, deed)| Some((place, deed, focus.nearness(deed)?))).collect();
     let mut clues: Vec<(Clue, u32, SimTime)> = Vec::new();
-    // By weight: how many later ones there are. What is hidden behind much of its like says less.
+    // The number of later clues of each weight. A clue followed by many of similar weight is less
+    // informative.
     let mut later = [0u32; 32];
     for (i, &(place, deed, nearness)) in near.iter().enumerate() {
         let (at, who) = (deed.incident.at, chronicle.who(deed).to_string());
@@ -49,7 +53,7 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
         let likeness = shape.replacen(&who, role, 1);
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
         let repeats = deed.letter.is_some() || deed.incident.kind == IncidentKind::Routine;
-        // A look-up that took seconds is no repetition of one that took none.
+        // A lookup that took seconds is not a repetition of one that was instant.
         let is_again = |clue: &Clue| {
             clue.shape == shape && (deed.letter.is_some() || clue.reason.says.starts_with(&says))
         };
@@ -64,7 +68,8 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
         later[own] += 1;
         let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
-        // A moment that the failure names is not old, and what only says the failure again is no reason.
+        // A time that the failure mentions gets no age penalty, and an action that restates the
+        // failure is not a reason.
         let is_named = SimTime::ZERO < at && at < focus.at && focus.what.contains(&at.to_string());
         let is_echo = at == focus.at
             && focus.what.strip_prefix(&who).is_some_and(|rest| rest.trim() == deed.incident.says)
@@ -89,7 +94,8 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
     clues.into_iter().map(counted).collect()
 }
 
-/// Whether a host did it, and it is more than a heartbeat that arrives.
+/// Returns whether a host performed the action, and it is more than a routine message that arrived
+/// on time.
 fn is_news(deed: &Deed) -> bool {
     match &deed.letter {
         Some(_) => deed.incident.kind != IncidentKind::Routine || has_mishap(deed),
@@ -97,14 +103,14 @@ fn is_news(deed: &Deed) -> bool {
     }
 }
 
-/// Whether it is a message that was lost or late.
+/// Returns whether the action is a message that was lost or late.
 fn has_mishap(deed: &Deed) -> bool {
     deed.letter
         .as_ref()
         .is_some_and(|letter| !letter.lost.is_empty() || lateness(deed, letter).is_some())
 }
 
-/// Whether it is a message that was lost, and more than a heartbeat.
+/// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
 pub(super) fn is_lost(deed: &Deed) -> bool {
     deed.incident.kind != IncidentKind::Routine
         && deed.letter.as_ref().is_some_and(|it| !it.lost.is_empty())
@@ -119,7 +125,7 @@ fn weight_of(deed: &Deed) -> usize {
         (true, IncidentKind::Routine) => 3,
         (true, _) if has_mishap(deed) => 6,
         (true, _) => 1,
-        // The fault's own line says that.
+        // The fault's own line already reports this.
         (false, IncidentKind::Life | IncidentKind::Notable | IncidentKind::Change)
             if deed.prompt == Prompt::Fault =>
         {
@@ -141,7 +147,7 @@ fn weight_at(nearness: Nearness) -> usize {
     }
 }
 
-/// What goes behind the name of who did it.
+/// Describes an action as a phrase that follows the name of its actor.
 fn in_words(deed: &Deed, chronicle: &Chronicle) -> String {
     let Some(letter) = &deed.letter else { return deed.incident.says.clone() };
     let to = letter.to.map_or("out", |to| chronicle.name(to));
@@ -164,7 +170,8 @@ fn fate(deed: &Deed, letter: &Letter, chronicle: &Chronicle) -> String {
     }
 }
 
-/// What made a host change or decide something: a message, or a deadline that an answer did not keep.
+/// Describes what triggered a change or decision: a message, or a deadline that expired without a
+/// response.
 fn prompt_in_words<'a>(
     deed: &Deed,
     mut earlier: impl Iterator<Item = &'a Deed>,
@@ -189,7 +196,7 @@ fn prompt_in_words<'a>(
     let awaited = earlier.find(is_own).filter(|_| deed.prompt == Prompt::Deadline)?;
     let letter = awaited.letter.as_ref()?;
     if has_taken(letter) || !has_mishap(awaited) {
-        // It has waited for its disk, or for objections.
+        // The host was waiting for its disk, or for objections.
         let (time, from) =
             (deed.incident.at.since(awaited.incident.at), chronicle.name(awaited.incident.actor));
         return has_taken(letter).then(|| format!("; {time} after `{}` from {from}", letter.label));
@@ -206,7 +213,7 @@ fn prompt_in_words<'a>(
     ))
 }
 
-/// A sentence without times, lengths and counts; names and addresses stay.
+/// Removes times, durations and counts from a sentence. Names and addresses are kept.
 pub(super) fn without_figures(says: &str) -> String {
     let is_figure = |word: &str| {
         word.trim_start_matches('(').starts_with(|c: char| c.is_ascii_digit())
@@ -215,7 +222,8 @@ pub(super) fn without_figures(says: &str) -> String {
     says.split(' ').filter(|word| !is_figure(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// Faults, steps, and what happened near a failure without the messages that arrived; in order.
+/// Returns the faults, steps and actions relevant to a failure, in order, excluding messages that
+/// arrived on time.
 pub(super) fn moments(chronicle: &Chronicle, focus: &Focus) -> Vec<Reason> {
     let worth = chronicle.deeds.iter().filter(|deed| match deed.incident.kind {
         IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,

@@ -1,5 +1,7 @@
-//! The point of no return: the run is kept up to a moment and goes on with fresh chance, many times. Where
-//! the share of those that still fail rises most, the failure was born.
+//! Finds the point of no return of a failure.
+//!
+//! The run is replayed up to a given time and then continued with fresh random numbers, many times.
+//! The failure originates where the share of continuations that still fail rises most steeply.
 
 use super::case::{Inquest, InquestError};
 use super::reasons;
@@ -8,16 +10,20 @@ use crate::run::RunOptions;
 use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_scenario::metrics::Likelihood;
 
-/// A step is narrowed down so many times at most, and no further than to this.
+/// The maximum number of bisections of the steepest rise. Bisection also stops at a width of
+/// `NARROW`.
 const HALVINGS: usize = 10;
 const NARROW: SimDuration = SimDuration::from_millis(100);
 
 impl Inquest<'_> {
-    /// How likely the failure is from each of `moments` moments on, by `tries` runs each, and from some more
-    /// around the steepest rise. `progress` is told how many moments are done, of how many at most.
+    /// Estimates the probability of the failure from each of `moments` times, with `tries` runs
+    /// each, and from additional times around the steepest rise.
+    ///
+    /// `progress` receives the number of times done and the maximum total.
     ///
     /// # Errors
-    /// [`InquestError`].
+    ///
+    /// Returns an [`InquestError`] if a replay is interrupted, cannot be built, or panics.
     pub fn when(
         &self,
         (moments, tries): (u32, u32),
@@ -38,7 +44,7 @@ impl Inquest<'_> {
             progress(curve.points.len(), moments as usize + HALVINGS);
             Ok(failed)
         };
-        // A share that is too low at one moment may still recover.
+        // A share that is too low at one time may still recover by the end of the run.
         let mut last = self.breach.at;
         if add(&mut curve, last)? < tries {
             last = SimTime::ZERO + self.result.sim_time;

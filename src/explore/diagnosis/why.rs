@@ -1,8 +1,8 @@
-//! What led to a failure.
+//! Explains what led to a failure.
 //!
-//! The run is repeated in words. Of what hosts did, that is kept which is about the hosts and objects of the
-//! failure; which of it says most is a judgement, by kind, nearness and age. Whether a fault or step is to
-//! blame is none: the run is repeated without it.
+//! The run is replayed with tracing, and the host actions that concern the failure's hosts and
+//! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
+//! step is to blame is tested rather than guessed: the run is replayed without it.
 
 use super::case::{Inquest, InquestError, without};
 use super::chronicle::{Chronicle, Deed, Suspect};
@@ -16,31 +16,34 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{Breach, Expected, Explanation, IncidentKind, Reason, Verdict};
 use winstorm_scenario::{Choose, How};
 
-/// Reasons in the short answer, and in the usual one.
+/// The number of reasons in the short explanation. `CHAIN` is the number in the standard one.
 const BRIEF: usize = 3;
 const CHAIN: usize = 14;
 
-/// Events that all runs without a fault or step may take together, and how many such runs there are at most.
+/// The total event budget of the replays that omit a fault or step. `TRIALS_MAX` limits their
+/// number.
 const TRIAL_EVENTS: u64 = 4_000_000;
 const TRIALS_MAX: usize = 16;
 
-/// Rows of the message diagram before the failure, and on either side of a reason.
+/// The number of message diagram rows before the failure. `ROWS_AROUND` is the number on each side
+/// of a reason.
 const ROWS_BEFORE: usize = 3_000;
 const ROWS_AROUND: usize = 60;
 
-/// A failure that comes this much later is another one.
+/// The delay beyond which a failure in a replay counts as a different failure.
 const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 
-/// Weights of faults and steps, beside those of what hosts did.
+/// The weights of faults and steps, on the same scale as those of host actions.
 const NEEDED: i32 = 100;
 const TOUCHING: i32 = 9;
 const ASIDE: i32 = -100;
 
 impl Inquest<'_> {
-    /// What led to the failure.
+    /// Explains what led to the failure.
     ///
     /// # Errors
-    /// [`InquestError`].
+    ///
+    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
     pub fn why(&self) -> Result<Explanation, InquestError> {
         let (at, chronicle, focus) = self.scene()?;
         let mut remarks = Vec::new();
@@ -52,7 +55,8 @@ impl Inquest<'_> {
                 "the run is large: before {from} only faults and steps were looked at"
             ));
         }
-        // The short answer ends with what set it all off: a fault rather than a step, and the latest.
+        // The short explanation ends with the root cause. Prefer a fault to a step, and then the
+        // latest.
         let is_fault = |clue: &Clue| clue.reason.who == "fault";
         let root = suspects
             .iter()
@@ -82,8 +86,9 @@ impl Inquest<'_> {
         Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks, excerpts })
     }
 
-    /// The last message that was lost while a needed fault of the network lasted: such a fault does nothing
-    /// else. A rule has to hold whatever is lost, so that is no reason for its breach.
+    /// Returns the last message lost while the necessary network fault `root` was active, since
+    /// losing messages is all that such a fault does. Returns `None` for an invariant, which must
+    /// hold whatever is lost.
     fn stopped_by<'c>(
         &self,
         root: &Clue,
@@ -99,13 +104,14 @@ impl Inquest<'_> {
         during.find(|clue| explains && is_lost(&chronicle.deeds[clue.place]))
     }
 
-    /// When it broke, all that happened until then, and what of that it is about.
+    /// Returns the time of the failure, the causal trace up to that time, and the subject of the
+    /// failure.
     pub(super) fn scene(&self) -> Result<(SimTime, Chronicle, Focus), InquestError> {
         let at = self.moment()?;
         let chronicle = self.chronicle(at, RunOptions::default())?;
         let mut what = self.breach.what.clone();
         if at < self.breach.at {
-            // A measure names nobody: it is about what has just ended.
+            // A metric names no host, so use the action that has just completed.
             let last = chronicle.deeds.iter().rfind(|deed| deed.letter.is_none());
             what.extend(
                 last.map(|deed| format!(" {} {}", chronicle.who(deed), deed.incident.says)),
@@ -115,8 +121,8 @@ impl Inquest<'_> {
         Ok((at, chronicle, focus))
     }
 
-    /// A measure is judged when the run ends. If it cannot fall, it broke at the end of the shortest run that
-    /// fails by it.
+    /// Returns the time of the failure. A metric is evaluated at the end of the run; if it cannot
+    /// decrease, it failed at the end of the shortest run that violates its limit.
     fn moment(&self) -> Result<SimTime, InquestError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
         let (mut sound, mut broken) = (0, self.breach.at.0);
@@ -138,7 +144,7 @@ impl Inquest<'_> {
         Ok(SimTime(broken))
     }
 
-    /// What a goal was waiting for.
+    /// Describes what a failed goal was waiting for. Returns `None` for other kinds of expectation.
     fn waiting(&self, at: SimTime) -> Option<Reason> {
         let is_goal = matches!(self.failure.kind, Expected::Goal | Expected::Reach);
         let wanted = &self.expectation().filter(|_| is_goal)?.condition.says;
@@ -150,7 +156,8 @@ impl Inquest<'_> {
         Some(Reason { at, who: "the goal".into(), says })
     }
 
-    /// Faults and steps before the failure, with what comes of a run without each.
+    /// Returns a clue for each fault and step before the failure, with the outcome of a replay
+    /// without it.
     fn suspects(
         &self,
         chronicle: &Chronicle,
@@ -231,7 +238,7 @@ impl Inquest<'_> {
         Ok(clues)
     }
 
-    /// A fault with its victims and its length, or a step.
+    /// Describes a step, or a fault with its targets and duration.
     fn suspect_in_words(&self, deed: &Deed, suspect: Suspect) -> String {
         let Suspect::Fault(occurrence) = suspect else { return deed.incident.says.clone() };
         let span = &self.result.faults[occurrence];
@@ -254,7 +261,8 @@ impl Inquest<'_> {
     }
 }
 
-/// The first so many that are no repetitions of each other, and one of all that a host does at once.
+/// Returns the first `count` clues that do not repeat each other, with at most one per host and
+/// instant.
 fn weightiest<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
     let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
     let is_new = move |clue: &&'a Clue| {

@@ -1,4 +1,4 @@
-//! A scenario that is known to fail, and a change that might be made to it.
+//! A scenario that is known to fail, and a candidate change to it.
 
 use super::clause::Clause;
 use crate::fingerprint::Fingerprint;
@@ -6,43 +6,45 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::{DrawnStory, Plan};
 
-/// How the label of a fault begins that stands for what a link or subnet lost of itself.
+/// The label prefix of a fault that replaces the background loss of a link or subnet.
 pub(super) const OWN_LOSS: &str = "the usual loss on";
 
-/// A scenario with a run of it that has the failure.
+/// A scenario together with a run of it that shows the failure.
 #[derive(Clone)]
 pub(super) struct Specimen {
     pub scenario: Clause,
     pub plan: Arc<Plan>,
     pub seed: u64,
     pub drawn: DrawnStory,
-    /// How many faults were due, those that a budget withheld among them.
+    /// The number of faults that were scheduled, including those withheld by a budget.
     pub faults_due: usize,
     pub fingerprint: Fingerprint,
     pub broken_at: SimTime,
-    /// What was so then, in words.
+    /// A description of the state at the time of the violation.
     pub found: String,
-    /// Whether nothing else fails before.
+    /// Whether no other failure occurs earlier.
     pub is_first: bool,
     pub demand: Demand,
-    /// With how many seeds of the panel it fails; 0 as long as nobody asks.
+    /// The number of panel seeds with which the scenario fails, or 0 if this has not been measured.
     pub steadiness: u64,
 }
 
-/// What the thing that is broken asks for, which says what would make it harder to meet.
+/// The kind of the violated property, which determines the changes that would make it harder to
+/// satisfy.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Demand {
-    /// A rule: it holds whatever happens.
+    /// An invariant, which must hold under any faults.
     Rule,
-    /// An expectation that was written for these faults: none may end later.
+    /// An expectation written for these particular faults, so no fault may end later.
     Expectation,
-    /// One that wants something to happen at all, or often enough: nor may the run be shorter.
+    /// An expectation that something happens at all, or often enough. No fault may end later, and
+    /// the run may not be shorter.
     Enough,
 }
 
-/// A change to be tried.
+/// A change to a scenario that the shrinker tries.
 pub(super) struct Candidate {
-    /// In words, for the log.
+    /// The description for the log.
     pub says: String,
     pub change: Box<dyn Fn(&mut Clause) + Sync>,
 }

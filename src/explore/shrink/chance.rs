@@ -1,5 +1,7 @@
-//! Chance is replaced by what happened: faults, workloads and boots as they were drawn; ranges and odds that
-//! are drawn again and again by one value with which the failure stays.
+//! Replaces randomness with what actually happened.
+//!
+//! Faults, workloads and boots are written out as they were drawn. A range or probability that is
+//! drawn repeatedly is replaced by one value that preserves the failure.
 
 use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
@@ -13,19 +15,21 @@ use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{Boot, Choose, DrawnFault, WorkDeed, WorkloadRef};
 
-/// Most occurrences that are written out: with more it is their number that matters.
+/// The maximum number of fault occurrences written out. With more, it is their number that matters.
 const FAULTS_MAX: usize = 2000;
-/// Most hosts whose boots are written out.
+/// The maximum number of hosts whose boots are written out.
 const BOOTS_MAX: usize = 12;
-/// Of a fault that an expectation names, so many of the last occurrences are tried as the one it means.
+/// For a fault that an expectation names, the number of its last occurrences that are tried as the
+/// one referred to.
 const MEANT_MAX: usize = 4;
-/// How long before a failure the packets may have been lost that it comes from.
+/// The lead times to try, in seconds, between the loss of packets and the failure that it causes.
 const LOSS_LEADS_S: [u64; 4] = [10, 60, 600, 3600];
-/// So many variants are tried before any that has more lines or harder faults.
+/// The number of variants tried before any that adds lines or intensifies faults.
 const PLAIN_VARIANTS: u64 = 24;
 const CERTAIN: &str = "100%";
 
-/// Every occurrence of a fault becomes an entry with its time, its length and its victims.
+/// Returns candidates in which every fault occurrence is an entry with its own time, duration and
+/// targets.
 pub(super) fn faults_as_drawn(best: &Specimen) -> Vec<Candidate> {
     let hits_hosts = |it: &DrawnFault| best.plan.faults[it.fault.index()].what.hosts.is_some();
     let happened = best.drawn.faults.iter().filter(|it| !it.hosts.is_empty() || !hits_hosts(it));
@@ -46,7 +50,7 @@ pub(super) fn faults_as_drawn(best: &Specimen) -> Vec<Candidate> {
         Candidate::new("faults as they happened", move |scenario| {
             scenario.set("fault", ClauseForm::List).parts.clone_from(&entries);
             scenario.unset(if entries.is_empty() { &[SWARM, "fault"] } else { &[SWARM] });
-            // In a swarm the heal is a time, whichever faults there are.
+            // In a swarm, `heal` is a fixed time, whichever faults occur.
             scenario.change_all(&mut |it| {
                 if let (Some(heal), Kind::Moment, Some("heal")) = (heal, it.kind, it.text()) {
                     it.form = time_form(heal);
@@ -83,7 +87,7 @@ fn fault_entry(best: &Specimen, drawn: &DrawnFault) -> Clause {
     entry
 }
 
-/// A workload becomes the steps that do what it did.
+/// Returns candidates that each replace a workload with the steps that it performed.
 pub(super) fn workloads_as_drawn(best: &Specimen) -> Vec<Candidate> {
     let list = best.scenario.place_of("workload");
     let workloads = best.plan.workloads.iter().enumerate().filter(|(_, it)| it.what.work.is_some());
@@ -117,7 +121,8 @@ fn add_deeds(scenario: &mut Clause, deeds: &[WorkDeed]) {
     }
 }
 
-/// Hosts are switched on when they were; those that share an entry by steps.
+/// Returns a candidate that fixes the boot times as they were drawn. Hosts that share an entry are
+/// booted by steps.
 pub(super) fn boots_as_drawn(best: &Specimen) -> Vec<Candidate> {
     let is_fixed = |boot| matches!(boot, Boot::Between { low, high } if low == high);
     let boots = best.drawn.boots.iter().map(|(host, at)| (&best.plan.hosts[host.index()], *at));
@@ -151,7 +156,8 @@ pub(super) fn boots_as_drawn(best: &Specimen) -> Vec<Candidate> {
     })]
 }
 
-/// A link or subnet that loses some packets all the time loses all, from shortly before the failure on.
+/// Returns candidates that replace the background loss of a link or subnet with total loss from
+/// shortly before the failure.
 pub(super) fn losses_as_faults(best: &Specimen) -> Vec<Candidate> {
     let mut all = Vec::new();
     for path in best.scenario.paths(|it| it.key == "loss" && matches!(it.kind, Kind::Odds)) {
@@ -171,7 +177,8 @@ pub(super) fn losses_as_faults(best: &Specimen) -> Vec<Candidate> {
     all
 }
 
-/// What can stand in place of a value that is drawn from; nothing for any other.
+/// Returns the fixed values that can replace a range or probability, or nothing for any other
+/// value.
 fn fixed_values(clause: &Clause) -> Vec<String> {
     let text = clause.text().unwrap_or_default();
     match (clause.kind, text.split_once("..")) {
@@ -186,13 +193,14 @@ fn fixed_values(clause: &Clause) -> Vec<String> {
     }
 }
 
-/// The ranges and odds of a scenario.
+/// Returns the paths of a scenario's ranges and probabilities.
 pub(super) fn left_to_chance(scenario: &Clause) -> Vec<ClausePath> {
     let paths = scenario.paths(|clause| !fixed_values(clause).is_empty());
     paths.into_iter().filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
 }
 
-/// One range becomes its middle or one of its ends; odds become certainty.
+/// Returns candidates that each replace one range with its midpoint or an end, or one probability
+/// with 100%.
 pub(super) fn fixed_ranges(best: &Specimen) -> Vec<Candidate> {
     let mut all = Vec::new();
     for path in left_to_chance(&best.scenario) {
@@ -205,7 +213,8 @@ pub(super) fn fixed_ranges(best: &Specimen) -> Vec<Candidate> {
     all
 }
 
-/// One of many variants, by its number, that may fail with more seeds: ranges stand still, times are shifted.
+/// Returns the variant `number` of a counterexample, which may fail with more seeds. Ranges are
+/// fixed and times are shifted.
 pub(super) fn variant(of: Arc<Specimen>, number: u64) -> Candidate {
     Candidate::new(format!("less left to the seed, variant {number}"), move |scenario| {
         let mut stream = Streams::new(number).stream("shrink/variant");
@@ -223,7 +232,8 @@ pub(super) fn variant(of: Arc<Specimen>, number: u64) -> Candidate {
     })
 }
 
-/// A disk that is twice as slow leaves twice the time to hit it at work.
+/// Doubles the numeric parameters of faults. A disk that is twice as slow gives a fault twice as
+/// long to interrupt a write.
 fn double_faults(scenario: &mut Clause) {
     let Some(faults) = scenario.get_mut("fault") else { return };
     faults.change_all(&mut |clause| {
@@ -233,7 +243,8 @@ fn double_faults(scenario: &mut Clause) {
     });
 }
 
-/// All ranges become one of their values, and some odds certainty: a race needs all of them to stand still.
+/// Fixes every range at one of its values, and some probabilities at 100%. A race reproduces only
+/// if all of them are fixed.
 fn fix_all(scenario: &mut Clause, stream: &mut Stream) {
     for path in left_to_chance(scenario) {
         let mut values = fixed_values(scenario.at(&path));

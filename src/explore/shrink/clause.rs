@@ -1,5 +1,5 @@
-//! A scenario as a tree to be cut: each value with its kind by the grammar, and with what the control has in
-//! its place.
+//! A scenario as an editable tree. Each node has its kind from the grammar, and records how the
+//! control scenario differs there.
 
 use std::sync::Arc;
 use winstorm_scenario::document::{Item, Table, Toml, write_value};
@@ -7,14 +7,15 @@ use winstorm_scenario::grammar::{Kind, Vocabulary};
 use winstorm_scenario::language::{EACH_OF, SCENARIO};
 use winstorm_scenario::{Span, each_alone};
 
-/// The lists of what happens at a time.
+/// The keys of the lists of timed actions.
 pub(super) const STORY: [&str; 2] = ["fault", "step"];
-/// The list of expectations, which are never made harder to meet.
+/// The key of the expectations, which are never made harder to satisfy.
 pub(super) const EXPECT: &str = "expect";
-/// What a swarm promises. It is never cut, and goes when its faults are written out.
+/// The key of the swarm table. The table is never reduced, and is removed when its faults are
+/// written out.
 pub(super) const SWARM: &str = "swarm";
 
-/// The way to a clause: its place among its siblings, on each level.
+/// The path to a node: its index among its siblings at each level.
 pub(super) type ClausePath = Vec<usize>;
 
 /// A key with its value, an item of a list, or the whole scenario.
@@ -22,32 +23,33 @@ pub(super) type ClausePath = Vec<usize>;
 pub(super) struct Clause {
     /// The keys that the plugins define, by which new children get their kinds.
     pub vocabulary: Arc<Vocabulary>,
-    /// Empty for an item.
+    /// The key, or an empty string for a list item.
     pub key: String,
     pub form: ClauseForm,
-    /// Of a list or table.
+    /// The children of a list or table.
     pub parts: Vec<Clause>,
-    /// Never `Either`: the one that it is.
+    /// The kind in the grammar. `Either` is resolved to the alternative that matches.
     pub kind: Kind,
-    /// Whether its table means nothing without it.
+    /// Whether the enclosing table is meaningless without this node.
     pub is_needed: bool,
-    /// Whether the control is without it.
+    /// Whether the control scenario lacks this node.
     pub is_suspect: bool,
-    /// Keys that only the control has, or has otherwise.
+    /// The keys that only the control scenario has, or that have another value there.
     pub of_control: Vec<Clause>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
 pub(super) enum ClauseForm {
     Text(String),
-    /// A number or a switch, as it is written.
+    /// A number or boolean, as written.
     Bare(String),
     List,
     Table,
 }
 
 impl Clause {
-    /// A sound document, with an entry of its own for each fault and step: in the order of the plan.
+    /// Converts a valid document to a tree, with a separate entry for each fault and step, in plan
+    /// order.
     pub fn of_scenario(vocabulary: &Arc<Vocabulary>, document: &Table) -> Clause {
         let mut document = document.clone();
         for list in document.entries.iter_mut().filter(|it| STORY.contains(&it.key.as_str())) {
@@ -114,12 +116,12 @@ impl Clause {
         self.parts.iter_mut().find(|part| part.key == key)
     }
 
-    /// The parts below a key; none if it is not there.
+    /// Returns the children of `key`, or an empty slice if the key is absent.
     pub fn below(&self, key: &str) -> &[Clause] {
         self.get(key).map_or(&[], |it| &it.parts)
     }
 
-    /// Gives a key of a table a form; one that is not there comes last.
+    /// Sets the form of `key` in this table, appending the key if it is absent.
     pub fn set(&mut self, key: &str, form: ClauseForm) -> &mut Clause {
         let place = self.place_of(key).unwrap_or_else(|| {
             let (kind, _) = kind_below(&self.vocabulary, self.kind, key);
@@ -142,7 +144,7 @@ impl Clause {
         path.iter().fold(self, |clause, &place| &mut clause.parts[place])
     }
 
-    /// The ways to all clauses below it that are `wanted`, the outer ones first.
+    /// Returns the paths of all descendants that satisfy `wanted`, in breadth-first order.
     pub fn paths(&self, wanted: impl Fn(&Clause) -> bool) -> Vec<ClausePath> {
         let (mut all, mut next) = (vec![ClausePath::new()], 0);
         while let Some(path) = all.get(next).cloned() {
@@ -152,12 +154,12 @@ impl Clause {
         all.into_iter().skip(1).filter(|path| wanted(self.at(path))).collect()
     }
 
-    /// The key of the scenario that a way begins with.
+    /// Returns the top-level key at which `path` starts.
     pub fn section(&self, path: &[usize]) -> &str {
         &self.parts[path[0]].key
     }
 
-    /// A way as people read it: `host.desk.boot`, `fault.2.lasts`.
+    /// Formats a path for users, such as `host.desk.boot` or `fault.2.lasts`.
     pub fn name_of(&self, path: &[usize]) -> String {
         let names = (0..path.len()).map(|level| match self.at(&path[..=level]).key.as_str() {
             "" => (path[level] + 1).to_string(),
@@ -166,13 +168,15 @@ impl Clause {
         Vec::from_iter(names).join(".")
     }
 
-    /// Changes it and everything in it, also what only the control has.
+    /// Applies `change` to this node and all descendants, including those that only the control
+    /// scenario has.
     pub fn change_all(&mut self, change: &mut impl FnMut(&mut Clause)) {
         change(self);
         self.parts.iter_mut().chain(&mut self.of_control).for_each(|it| it.change_all(change));
     }
 
-    /// Takes clauses out, and with them whatever means nothing without them. Returns whether it does itself.
+    /// Removes the nodes at `paths`, and any node that becomes meaningless as a result. Returns
+    /// whether this node has become meaningless.
     pub fn cut(&mut self, paths: &[impl AsRef<[usize]>]) -> bool {
         let (mut place, mut is_void) = (0, false);
         self.parts.retain_mut(|part| {
@@ -187,7 +191,7 @@ impl Clause {
         is_void || self.parts.is_empty() && !matches!(self.kind, Kind::Table(_))
     }
 
-    /// Marks in what it differs from the scenario that is to be its control.
+    /// Marks the nodes in which this scenario differs from `control`.
     pub fn contrast(&mut self, control: &Clause) {
         if self.form == ClauseForm::List {
             return self.parts.iter_mut().zip(&control.parts).for_each(|(a, b)| a.contrast(b));
@@ -206,7 +210,7 @@ impl Clause {
         self.of_control = control.parts.iter().filter(differs).cloned().collect();
     }
 
-    /// The scenario without what is suspect.
+    /// Returns the control scenario, which lacks the suspect nodes.
     pub fn control(&self) -> Clause {
         let mut control = self.clone();
         control.change_all(&mut |clause| {
@@ -227,7 +231,7 @@ impl Clause {
     }
 }
 
-/// Of several kinds the first that has the shape of the value.
+/// Resolves `Kind::Either` to the first alternative that has the shape of `item`.
 fn fitting(kind: Kind, item: &Item) -> Kind {
     let Kind::Either(kinds) = kind else { return kind };
     let fits = |kind: &Kind| match (kind, &item.value) {
@@ -241,7 +245,7 @@ fn fitting(kind: Kind, item: &Item) -> Kind {
     kinds.iter().map(|kind| fitting(*kind, item)).find(fits).unwrap_or(Kind::Any)
 }
 
-/// The kind of a key in a table, and whether the table needs it.
+/// Returns the kind of the key `name` in `table`, and whether the key is required.
 fn kind_below(vocabulary: &Vocabulary, table: Kind, name: &str) -> (Kind, bool) {
     match table {
         Kind::Named(_, each) => (*each, false),

@@ -1,5 +1,7 @@
-//! What is tried when. First the scenario is made small, with whichever seed shows the failure; then it is
-//! made to fail with every seed; then it is tidied as far as it goes on doing so.
+//! The order of the shrinker's phases.
+//!
+//! First the scenario is minimized, using any seed that shows the failure. Then it is made to fail
+//! with every seed. Finally it is tidied, as far as it keeps failing.
 
 use super::candidate::{Demand, Specimen};
 use super::chance::{
@@ -24,20 +26,21 @@ use std::sync::atomic::Ordering;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// Up to which share of the budget, in percent, each part of the work may go on. What is cheap and sure to
-/// pay may take nearly all.
+/// The share of the budget, in percent, at which each phase must end. Cheap reductions that are
+/// sure to help may use nearly all of it.
 const SMALL_UNTIL: u32 = 60;
 const STEADY_UNTIL: u32 = 80;
 const TIDY_UNTIL: u32 = 95;
 const ALL: u32 = 100;
-/// Tries of a candidate, where the first was in vain.
+/// The number of tries of a candidate after a first try did not reproduce the failure.
 const SOME_TRIES: u64 = 8;
 const MANY_TRIES: u64 = 64;
-/// With more faults than this a scenario is not understood at a glance, and worth more effort.
+/// The number of faults above which a scenario is hard to understand at a glance, and worth more
+/// effort.
 const FEW_FAULTS: usize = 3;
-/// Variants among which one is looked for that fails with every seed.
+/// The number of variants searched for one that fails with every seed.
 const VARIANTS: u64 = 1000;
-/// The seeds with which the result is tried in the end. The search uses none of them.
+/// The seeds for the final test of the result. The search uses none of them.
 const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
 
 const TIME: &[Reduction] = &[fewer_onlookers, earlier_ends, shorter_pauses];
@@ -45,21 +48,22 @@ const WORLD: &[Reduction] =
     &[fewer_workloads, fewer_hosts, fewer_subnets, fewer_tables, merged_hosts];
 const DETAILS: &[Reduction] = &[fewer_keys, shorter_texts, plainer_names];
 
-/// How to shrink.
+/// The options of the shrinker.
 pub struct ShrinkOptions<'a> {
-    /// How many candidates are tried at a time.
+    /// The number of candidates tried in parallel.
     pub threads: usize,
-    /// How much of the budget is spent, in percent. It is asked often, also in the middle of runs.
+    /// Returns the share of the budget spent, in percent. Called often, including during runs.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
-    /// Is told of every candidate.
+    /// Called for every candidate tried.
     pub log: &'a mut dyn FnMut(&TriedChange),
 }
 
-/// Looks for a smaller scenario with the same failure. `result` names the file that `plan` was loaded from,
-/// and the overrides.
+/// Searches for a smaller scenario with the same failure. `result` names the file that `plan` was
+/// loaded from, and the overrides.
 ///
 /// # Errors
-/// There is none, or none was found in time.
+///
+/// Returns a [`ShrinkError`] if no smaller scenario exists or none was found within the budget.
 pub fn shrink(
     plan: &Arc<Plan>,
     result: &RunResult,
@@ -104,8 +108,9 @@ pub fn shrink(
     }
 }
 
-/// Where bad luck is all that is wrong, the world shrinks while there still is luck, and better luck passes.
-/// Afterwards only the story may change.
+/// Shrinks the topology of a failure that only some seeds cause. This must happen while the faults
+/// are still random, so that another seed can serve as the passing control. Afterwards, only
+/// faults, steps and workloads may change.
 fn make_world_small(search: &mut Shrinker<'_>) {
     search.trial.stop_at = SMALL_UNTIL;
     for tries in [1, SOME_TRIES] {
@@ -114,8 +119,8 @@ fn make_world_small(search: &mut Shrinker<'_>) {
     search.trial.controls.retain(|control| *control != ControlRun::OtherSeed);
 }
 
-/// What happened with this seed may be a long way to a failure that has a short one. If many faults are left,
-/// other seeds are asked for a shorter way while the faults are still drawn.
+/// Minimizes the scenario. This seed may have taken a long route to a failure that has a short one,
+/// so if many faults remain, other seeds are tried while the faults are still random.
 fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     let (drawn, faults) = (search.best.clone(), |it: &Specimen| it.drawn.faults.len());
     search.trial.stop_at = TIDY_UNTIL;
@@ -141,7 +146,7 @@ fn make_small(search: &mut Shrinker<'_>, coarse: &[Reduction]) {
     }
 }
 
-/// Writes faults out at once, and workloads when few hosts and little time are left of them.
+/// Writes out the faults immediately, and the workloads once few hosts and little time remain.
 fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
     search.reduce_once(faults_as_drawn, tries * SOME_TRIES);
     search.reduce(coarse, tries);
@@ -153,7 +158,8 @@ fn write_out(search: &mut Shrinker<'_>, coarse: &[Reduction], tries: u64) {
 fn make_steady(search: &mut Shrinker<'_>, first: &Specimen, details: &[Reduction]) {
     search.trial.stop_at = TIDY_UNTIL;
     search.hold_steady();
-    // Fewer keys are fewer ranges to get right. What is a matter of luck anyway may become a little rarer.
+    // Fewer keys mean fewer ranges to fix. A failure that already depends on the seed may become
+    // somewhat rarer.
     let steadiness = search.best.steadiness;
     search.venture(details, if steadiness == PANEL { PANEL } else { steadiness / 3 });
     search.trial.stop_at = STEADY_UNTIL;
@@ -172,7 +178,7 @@ fn make_tidy(search: &mut Shrinker<'_>, all: &[Reduction]) {
     }
 }
 
-/// Tries the best with fresh seeds, and gives it a seed of its own only if it needs one.
+/// Tests the best scenario with fresh seeds, and pins its seed only if necessary.
 fn finish(search: Shrinker<'_>, first: &Specimen) -> Shrunk {
     let Shrinker { mut trial, best, threads, is_cut_short, .. } = search;
     trial.stop_at = ALL;
@@ -182,7 +188,7 @@ fn finish(search: Shrinker<'_>, first: &Specimen) -> Shrunk {
     if best.seed != best.plan.seed {
         scenario.set("seed", ClauseForm::Bare(best.seed.to_string()));
     }
-    // The story that the old title told is gone.
+    // The original title no longer describes the scenario.
     let tells =
         best.demand == Demand::Rule && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
     let title = if tells { &best.found } else { &best.fingerprint.broken };

@@ -1,5 +1,7 @@
-//! Less of everything: expectations, faults and steps, hosts, subnets, keys. Much goes at once where it can:
-//! all, then halves, then quarters, as in delta debugging (Zeller and Hildebrandt 2002).
+//! Reductions that remove expectations, faults, steps, hosts, subnets and keys.
+//!
+//! Large pieces are tried first: everything, then halves, then quarters, as in delta debugging
+//! (Zeller and Hildebrandt 2002).
 
 use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY, SWARM};
@@ -9,12 +11,13 @@ use std::collections::BTreeSet;
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::grammar::Kind;
 
-/// A list is cut into no more pieces than this: of thousands that are needed, one less is no gain.
+/// The maximum number of pieces into which a list is split. If thousands of items are needed,
+/// removing one gains nothing.
 const PIECES_MAX: usize = 128;
-/// Among more hosts than this, none is tried in place of another.
+/// The maximum number of hosts at which merging one host into another is tried.
 const MERGED_MAX: usize = 16;
 
-/// The whole of a list, its halves, its quarters, and so on.
+/// Returns the whole list, then its halves, its quarters, and so on.
 fn pieces<T: Clone>(all: &[T]) -> Vec<Vec<T>> {
     let sizes =
         std::iter::successors(Some(all.len()), |&size| (size > 1).then(|| size.div_ceil(2)));
@@ -48,12 +51,13 @@ fn entries_of(scenario: &Clause, key: &str) -> Vec<ClausePath> {
     scenario.place_of(key).into_iter().flat_map(each).collect()
 }
 
-/// Without what only judges or measures something else.
+/// Returns candidates that remove the probes and the other expectations.
 pub(super) fn fewer_onlookers(best: &Specimen) -> Vec<Candidate> {
     let mut paths = entries_of(&best.scenario, EXPECT);
     paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.broken);
     paths.extend(entries_of(&best.scenario, "probe"));
-    // With it a smaller scenario would fail for being small. Without it an expectation only asks for less.
+    // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
+    // weakens an expectation.
     paths.extend(best.scenario.paths(|clause| clause.key == "lookups_min"));
     without_pieces(&best.scenario, &paths)
 }
@@ -66,13 +70,14 @@ pub(super) fn less_story(best: &Specimen) -> Vec<Candidate> {
     without_pieces(&best.scenario, &story_of(&best.scenario))
 }
 
-/// The largest pieces only: single entries are tried when runs have become cheap.
+/// Returns candidates that remove only the largest groups of faults and steps. Single entries are
+/// tried later, when runs are cheap.
 pub(super) fn much_less_story(best: &Specimen) -> Vec<Candidate> {
     const WHOLE_HALVES_AND_QUARTERS: usize = 1 + 2 + 4;
     less_story(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
 }
 
-/// The last go first, so that the others keep their addresses.
+/// Returns candidates that remove hosts, last first, so that the others keep their addresses.
 pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
     let names = Vec::from_iter(best.scenario.below("host").iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
@@ -83,7 +88,8 @@ pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
     pieces(&names).into_iter().skip(1).map(candidate).collect()
 }
 
-/// One host does the work of another that has the same services: one server instead of two.
+/// Returns candidates in which one host replaces another with the same services, such as one server
+/// instead of two.
 pub(super) fn merged_hosts(best: &Specimen) -> Vec<Candidate> {
     let entries = best.scenario.below("host");
     let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
@@ -111,7 +117,7 @@ fn references_to(scenario: &Clause, host: &str) -> Vec<ClausePath> {
     paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
 }
 
-/// `desk-{7}` becomes `desk-7` when nothing uses its number any more.
+/// Returns a candidate that renames `desk-{7}` to `desk-7` once nothing uses its number.
 pub(super) fn plainer_names(_: &Specimen) -> Vec<Candidate> {
     vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &BTreeSet::new()))]
 }
@@ -120,7 +126,7 @@ fn names_in(template: &str) -> Vec<String> {
     expand(template).into_iter().flatten().map(|made| made.name).collect()
 }
 
-/// The hosts that an entry stands for.
+/// Returns the names of the hosts that an entry expands to.
 pub(super) fn hosts_of(entry: &Clause) -> Vec<String> {
     let count = entry.get("count").and_then(|count| inline(count).parse().ok());
     names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
@@ -131,7 +137,7 @@ fn can_name_hosts(clause: &Clause) -> bool {
 }
 
 fn remove_hosts(scenario: &mut Clause, gone: &BTreeSet<String>) {
-    // Words may stand before a name: `one of desk-{1..9}`.
+    // A selector may precede the name: `one of desk-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
     let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
     if let Some(hosts) = scenario.get_mut("host") {
@@ -152,13 +158,15 @@ fn remove_hosts(scenario: &mut Clause, gone: &BTreeSet<String>) {
             clause.parts.retain(|item| !is_gone(item));
         }
     });
-    // An expectation without its hosts would be one of everybody: it is left to be refused.
+    // Without its hosts, an expectation would apply to every host. Leave it for the loader to
+    // reject.
     let mut dangling = scenario.paths(is_gone);
     dangling.retain(|path| scenario.section(path) != EXPECT);
     scenario.cut(&dangling);
 }
 
-/// A template for some of the names of another. One name keeps its braces if its number is used.
+/// Returns a template for a subset `names` of the names of `template`. A single name keeps its
+/// braces if its number is used.
 fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
     let braces = template.split_once('{').zip(template.rsplit_once('}'));
     let Some(((before, _), (_, after))) = braces else { return template.to_string() };
@@ -174,7 +182,7 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
     }
 }
 
-/// The hosts of a subnet move to the first of the others.
+/// Returns candidates that each remove a subnet and move its hosts to the first remaining one.
 pub(super) fn fewer_subnets(best: &Specimen) -> Vec<Candidate> {
     let subnets = best.scenario.below("subnet");
     let candidate = |path: ClausePath| {
@@ -191,12 +199,12 @@ pub(super) fn fewer_subnets(best: &Specimen) -> Vec<Candidate> {
     entries_of(&best.scenario, "subnet").into_iter().rev().filter_map(candidate).collect()
 }
 
-/// Without one of the tables: a service, a link.
+/// Returns candidates that each remove one table, such as a service or link.
 pub(super) fn fewer_tables(best: &Specimen) -> Vec<Candidate> {
     without_each(best, |clause| clause.form == ClauseForm::Table)
 }
 
-/// Without one key, which has its default then, or one item of a list.
+/// Returns candidates that each remove one list item, or one key so that its default applies.
 pub(super) fn fewer_keys(best: &Specimen) -> Vec<Candidate> {
     without_each(best, |clause| clause.form != ClauseForm::Table)
 }
@@ -204,7 +212,7 @@ pub(super) fn fewer_keys(best: &Specimen) -> Vec<Candidate> {
 fn without_each(best: &Specimen, wanted: fn(&Clause) -> bool) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let may_go = |path: &ClausePath| match (scenario.section(path), &*scenario.at(path).key) {
-        // The program has one code page for all its threads.
+        // The code page is shared by all threads of the process.
         (EXPECT | SWARM | "code_page", _) => false,
         (section, _) if path.len() <= 2 && (section == "host" || STORY.contains(&section)) => false,
         ("fault", "label") => !inline(scenario.at(path)).contains(OWN_LOSS),
@@ -216,7 +224,7 @@ fn without_each(best: &Specimen, wanted: fn(&Clause) -> bool) -> Vec<Candidate> 
     paths.into_iter().filter(may_go).map(|path| without(scenario, vec![path])).collect()
 }
 
-/// Without lines of a text that has several.
+/// Returns candidates that remove lines from multi-line strings.
 pub(super) fn shorter_texts(best: &Specimen) -> Vec<Candidate> {
     let mut all = Vec::new();
     let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));

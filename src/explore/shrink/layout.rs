@@ -1,24 +1,26 @@
-//! A scenario as TOML in few lines: inline tables where they fit, dotted keys where they do not.
+//! Writes a scenario as compact TOML, with inline tables where they fit and dotted keys where they
+//! do not.
 //!
-//! It has the order of a story: what is there, what happens, what must hold.
+//! The topology comes first, then the actions, then the expectations.
 
 use super::clause::{Clause, ClauseForm, EXPECT};
 use winstorm_scenario::document::{is_literal, quoted, quoted_key};
 
-/// Longest line, but for a single value that is longer.
+/// The maximum line length, unless a single value is longer.
 pub(super) const COLUMNS_MAX: usize = 110;
 const INDENT: &str = "    ";
-/// Keys of a scenario that come first, and last; the others keep their order.
+/// The top-level keys that are written first. `LAST` lists those written last; the others keep
+/// their order.
 const FIRST: [&str; 3] = ["title", "duration", "seed"];
 const LAST: [&str; 5] = ["workload", "step", "fault", "probe", EXPECT];
 
-/// The text of a scenario, in the fewest lines.
+/// Formats a scenario as TOML in as few lines as possible.
 pub(super) fn toml_of(scenario: &Clause) -> String {
     let is_wide = |item: &Clause| !fits(&format!("{INDENT}{},", inline(item)));
     laid_out(scenario, "", |it| is_list_of_tables(it) && it.parts.iter().any(is_wide))
 }
 
-/// The same as people write it, with headers and empty lines.
+/// Formats a scenario as TOML in the conventional style, with headers and blank lines.
 pub(super) fn roomy_toml_of(scenario: &Clause) -> String {
     laid_out(scenario, "\n", |it| {
         !it.parts.is_empty() && (it.form == ClauseForm::Table || is_list_of_tables(it))
@@ -29,7 +31,7 @@ fn laid_out(scenario: &Clause, gap: &str, has_headers: impl Fn(&Clause) -> bool)
     let mut parts: Vec<&Clause> = scenario.parts.iter().collect();
     let place = |keys: &[&str], part: &Clause| keys.iter().position(|key| *key == part.key);
     parts.sort_by_key(|part| (place(&FIRST, part).unwrap_or(FIRST.len()), place(&LAST, part)));
-    // A header ends the keys of the scenario itself.
+    // Top-level keys must precede the first header.
     let (headed, plain): (Vec<&Clause>, _) = parts.into_iter().partition(|it| has_headers(it));
     let mut lines = Vec::new();
     plain.iter().for_each(|part| write(&quoted_key(&part.key), part, &mut lines));
@@ -40,7 +42,7 @@ fn laid_out(scenario: &Clause, gap: &str, has_headers: impl Fn(&Clause) -> bool)
     lines.join("\n") + "\n"
 }
 
-/// The headers for a key of the scenario, each with its table.
+/// Returns the section headers for a top-level key, each with its table.
 fn sections(clause: &Clause) -> Vec<(String, &Clause)> {
     let (key, parts) = (&clause.key, || clause.parts.iter());
     let are_tables = parts().all(|it| it.form == ClauseForm::Table);
@@ -53,7 +55,7 @@ fn sections(clause: &Clause) -> Vec<(String, &Clause)> {
     }
 }
 
-/// A value on one line.
+/// Formats a value on one line.
 pub(super) fn inline(clause: &Clause) -> String {
     let all =
         |each: fn(&Clause) -> String| Vec::from_iter(clause.parts.iter().map(each)).join(", ");
@@ -66,7 +68,7 @@ pub(super) fn inline(clause: &Clause) -> String {
     }
 }
 
-/// A key with its value on one line; a table of one key is a dot.
+/// Formats a key and its value on one line. A table with a single key becomes a dotted key.
 fn assignment(clause: &Clause) -> String {
     match (&clause.form, &clause.parts[..]) {
         (ClauseForm::Table, [only]) => format!("{}.{}", quoted_key(&clause.key), assignment(only)),
@@ -76,7 +78,7 @@ fn assignment(clause: &Clause) -> String {
 
 fn write(path: &str, clause: &Clause, lines: &mut Vec<String>) {
     let line = format!("{path} = {}", inline(clause));
-    // Hosts, faults and their like are read one to a line.
+    // Hosts, faults and similar entries are easier to read one per line.
     let has_entries = clause.parts.iter().all(|it| it.parts.len() > 1);
     let count = clause.parts.len();
     match &clause.form {

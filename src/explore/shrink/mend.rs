@@ -1,5 +1,7 @@
-//! Loading a scenario from which something was cut. What referred to that is found by the loader, which knows
-//! every protocol: whatever it complains of goes too.
+//! Loads a scenario from which something was removed.
+//!
+//! The loader, which knows every protocol, finds the dangling references. Whatever it reports is
+//! removed too.
 
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
 use super::layout::toml_of;
@@ -8,14 +10,15 @@ use winstorm_scenario::document::{Item, Toml};
 use winstorm_scenario::metrics::Note;
 use winstorm_scenario::{Mistakes, Plan, Plugins, Span, document, load_text};
 
-/// How often mending may bring new mistakes to light.
+/// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;
 
-/// The plan of a scenario that stands in place of `file`, which is cut until it has no mistakes, and no notes
-/// but those `known`.
+/// Loads `scenario` as if it were `file`, removing nodes until it has no errors and no notes other
+/// than those in `known`.
 ///
 /// # Errors
-/// A mistake that cannot be cut out.
+///
+/// Returns the message of an error that cannot be fixed by removal.
 pub(super) fn mended(
     plugins: &Plugins,
     scenario: &mut Clause,
@@ -49,7 +52,8 @@ pub(super) fn mended(
     Err(why)
 }
 
-/// The clauses at these bytes of the text, but for those of expectations and swarms.
+/// Returns the paths of the nodes at the byte `offsets` of `text`, except those in expectations and
+/// the swarm table.
 fn to_cut(scenario: &Clause, text: &str, offsets: &[u32]) -> Vec<ClausePath> {
     if offsets.is_empty() {
         return Vec::new();

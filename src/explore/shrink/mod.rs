@@ -1,8 +1,8 @@
-//! Shrinking: from a run that fails to a small scenario that fails the same way, whatever its seed.
+//! Shrinks a failing run to a small scenario that fails in the same way with any seed.
 //!
-//! The work is done on the document, by the kinds of the grammar, and every candidate is loaded from the very
-//! text that would be written. `course` says what is tried when; `cuts`, `times` and `chance` make
-//! candidates; `search` goes through them; `trial` judges one. `docs/shrink.md` tells users.
+//! Shrinking works on the document, guided by the kinds of the grammar. Every candidate is loaded
+//! from the exact text that would be written. The submodules define the order of the reductions,
+//! generate candidates, search through them, and test each one. The user guide is `docs/shrink.md`.
 
 mod candidate;
 mod chance;

@@ -1,4 +1,5 @@
-//! What shrinking begins with: the scenario with all that is set baked in, and the controls that it passes.
+//! The starting point of shrinking: the scenario with all overrides applied, and the control runs
+//! that it passes.
 
 use super::candidate::{Demand, Specimen};
 use super::clause::Clause;
@@ -13,9 +14,9 @@ use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{DrawnStory, ExpectKind, How, Plan, Plugins, SMALL, load_sweep};
 
-/// The key behind which every protocol keeps the mistakes that can be planted into it.
+/// The key under which every protocol lists the bugs that can be injected into it.
 const PLANTED: &str = "planted";
-/// A goal that is only late gets so many times its deadline on top, and at least so long.
+/// The extra time given to a goal that may only be late: (multiple of its deadline, minimum).
 const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
 
 impl From<Rejection> for ShrinkError {
@@ -27,7 +28,7 @@ impl From<Rejection> for ShrinkError {
     }
 }
 
-/// The file with these overrides, and without what speaks of other runs than this one.
+/// Loads `file` with `overrides` applied, and removes the keys that concern other runs.
 fn baked(plugins: &Plugins, file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
     let loaded = load_sweep(plugins, file, overrides, &[])
         .map_err(|all| Rejection::Unsound(all.to_string()))?;
@@ -42,7 +43,7 @@ fn baked(plugins: &Plugins, file: &Path, overrides: &[String]) -> Result<Clause,
     Ok(scenario)
 }
 
-/// The run that failed, made again from a text of its own.
+/// Reproduces the failed run from a rewritten, self-contained text.
 pub(super) fn original(
     trial: &Trial<'_>,
     plan: &Arc<Plan>,
@@ -80,7 +81,8 @@ fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
     }
 }
 
-/// The scenario with something marked as suspect, and what that is: planted mistakes, each override, all.
+/// Returns copies of the scenario with one possible cause marked as suspect, each with its
+/// description. The causes are the injected bugs, each override, and all overrides.
 fn suspects(
     plugins: &Plugins,
     scenario: &Clause,
@@ -96,7 +98,8 @@ fn suspects(
         let rest = Vec::from_iter(overrides.iter().filter(|set| !left_out.contains(set)).cloned());
         let mut marked = scenario.clone();
         marked.contrast(&baked(plugins, file, &rest).ok()?);
-        // A control that kept its whole story, or its length, would not shrink along.
+        // A control that kept all its original actions, or its duration, would not shrink with the
+        // scenario.
         marked.of_control.retain(|it| scenario.get(&it.key).is_none());
         marked.parts.iter_mut().filter(|it| it.is_needed).for_each(|it| it.is_suspect = false);
         Some((format!("--set {}", left_out.join(" --set ")), marked))
@@ -105,7 +108,8 @@ fn suspects(
     all.filter(|(_, marked)| !marked.control().says_the_same(marked))
 }
 
-/// The controls that the original passes; it is marked for the one that needs that.
+/// Returns the control runs that the original passes, and marks the suspect nodes in `it` if a
+/// control needs them.
 pub(super) fn controls_of(
     trial: &Trial<'_>,
     it: &mut Specimen,
@@ -119,7 +123,7 @@ pub(super) fn controls_of(
             break;
         }
     }
-    // No way of breaking a rule is trivial.
+    // An invariant violation is never trivial, so it needs no further controls.
     if it.demand == Demand::Rule {
         return Ok(controls);
     }

@@ -1,4 +1,4 @@
-//! What shrinking tells on its way, and what it ends with.
+//! The progress reports and the result of shrinking.
 
 use super::candidate::Specimen;
 use super::clause::{Clause, ClauseForm};
@@ -9,79 +9,82 @@ use std::path::{Path, PathBuf};
 use winstorm_base::{SimDuration, visible};
 use winstorm_scenario::Plan;
 
-/// What is seen at a glance. Headers and empty lines are given up for that.
+/// The number of lines that fit on one screen. A longer result is written without headers and blank
+/// lines.
 const SCREEN_LINES: usize = 25;
 
-/// Why there is no smaller scenario.
+/// The reason why no smaller scenario was found.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ShrinkError {
-    /// Something does not happen, and nothing is known with which it would.
+    /// The expected event does not occur, and no control run is known in which it would.
     #[error(
         "`{0}` cannot be shrunk: it fails because something does not happen, with other seeds and without \
          faults too, and so it would in an empty scenario"
     )]
     NothingHappens(String),
-    /// Every candidate was refused.
+    /// Every candidate was rejected.
     #[error(
         "`{0}` cannot be shrunk any further: no smaller scenario that was tried fails the same way"
     )]
     Smallest(String),
-    /// The time was over first.
+    /// The budget ran out first.
     #[error("the budget was spent before anything smaller was found: give a larger --budget")]
     NoTime,
-    /// The file has changed since it was run, or the program has a fault.
+    /// The rewritten scenario does not fail: the file has changed since the run, or winstorm has a
+    /// bug.
     #[error("the scenario does not fail again when it is written anew: {0}")]
     NotRepeated(String),
 }
 
-/// How large a scenario is.
+/// The size of a scenario, as the shrinker reports it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ScenarioSize {
-    /// Its hosts.
+    /// The number of hosts, excluding those that are part of a router.
     pub hosts: usize,
-    /// Its subnets.
+    /// The number of subnets.
     pub subnets: usize,
-    /// Occurrences of faults in the run that fails.
+    /// The number of fault occurrences in the failing run.
     pub faults: usize,
-    /// Its steps.
+    /// The number of steps.
     pub steps: usize,
-    /// Its workloads.
+    /// The number of workloads.
     pub workloads: usize,
-    /// How long it runs.
+    /// The simulated duration of a run.
     pub duration: SimDuration,
 }
 
-/// A line of the log.
+/// A log entry for one change that the shrinker tried.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TriedChange {
-    /// The change, in words.
+    /// The description of the change.
     pub says: String,
-    /// What is left with it, or why it was not kept.
+    /// The resulting size, or the reason why the change was rejected.
     pub outcome: Result<ScenarioSize, String>,
 }
 
 /// A smaller scenario with the same failure.
 pub struct Shrunk {
-    /// That of its failure. The phase is a lesser one than the original's if that came from an unrelated
-    /// fault.
+    /// The fingerprint of the failure. Its phase is lower than the original's if that phase came
+    /// from an unrelated fault.
     pub fingerprint: Fingerprint,
-    /// The size of the original.
+    /// The size of the original scenario.
     pub before: ScenarioSize,
-    /// Its own.
+    /// The size of the shrunk scenario.
     pub after: ScenarioSize,
-    /// With how many seeds it fails the same way, of those tried after the search; which had used none of
-    /// them.
+    /// The number of seeds that (failed in the same way, were tried) in the final test. The search
+    /// used none of these seeds.
     pub seeds: (u64, u64),
-    /// What makes it pass, as it does the original: `without its faults`.
+    /// The changes that make both this scenario and the original pass, such as
+    /// `without its faults`.
     pub passes: Vec<String>,
-    /// What else one should know, in sentences.
+    /// Caveats for the user, as sentences.
     pub remarks: Vec<String>,
-    /// How many runs it took.
+    /// The number of runs that shrinking took.
     pub runs: u64,
-    /// The files that it reads.
+    /// The other files that the scenario reads.
     pub files: Vec<PathBuf>,
     pub(super) scenario: Clause,
-    /// The original's file and seed.
+    /// The path and seed of the original scenario.
     pub(super) origin: (PathBuf, u64),
 }
 
@@ -89,7 +92,7 @@ impl ScenarioSize {
     pub(super) fn of(specimen: &Specimen) -> ScenarioSize {
         let plan: &Plan = &specimen.plan;
         ScenarioSize {
-            // What runs on a router is a host to the run alone.
+            // A router's services have a host only internally; do not count it.
             hosts: plan.hosts.iter().filter(|host| !host.computer.is_empty()).count(),
             subnets: plan.subnets.len(),
             faults: specimen.drawn.faults.len(),
@@ -114,7 +117,8 @@ impl fmt::Display for ScenarioSize {
 }
 
 impl Shrunk {
-    /// The text of its file. `rename` says how that names one of [`Shrunk::files`] from where it will stand.
+    /// Returns the text of the scenario file. `rename` maps each of [`Shrunk::files`] to its path
+    /// relative to the new file.
     pub fn text(&self, mut rename: impl FnMut(&Path) -> String) -> String {
         let ((file, seed), mut scenario) = (&self.origin, self.scenario.clone());
         scenario.change_all(&mut |clause| {
@@ -134,7 +138,7 @@ impl Shrunk {
         if roomy.lines().count() <= SCREEN_LINES { roomy } else { head + &toml_of(&scenario) }
     }
 
-    /// On how many seeds it fails: words that go behind "fails".
+    /// Describes the seeds with which the scenario fails, as a phrase that follows "fails".
     pub fn seeds_in_words(&self) -> String {
         match self.seeds {
             (_, 0) => "with its own seed; no other was tried".to_string(),
@@ -143,7 +147,7 @@ impl Shrunk {
     }
 }
 
-/// Words as lines of a comment.
+/// Wraps `words` into TOML comment lines.
 fn comment(words: &str) -> String {
     words.split_whitespace().fold("#".to_string(), |text, word| {
         let is_full = text.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;

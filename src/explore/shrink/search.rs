@@ -1,6 +1,7 @@
-//! The search: candidates are tried in their order, and the first that still fails is kept.
+//! The shrinker's search: candidates are tried in order, and the first that still fails is kept.
 //!
-//! Threads only try ahead. What comes out does not depend on their number, unless the budget ends first.
+//! Threads only evaluate later candidates speculatively. The result does not depend on the number
+//! of threads, unless the budget runs out.
 
 use super::candidate::{Candidate, Specimen};
 use super::chance::variant;
@@ -13,27 +14,28 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::Streams;
 
-/// Seeds 1 to this are the panel, by which the search sees how much a failure depends on the seed.
+/// The size of the panel: the seeds `1..=PANEL`, with which the search measures how much a failure
+/// depends on the seed.
 pub(super) const PANEL: u64 = 24;
 
-/// The candidates of one sort.
+/// A function that generates one class of candidates.
 pub(super) type Reduction = fn(&Specimen) -> Vec<Candidate>;
 
 pub(super) struct Shrinker<'a> {
     pub trial: Trial<'a>,
-    /// The smallest so far.
+    /// The smallest counterexample so far.
     pub best: Specimen,
     pub threads: usize,
     pub log: &'a mut dyn FnMut(&TriedChange),
-    /// What has been tried on the best in vain: the words of a candidate, its place, and how many tries.
+    /// The candidates already rejected for `best`: (description, index, number of tries).
     pub in_vain: BTreeSet<(String, u64, u64)>,
-    /// Whether the budget has broken anything off.
+    /// Whether the budget has interrupted any part of the search.
     pub is_cut_short: bool,
 }
 
 impl Shrinker<'_> {
-    /// Goes through reductions until none gets any further. A candidate has so many `tries`: the first as it
-    /// is, the others with other seeds and shifted times.
+    /// Applies `reductions` until none makes progress. Each candidate gets `tries` tries: the first
+    /// unchanged, the others with other seeds and shifted times.
     pub fn reduce(&mut self, reductions: &[Reduction], tries: u64) {
         let mut goes_on = true;
         while std::mem::take(&mut goes_on) {
@@ -48,18 +50,19 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Keeps one candidate at most.
+    /// Keeps at most one candidate of `reduction`. Returns whether one was kept.
     pub fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
         self.keep_first(&reduction(&self.best), 0, tries, self.best.steadiness).is_some()
     }
 
-    /// From now on nothing is kept that fails with fewer seeds of the panel.
+    /// Measures `best` on the panel. From now on, candidates that fail with fewer panel seeds are
+    /// rejected.
     pub fn hold_steady(&mut self) {
         self.best.steadiness = steadiness(&self.trial, &self.best, 0).unwrap_or(0);
     }
 
-    /// Reduces with one seed and asks the panel only in the end, which is much cheaper. All is taken back if
-    /// fewer seeds fail then than are `needed`.
+    /// Reduces with one seed and checks the panel only at the end, which is much cheaper. Reverts
+    /// everything if fewer than `needed` seeds then fail.
     pub fn venture(&mut self, reductions: &[Reduction], needed: u64) {
         let before = self.best.clone();
         self.best.steadiness = 0;
@@ -75,10 +78,12 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Looks among so many variants for values and times with which more seeds fail, until all do.
+    /// Searches `variants` variants for values and times with which more panel seeds fail, until
+    /// all do.
     pub fn make_steadier(&mut self, variants: u64) {
         let first = Arc::new(self.best.clone());
-        // Half of them begin anew: the best has no ranges left to choose from.
+        // Derive half of the variants from the starting point, because `best` has no ranges left to
+        // vary.
         let all = |best: &Specimen| {
             let both = [first.clone(), Arc::new(best.clone())];
             Vec::from_iter(
@@ -93,7 +98,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// What no value makes certain becomes so by going on: the run is made longer again, up to `longest`.
+    /// Lengthens the run again, up to `longest` nanoseconds. More time can make a failure certain
+    /// where no fixed value does.
     pub fn make_longer(&mut self, longest: u64) {
         let doubled = |&end: &u64| (end < longest).then(|| (2 * end).min(longest));
         for end in std::iter::successors(Some(self.best.plan.duration.0), doubled).skip(1) {
@@ -104,15 +110,15 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Goes on from another specimen, and gives the one that was the best.
+    /// Continues from `other`, and returns the previous best counterexample.
     pub fn turn_to(&mut self, other: Specimen, says: &str) -> Specimen {
         (self.log)(&TriedChange { says: says.to_string(), outcome: Ok(ScenarioSize::of(&other)) });
         self.in_vain.clear();
         std::mem::replace(&mut self.best, other)
     }
 
-    /// Keeps the first candidate, `from` a place on, that fails with `needed` seeds of the panel; gives its
-    /// place.
+    /// Keeps the first candidate at or after the index `from` that fails with `needed` panel seeds,
+    /// and returns its index.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
         let mark = |place: u64| (all[place as usize].says.clone(), place, tries);
         let places = (from..all.len() as u64).filter(|&place| !self.in_vain.contains(&mark(place)));
@@ -145,7 +151,7 @@ impl Shrinker<'_> {
     }
 }
 
-/// Tries one candidate.
+/// Tests one candidate, and returns the counterexample from the first try that succeeds.
 fn attempt(
     trial: &Trial<'_>,
     best: &Specimen,
@@ -159,7 +165,8 @@ fn attempt(
     let one_try = |number: u64| {
         let mut stream =
             Streams::new(number).stream(&format!("shrink/{}/{}", best.seed, candidate.says));
-        // In turn: another seed, shifted times, both. Where the seed does not matter, only times do.
+        // Alternate between another seed, shifted times, and both. If the failure must not depend
+        // on the seed, always shift the times.
         let seed = if number == 0 || number % 3 == 2 { best.seed } else { stream.between(1, 9999) };
         let mut it = if number == 0 || number % 3 == 1 && needed < PANEL {
             trial.reproduce(&scenario, &plan, seed, best)?
@@ -185,7 +192,8 @@ fn attempt(
     Err(nearest)
 }
 
-/// With how many seeds of the panel it fails; it is refused as soon as those cannot be as many as `needed`.
+/// Returns the number of panel seeds with which `it` fails. Rejects it as soon as `needed` is out
+/// of reach.
 fn steadiness(trial: &Trial<'_>, it: &Specimen, needed: u64) -> Result<u64, Rejection> {
     (1..=PANEL).try_fold(PANEL, |at_most, seed| {
         let at_most = at_most - u64::from(!trial.fails_with(it, seed)?);

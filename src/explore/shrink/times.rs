@@ -1,4 +1,4 @@
-//! Less time and rounder numbers: an earlier end, shorter pauses, and times that are shifted a little.
+//! Reductions of time: an earlier end, shorter pauses, rounder numbers and small shifts.
 
 use super::candidate::{Candidate, Demand, Specimen};
 use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY};
@@ -6,19 +6,20 @@ use winstorm_base::{SimDuration, Stream};
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::values;
 
-// All times here are nanoseconds.
+// All times in this module are in nanoseconds.
 const MILLI: u64 = SimDuration::from_millis(1).0;
 const SECOND: u64 = 1000 * MILLI;
 const MINUTE: u64 = 60 * SECOND;
 const HOUR: u64 = 60 * MINUTE;
 const DAY: u64 = 24 * HOUR;
-/// What round times are multiples of.
+/// The granularities to which times are rounded, coarsest first.
 const GRAINS: [u64; 10] =
     [DAY, HOUR, 10 * MINUTE, MINUTE, 10 * SECOND, SECOND, 100 * MILLI, 10 * MILLI, MILLI, 1000];
-/// A pause that is shorter than the run divided by this is not worth closing.
+/// A pause is worth shortening only if it is at least the duration of the run divided by this
+/// number.
 const PAUSES_MAX: u64 = 8;
 
-/// A time to the nanosecond: `1h 5min 0.25s`.
+/// Formats a time to the nanosecond, such as `1h 5min 0.25s`.
 pub(super) fn exactly(time: u64) -> String {
     let large = [(time / DAY, "d"), (time % DAY / HOUR, "h"), (time % HOUR / MINUTE, "min")];
     let large = large.iter().filter(|(count, _)| *count > 0);
@@ -36,17 +37,17 @@ pub(super) fn time_form(time: u64) -> ClauseForm {
     ClauseForm::Text(exactly(time))
 }
 
-/// The ends of a range of moments or lengths; twice the same for one.
+/// Returns the ends of a range of times or durations. A single value is both ends.
 pub(super) fn ends_of(clause: &Clause) -> Option<(u64, u64)> {
     values::time_range(clause.text()?).ok().map(|(low, high)| (low.0, high.0))
 }
 
-/// The moment or length at a key, unless it is drawn.
+/// Returns the time or duration at `key`, unless it is a range.
 pub(super) fn time_at(table: &Clause, key: &str) -> Option<u64> {
     ends_of(table.get(key)?).filter(|(low, high)| low == high).map(|(low, _)| low)
 }
 
-/// The coarsest grain that is no longer than this.
+/// Returns the coarsest granularity that does not exceed `time`.
 pub(super) fn grain_within(time: u64) -> u64 {
     GRAINS.into_iter().find(|&grain| grain <= time).unwrap_or(1)
 }
@@ -55,7 +56,7 @@ fn is_moment(clause: &Clause) -> bool {
     matches!(clause.kind, Kind::Time | Kind::TimeRange | Kind::Moment) && ends_of(clause).is_some()
 }
 
-/// The ways to all faults and steps, in order of time.
+/// Returns the paths of all faults and steps, in chronological order.
 pub(super) fn story_of(scenario: &Clause) -> Vec<ClausePath> {
     let lists = STORY.iter().filter_map(|list| scenario.place_of(list));
     let each = |list: usize| (0..scenario.parts[list].parts.len()).map(move |at| vec![list, at]);
@@ -64,7 +65,8 @@ pub(super) fn story_of(scenario: &Clause) -> Vec<ClausePath> {
     all
 }
 
-/// The run ends soon after the failure; with some room, since a smaller scenario may take longer to fail.
+/// Returns candidates that end the run soon after the failure. They leave a margin, because a
+/// smaller scenario may take longer to fail.
 pub(super) fn earlier_ends(best: &Specimen) -> Vec<Candidate> {
     let (at, whole) = (best.broken_at.0, best.plan.duration.0);
     let ends = [at + at / 8 + SECOND, 2 * at, whole / 2, whole / 4 * 3];
@@ -86,8 +88,8 @@ fn end_at(scenario: &mut Clause, end: u64) {
     scenario.cut(&late);
 }
 
-/// All that comes after a pause comes earlier. The pause before a moment of an expectation stays: it is the
-/// time that the expectation grants.
+/// Returns candidates that move everything after a pause earlier. A pause before a moment of an
+/// expectation is kept, because it is time that the expectation allows.
 pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let (mut marks, mut granted) = (vec![0], Vec::new());
@@ -113,7 +115,7 @@ pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
     .collect()
 }
 
-/// Moves every moment of a scenario, the ends of its faults and its own end.
+/// Maps every time in a scenario through `moved`, including the ends of faults and of the run.
 fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
     for path in story_of(scenario) {
         let entry = scenario.at_mut(&path);
@@ -132,7 +134,7 @@ fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
     scenario.set("duration", time_form(moved(end)));
 }
 
-/// The moments, and lengths of faults, that are not drawn and belong to no expectation.
+/// Returns the fixed times and fault durations that belong to no expectation.
 fn free_times(scenario: &Clause) -> Vec<(ClausePath, u64)> {
     let paths = scenario.paths(|it| is_moment(it) || it.key == "lasts");
     let paths = paths.into_iter().filter(|path| scenario.section(path) != EXPECT);
@@ -140,7 +142,8 @@ fn free_times(scenario: &Clause) -> Vec<(ClausePath, u64)> {
     ends.filter(|((low, high), _)| low == high).map(|((time, _), path)| (path, time)).collect()
 }
 
-/// All times at once, then each alone, to the coarsest grain first.
+/// Returns candidates that round all times at once and then each time alone, coarsest granularity
+/// first.
 pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
     let (times, mut all) = (free_times(&best.scenario), Vec::new());
     let is_finer = |time: u64, grain: u64| time > grain && !time.is_multiple_of(grain);
@@ -167,8 +170,8 @@ pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
     all
 }
 
-/// Shifts one time, or all faults and steps from one on, by milliseconds or by minutes: a race that was lost
-/// when something before it went is looked for again.
+/// Shifts one time, or all faults and steps from one time on, by milliseconds to minutes. This can
+/// restore a race that disappeared when something before it was removed.
 pub(super) fn shift(scenario: &mut Clause, demand: Demand, stream: &mut Stream) {
     let times = free_times(scenario);
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {

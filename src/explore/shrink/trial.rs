@@ -1,7 +1,7 @@
-//! Whether a scenario has the failure that is wanted, and for the same reason.
+//! Tests whether a scenario has the wanted failure, and for the same reason.
 //!
-//! Most expectations can be broken by taking the server away. So whatever made the original pass is kept as a
-//! control: it has to make the smaller scenario pass too.
+//! Most expectations can be violated simply by removing the server. Any change that made the
+//! original pass is therefore kept as a control, and must make the smaller scenario pass too.
 
 use super::candidate::{Demand, OWN_LOSS, Specimen};
 use super::clause::{Clause, EXPECT};
@@ -17,23 +17,23 @@ use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
 use winstorm_scenario::{DrawnStory, Plan, Plugins, Undo};
 
-/// Seeds among which one that passes is looked for.
+/// The number of seeds searched for one that passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
 
-/// What makes the original pass.
+/// A change that makes the original scenario pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum ControlRun {
-    /// It is without what is suspect, which these words name.
+    /// The suspect nodes, which the string describes, are removed.
     Without(String),
-    /// The faults that it has from the original have no effect.
+    /// The faults inherited from the original have no effect.
     NoFaults,
-    /// Its goals have so many nanoseconds more.
+    /// The deadlines of goals are extended by this many nanoseconds.
     MoreTime(u64),
-    /// It has another seed. This can hold only until chance is written out.
+    /// A different seed is used. This control applies only until the random draws are written out.
     OtherSeed,
 }
 
-/// Why a candidate is not kept; of several tries the log has the greatest.
+/// The reason why a candidate is not kept. After several tries, the log shows the greatest reason.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub(super) enum Rejection {
     #[error("the same as before")]
@@ -52,23 +52,23 @@ pub(super) enum Rejection {
     Stopped,
 }
 
-/// Runs scenarios and judges them.
+/// Runs candidate scenarios and evaluates them.
 pub(super) struct Trial<'a> {
     pub plugins: &'a Plugins,
-    /// Where the original stands.
+    /// The path of the original scenario file.
     pub file: &'a Path,
-    /// The notes of the original, which a smaller one may have too.
+    /// The notes of the original, which a smaller scenario may also have.
     pub notes: &'a [Note],
     pub controls: Vec<ControlRun>,
-    /// How much of the budget is spent, in percent.
+    /// Returns the share of the budget spent, in percent.
     pub spent: &'a (dyn Fn() -> u32 + Sync),
-    /// At how many percent runs are broken off.
+    /// The share of the budget, in percent, at which runs are aborted.
     pub stop_at: u32,
     pub runs: AtomicU64,
 }
 
 impl ControlRun {
-    /// Words that go behind "it passes".
+    /// Describes the control as a phrase that follows "it passes".
     pub fn in_words(&self) -> String {
         match self {
             ControlRun::Without(what) => format!("without {what}"),
@@ -84,7 +84,11 @@ impl Trial<'_> {
         (self.spent)() >= self.stop_at
     }
 
-    /// The plan of a scenario, which is mended for it.
+    /// Repairs and loads `scenario`.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Rejection::Unsound` if it cannot be repaired.
     pub fn load(&self, scenario: &mut Clause) -> Result<Plan, Rejection> {
         mended(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
     }
@@ -107,7 +111,12 @@ impl Trial<'_> {
         if result.ends_early { Err(Rejection::Stopped) } else { Ok(result) }
     }
 
-    /// The scenario as a specimen, if it fails with this seed `like` another.
+    /// Runs the scenario with `seed`, and returns it as a counterexample if it fails in the same
+    /// way as `like`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a rejection if the run passes, fails differently, cannot be built or is aborted.
     pub fn reproduce(
         &self,
         scenario: &Clause,
@@ -122,7 +131,7 @@ impl Trial<'_> {
         let later = result.expectations.iter().find(is_it).filter(|_| !like.is_first);
         let failure = later.unwrap_or(first);
         let (fingerprint, wanted) = (Fingerprint::of(plan, &result, failure), &like.fingerprint);
-        // A fault that has nothing to do with the failure takes its phase with it.
+        // Removing a fault that is unrelated to the failure can lower its phase.
         let faults_due = result.faults.len();
         let has_fewer = faults_due < like.faults_due;
         let is_in_phase =
@@ -149,7 +158,11 @@ impl Trial<'_> {
         })
     }
 
-    /// Whether it fails the same way with this seed too.
+    /// Returns whether `it` fails in the same way with `seed`.
+    ///
+    /// # Errors
+    ///
+    /// Returns `Rejection::Stopped` if the budget runs out.
     pub fn fails_with(&self, it: &Specimen, seed: u64) -> Result<bool, Rejection> {
         match self.reproduce(&it.scenario, &it.plan, seed, it) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
@@ -157,8 +170,14 @@ impl Trial<'_> {
         }
     }
 
-    /// Refuses a specimen that fails in a control too. An expectation can fail in several ways, so most
-    /// words of the finding must be those of `before`; without a control, all.
+    /// Checks that `it` fails for the same reason as `before`.
+    ///
+    /// An expectation can fail in several ways, so most words of the finding must match those of
+    /// `before`, or all of them if there is no control.
+    ///
+    /// # Errors
+    ///
+    /// Returns a rejection if the finding differs, or if `it` also fails a control run.
     pub fn check_controls(&self, it: &Specimen, before: &Specimen) -> Result<(), Rejection> {
         let (now, then) = (wording(&it.found), wording(&before.found));
         let shared = now.intersection(&then).count();
@@ -173,7 +192,11 @@ impl Trial<'_> {
         })
     }
 
-    /// Whether what is broken in a specimen holds in its control.
+    /// Returns whether the property that `it` violates holds under `control`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a rejection if a run cannot be built or is aborted.
     pub fn passes(&self, it: &Specimen, control: &ControlRun) -> Result<bool, Rejection> {
         let plan = self.load(&mut match control {
             ControlRun::Without(_) => it.scenario.control(),
@@ -181,7 +204,7 @@ impl Trial<'_> {
             ControlRun::NoFaults | ControlRun::OtherSeed => it.scenario.clone(),
         });
         let Ok(mut plan) = plan else { return Ok(false) };
-        // Their moments stay, since expectations refer to them.
+        // Keep the times of the faults, because expectations refer to them.
         let faults = plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(OWN_LOSS));
         for fault in faults.filter(|_| *control == ControlRun::NoFaults) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
@@ -192,7 +215,8 @@ impl Trial<'_> {
         for seed in seeds {
             let result = self.run(&plan, seed, None)?;
             let mut own = result.expectations.iter().filter(|one| is_about(one, it));
-            // Who has mended a mistake wants its scenario to pass, not to break the next rule.
+            // After a bug is fixed, its scenario should pass rather than violate the next
+            // invariant.
             let is_clean = !it.is_first
                 || result
                     .expectations
@@ -206,7 +230,7 @@ impl Trial<'_> {
     }
 }
 
-/// A finding without its figures and units.
+/// Returns the words of a finding, excluding those that contain digits.
 fn wording(found: &str) -> BTreeSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }

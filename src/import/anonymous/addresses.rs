@@ -1,7 +1,8 @@
-//! Other addresses for those of a network.
+//! Maps a network's addresses to anonymous ones.
 //!
-//! Blocks of 16 bits, or a wider subnet, move as a whole to room that the network does not use. So subnets,
-//! ranges and rows of machines stay what they were, and nothing tells whose block it was.
+//! Each /16 block, or wider subnet, moves as a whole to address space that the network does not
+//! use. Subnets, ranges and runs of consecutive hosts keep their structure, while nothing reveals
+//! the original block.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -10,17 +11,18 @@ use winstorm_base::Prefix;
 use winstorm_wire::is_a_host;
 
 const BLOCK_BITS: u8 = 16;
-/// Where private blocks go, if they fit: from 10.64 on, 172.16/12.
+/// The destinations of private blocks, if they fit: 10.64.0.0 upwards, and 172.16.0.0/12.
 const PRIVATE: [Range<u32>; 2] = [0x0A40..0x0B00, 0xAC10..0xAC20];
-/// Where others go, so that a web site in a zone does not become a machine of the network: 11 to 126.
+/// The destinations of other blocks: first octets 11 to 126. They stay public so that a website in
+/// a zone does not become a host of the network.
 const PUBLIC: Range<u32> = 0x0B00..0x7F00;
-/// Blocks with one first byte.
+/// The number of blocks that share a first octet.
 const ALIKE: u32 = 256;
 
-/// Blocks, by the first 16 bits of their addresses.
+/// A mapping of address blocks, which are identified by their first 16 bits.
 #[derive(Default)]
 pub(super) struct Renumbering {
-    /// How many blocks from each one on must stay together.
+    /// The number of consecutive blocks that must stay together, by first block.
     spans: BTreeMap<u32, u32>,
     moved: BTreeMap<u32, u32>,
 }
@@ -30,7 +32,7 @@ fn block(address: Ipv4Addr) -> u32 {
 }
 
 impl Renumbering {
-    /// Notes an address in a subnet of so many bits.
+    /// Records an address in a subnet with prefix length `bits`.
     pub fn learn(&mut self, address: Ipv4Addr, bits: u8) {
         if let Some(wide) = Prefix::new(address, bits.min(BLOCK_BITS)) {
             let span = self.spans.entry(block(wide.network())).or_default();
@@ -38,7 +40,7 @@ impl Renumbering {
         }
     }
 
-    /// Finds room for all that was learnt.
+    /// Assigns a destination to every recorded block.
     pub fn settle(&mut self) {
         let real = self.spans.iter().flat_map(|(&first, &span)| first..first + span);
         let mut used: BTreeSet<u32> = real.collect();
@@ -62,8 +64,8 @@ impl Renumbering {
         }
     }
 
-    /// What stands for an address. If the network fills so much of the Internet that room runs out, the
-    /// remaining blocks fall together rather than show.
+    /// Returns the replacement for `address`. If the network is so large that free space runs out,
+    /// the remaining blocks share one destination rather than being revealed.
     pub fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
         if !is_a_host(address) || address.is_loopback() || address.is_link_local() {
             return address;

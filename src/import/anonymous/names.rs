@@ -1,23 +1,26 @@
-//! Made-up words for the words of names.
+//! Replaces the words in names with invented ones.
 //!
-//! A name keeps its length, its punctuation, its case and the number that it ends in, so what was a row of
-//! machines, too long, or not fit for DNS still is. New words are drawn in the order in which the old ones
-//! come up, and are not computed from them: nobody can test a guess against them.
+//! A name keeps its length, punctuation, case and trailing number, so a numbered series of hosts
+//! stays a series, and a name that was too long or invalid for DNS remains so. Replacements are
+//! drawn in order of first appearance and not derived from the originals, so a guess cannot be
+//! verified against them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{Stream, Streams};
 use winstorm_wire::CodePage;
 
-/// Names that mean the same in every network.
+/// Names that have the same meaning in every network and are kept.
 const WELL_KNOWN: [&str; 5] =
     ["GLOBALNAMES", "WPAD", "ISATAP", "\x01\x02__MSBROWSE__\x02", "__SAMBA__"];
-/// Digits that stay of a name's last number: more may be the number of a person.
+/// The number of digits kept of a name's last number. More could identify a person.
 const DIGITS_KEPT: usize = 4;
-/// Characters of a host's name that its NetBIOS name has.
+/// The number of characters of a host name that its NetBIOS name contains.
 const NETBIOS_LEN: usize = 15;
-/// Draws before a wish is given up, as short words run out: that it can be spoken, that it is new.
+/// The number of draws after which a preference is dropped, because short words run out: first that
+/// the word is pronounceable, then that it is not a real one.
 const DRAWS: usize = 50;
-/// Draws before a word may be given twice: only letters of no code page can outnumber ours.
+/// The number of draws after which a replacement may be reused. Only letters outside the code page
+/// can outnumber the available ones.
 const FOREIGN_DRAWS_MAX: usize = 10_000;
 
 #[derive(Copy, Clone, PartialEq)]
@@ -27,7 +30,7 @@ enum Alphabet {
     Foreign,
 }
 
-/// Words in capitals, and what stands for them.
+/// A mapping from upper-case words to their replacements.
 pub(super) struct Pseudonyms {
     real: BTreeSet<String>,
     given: BTreeMap<String, String>,
@@ -41,7 +44,7 @@ impl Pseudonyms {
         Pseudonyms { real, given, taken, chance: Streams::new(0).stream("anonymous") }
     }
 
-    /// Notes the words of a name, so that none is given to another.
+    /// Records the words of a real name, so that none is used as a replacement.
     pub fn learn(&mut self, name: &str) {
         with_words(name, |word, _| {
             self.real.insert(word.clone());
@@ -49,7 +52,7 @@ impl Pseudonyms {
         });
     }
 
-    /// What stands for a name.
+    /// Returns the pseudonym for `name`.
     pub fn of(&mut self, name: &str) -> String {
         with_words(name, |word, alphabet| {
             if let Some(given) = self.given.get(&word) {
@@ -91,7 +94,7 @@ impl Alphabet {
         }
     }
 
-    /// Its capitals.
+    /// Returns the alphabet's upper-case letters.
     fn letters(self) -> Vec<char> {
         let all = (0..=u8::MAX).filter_map(|byte| CodePage::current().decode(byte));
         let all: Vec<char> =
@@ -105,7 +108,7 @@ fn capital(letter: char) -> char {
     page.encode(letter).and_then(|byte| page.decode(page.upper(byte))).unwrap_or(letter)
 }
 
-/// A name in which `replace` has had each word that must go.
+/// Returns `name` with each identifying word passed through `replace`.
 fn with_words(name: &str, mut replace: impl FnMut(String, Alphabet) -> String) -> String {
     let labels = name.split('.').map(|label| {
         if WELL_KNOWN.iter().any(|known| known.eq_ignore_ascii_case(label.trim_end())) {

@@ -1,4 +1,4 @@
-//! The clients, each with its judged questions, in the order of urgency.
+//! The audited clients with their evaluated queries, in order of urgency.
 
 use super::verdict::NameVerdict;
 use crate::traffic::{NoiseRule, SeenAnswers, SeenHost, SeenQuestion, SeenTraffic, is_host_name};
@@ -7,12 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The judgement on what was seen, to be written as text, JSON or CSV.
+/// The evaluation of the observed traffic, which can be written as text, JSON or CSV.
 #[derive(Debug)]
 pub struct WinsAudit<'a> {
     pub(super) seen: &'a SeenTraffic,
     pub(super) clients: Vec<AuditedClient<'a>>,
-    /// Names that are not printed, by the number that stands for them.
+    /// The names of persons to redact, each with the number that is printed instead.
     pub(super) persons: BTreeMap<NetbiosName, usize>,
 }
 
@@ -22,7 +22,7 @@ pub(super) struct AuditedClient<'a> {
     pub host: &'a SeenHost,
     pub standing: Dependence,
     pub questions: Vec<JudgedQuestion<'a>>,
-    /// How many others find it by WINS alone.
+    /// The number of other clients that find this host only through WINS.
     pub needed_by: usize,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct JudgedQuestion<'a> {
     pub seen: &'a SeenQuestion,
 }
 
-/// The most urgent first.
+/// A client's degree of dependence on WINS, most urgent first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Dependence {
     Depends,
@@ -42,7 +42,7 @@ pub(super) enum Dependence {
     NoWins,
 }
 
-/// What one rule took out.
+/// The queries and packets that one noise rule filtered out.
 #[derive(Default, Debug)]
 pub(super) struct NoiseCount {
     pub questions: u64,
@@ -50,8 +50,10 @@ pub(super) struct NoiseCount {
 }
 
 impl<'a> WinsAudit<'a> {
-    /// Judges. A name with suffix 03 that is no computer's is a person's, and shown only with
-    /// `shows_persons`.
+    /// Evaluates the observed traffic.
+    ///
+    /// A name with suffix `<03>` that is not a computer's belongs to a person, and is redacted
+    /// unless `shows_persons` is set.
     pub fn new(seen: &'a SeenTraffic, shows_persons: bool) -> WinsAudit<'a> {
         let mut clients: Vec<_> = seen
             .hosts
@@ -79,19 +81,19 @@ impl<'a> WinsAudit<'a> {
         }
     }
 
-    /// Whether there was anything of port 137 to judge.
+    /// Returns `true` if the captures hold any port 137 traffic to evaluate.
     pub fn has_evidence(&self) -> bool {
         self.seen.files.iter().any(|file| file.name_packets > 0)
     }
 
-    /// Every name that is asked for goes through here.
+    /// Formats a queried name, redacting persons. All output of queried names must use this.
     pub(super) fn shown(&self, name: NetbiosName) -> String {
         self.persons
             .get(&name)
             .map_or_else(|| name.to_string(), |number| format!("(person {number})<03>"))
     }
 
-    /// `10.0.0.5 FILES`.
+    /// Formats an address with its computer name, such as `10.0.0.5 FILES`.
     pub(super) fn called(&self, address: Ipv4Addr) -> String {
         let name = self.seen.hosts.get(&address).and_then(|host| host.computer());
         name.map_or_else(|| address.to_string(), |name| format!("{address} {}", name.text()))
@@ -104,7 +106,7 @@ impl<'a> WinsAudit<'a> {
         self.clients.iter().filter(move |client| client.standing == standing)
     }
 
-    /// How many clients sent requests to a server.
+    /// Returns the number of clients that sent requests to `server`.
     pub(super) fn clients_of(&self, server: Ipv4Addr) -> u64 {
         self.clients.iter().filter(|client| client.host.wins_servers.contains(&server)).count()
             as u64
@@ -127,7 +129,7 @@ impl<'a> WinsAudit<'a> {
 }
 
 impl<'a> AuditedClient<'a> {
-    /// None for a host that has nothing to do with NetBIOS.
+    /// Evaluates a host. Returns `None` if it shows no NetBIOS activity or configuration.
     fn new(
         seen: &'a SeenTraffic,
         address: Ipv4Addr,
@@ -166,7 +168,8 @@ impl<'a> AuditedClient<'a> {
         self.host.lease.as_ref().map_or(&[], |lease| &lease.wins_servers)
     }
 
-    /// `H`: what it says itself, or else was told.
+    /// Returns the node type as a letter such as `H`: the one the host reports, or else the one
+    /// DHCP assigned.
     pub fn node_type(&self) -> Option<String> {
         self.host
             .node_type
@@ -176,13 +179,13 @@ impl<'a> AuditedClient<'a> {
 }
 
 impl<'a> JudgedQuestion<'a> {
-    /// The ways of asking, each with its name.
+    /// Returns the results of each resolution method, with its name.
     pub fn ways(&self) -> [(&'static str, &'a SeenAnswers); 5] {
         let SeenQuestion { wins, dns, broadcast, llmnr, mdns, .. } = self.seen;
         [("WINS", wins), ("DNS", dns), ("broadcast", broadcast), ("LLMNR", llmnr), ("mDNS", mdns)]
     }
 
-    /// Of the first way that gave any.
+    /// Returns the addresses from the first resolution method that found any.
     pub fn addresses(&self) -> &'a [Ipv4Addr] {
         self.ways()
             .into_iter()
@@ -195,7 +198,7 @@ impl Dependence {
     pub const ALL: [Dependence; 4] =
         [Dependence::Depends, Dependence::Unclear, Dependence::Configured, Dependence::NoWins];
 
-    /// For programs and for people.
+    /// Returns the machine-readable label and the heading for people.
     pub fn words(self) -> (&'static str, &'static str) {
         match self {
             Dependence::Depends => ("depends", "Depend on WINS"),

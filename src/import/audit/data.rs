@@ -1,4 +1,4 @@
-//! The audit for programs and spreadsheets: nothing is cut. `docs/audit.md` describes keys and columns.
+//! The audit as JSON and CSV, without truncation. `docs/audit.md` describes the keys and columns.
 
 use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
 use crate::traffic::SeenAnswers;
@@ -35,7 +35,7 @@ const QUESTION_COLUMNS: [&str; 11] = [
 ];
 
 impl WinsAudit<'_> {
-    /// Gives one JSON object in pieces, and the end of its line.
+    /// Writes the audit to `out` in pieces, as one JSON object followed by a newline.
     pub fn json(&self, out: &mut dyn FnMut(&str)) {
         out(&opened(&self.summary(), "todo"));
         for (at, task) in self.tasks().enumerate() {
@@ -52,8 +52,8 @@ impl WinsAudit<'_> {
         out("]}\n");
     }
 
-    /// Gives the rows of a table: one a client and name, and one for a client that asked for none. Returns
-    /// the notes, which have no place in it.
+    /// Writes the audit to `out` as CSV, with one row per client and name, and one for each client
+    /// without queries. Returns the notes, which do not fit the table.
     pub fn csv(&self, out: &mut dyn FnMut(&str)) -> Vec<String> {
         let mut row = |left: &[String], right: &[String]| {
             let mut line = String::new();
@@ -142,7 +142,7 @@ fn client_json(client: &AuditedClient<'_>) -> Value {
     })
 }
 
-/// None if this way was not tried.
+/// Describes the result of a resolution method, or returns `None` if it was not tried.
 fn outcome(way: &SeenAnswers) -> Option<String> {
     match way.asked {
         _ if way.is_found() => {
@@ -154,7 +154,8 @@ fn outcome(way: &SeenAnswers) -> Option<String> {
     }
 }
 
-/// An object that has keys, up to the bracket that opens a list under one more.
+/// Serializes a non-empty object without its closing brace, followed by `key` and an opening array
+/// bracket.
 fn opened(object: &Value, key: &str) -> String {
     let mut text = object.to_string();
     text.pop();
@@ -168,7 +169,8 @@ fn comma(at: usize) -> &'static str {
 fn cell(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
-        // Anybody on the network can choose a name, and a spreadsheet would take it for a formula.
+        // Any host on the network can choose a name, so prevent a spreadsheet from evaluating it as
+        // a formula.
         Value::String(text) if text.starts_with(['=', '+', '-', '@']) => format!("'{text}"),
         Value::String(text) => text.clone(),
         Value::Array(all) => Vec::from_iter(all.iter().map(cell)).join(" "),

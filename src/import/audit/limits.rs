@@ -1,11 +1,12 @@
-//! What the captures cannot show: an audit that finds nothing must say how far it looked.
+//! Notes on the limitations of the captures. An audit that finds nothing must state how much it
+//! could see.
 
 use super::clients::WinsAudit;
 use crate::traffic::is_host_name;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::duration;
 
-/// Of Windows servers since NT 4.0.
+/// The renewal interval of Windows servers since NT 4.0.
 const RENEWAL_INTERVAL: SimDuration = SimDuration::from_days(6);
 const FILTER: &str = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
 

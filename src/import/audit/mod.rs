@@ -1,8 +1,9 @@
-//! Who still depends on WINS: verdicts on what [`crate::traffic`] saw, and what to do first.
+//! Determines which clients still depend on WINS, from what [`crate::traffic`] observed, and what
+//! to do first.
 //!
-//! The number of queries proves nothing, since a client asks WINS for every short name: each question is
-//! judged by who else could answer it. `docs/audit.md` has the rules. Reports come in pieces, a client
-//! each, so that none is in memory as a whole.
+//! The number of queries proves nothing, because a client queries WINS for every short name. Each
+//! query is instead evaluated by what else could answer it; `docs/audit.md` has the rules. Reports
+//! are written one client at a time, so that none is held in memory whole.
 
 mod clients;
 mod data;

@@ -1,5 +1,8 @@
-//! What to do, in order: hidden dependence, then the names that most clients would lose, then what is
-//! unclear; the servers' addresses leave the clients last, and before the servers stop.
+//! The audit's to-do list.
+//!
+//! Hidden dependence comes first, then the names that the most clients would lose, then unclear
+//! cases. Removing the servers' addresses from the clients comes last, but before the servers are
+//! stopped.
 
 use super::clients::{AuditedClient, JudgedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
@@ -10,16 +13,16 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::some_of;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// One line of the list.
+/// An item on the to-do list.
 #[derive(serde::Serialize, Debug)]
 pub(super) struct AuditTask {
     pub kind: &'static str,
     pub text: String,
-    /// Whom it concerns.
+    /// The affected clients.
     pub clients: Vec<Ipv4Addr>,
 }
 
-/// The tasks that there is one of for each name.
+/// The kinds of task that are created once per name.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum NameTask {
     PutInDns,
@@ -28,7 +31,8 @@ enum NameTask {
     AnsweredNoise,
 }
 
-/// A name, with 00 for 00 and 20, and one who asks for it.
+/// A task and its name (`<00>` represents both `<00>` and `<20>`), with a client that queries the
+/// name and that client's query.
 type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a JudgedQuestion<'a>);
 
 impl WinsAudit<'_> {
@@ -54,7 +58,7 @@ impl WinsAudit<'_> {
         let (mut order, mut at) = (Vec::new(), 0);
         for same in askers.chunk_by(|a, b| a.0 == b.0) {
             let times: u64 = same.iter().map(|(.., question)| u64::from(question.seen.times)).sum();
-            // What breaks is one rank, whatever its cure.
+            // All names that would break share one rank, whatever the remedy.
             order.push((same[0].0.0.max(NameTask::Netbios), Reverse((same.len(), times)), at));
             at += same.len();
         }
@@ -198,7 +202,8 @@ fn task_of(question: &JudgedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {
     Some((task, question.name.with_suffix(Suffix::WORKSTATION)))
 }
 
-/// RFC 1123 2.1; digits alone are taken for an address (Q190294).
+/// Returns `true` if `name` is a valid DNS host name (RFC 1123 2.1). An all-digit name is not,
+/// because it is taken for an address (Q190294).
 pub fn fits_dns(name: &[u8]) -> bool {
     name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'-')
         && !name.iter().all(u8::is_ascii_digit)

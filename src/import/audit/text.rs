@@ -1,4 +1,4 @@
-//! The audit for people: the answer, what to do, and then the evidence.
+//! The audit as text for people: the conclusion, the to-do list, and then the evidence.
 
 use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
@@ -7,9 +7,10 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::{duration, grouped, so_many, some_of};
 use winstorm_base::text::hanging;
 
-/// Without `--all`: tasks of a kind, clients of a standing, names of a client.
+/// The maximum number of tasks per kind, clients per category and names per client that are shown
+/// without `--all`.
 const SHOWN_MAX: usize = 20;
-/// For text behind a long name, or on a narrow terminal.
+/// The minimum number of columns left for text after a long name or on a narrow terminal.
 const COLUMNS_MIN: usize = 30;
 
 struct AuditText<'a> {
@@ -20,7 +21,8 @@ struct AuditText<'a> {
 }
 
 impl WinsAudit<'_> {
-    /// Gives the text line by line, broken at `width` columns. Long lists are cut unless `all`.
+    /// Writes the audit to `out` line by line, wrapped at `width` columns. Long lists are truncated
+    /// unless `all` is set.
     pub fn text(&self, all: bool, width: usize, out: &mut dyn FnMut(&str)) {
         let mut text =
             AuditText { audit: self, most: if all { usize::MAX } else { SHOWN_MAX }, width, out };

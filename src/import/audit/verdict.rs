@@ -1,10 +1,10 @@
-//! What becomes of one question without WINS.
+//! Classifies what would happen to a query without WINS.
 
 use crate::traffic::{NoiseRule, SeenAnswers, SeenQuestion, SeenTraffic, is_host_name};
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The most urgent first.
+/// The verdict on one client's queries for one name, most urgent first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum NameVerdict {
     ThroughDns,
@@ -43,12 +43,12 @@ impl NameVerdict {
         }
     }
 
-    /// Whether the look-up works today and fails without WINS.
+    /// Returns `true` if the lookup works today but would fail without WINS.
     pub fn depends(self) -> bool {
         self <= NameVerdict::NetbiosOnly
     }
 
-    /// For programs and for people.
+    /// Returns the machine-readable label and the description for people.
     pub fn words(self) -> (&'static str, &'static str) {
         match self {
             NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
@@ -68,7 +68,7 @@ impl NameVerdict {
     }
 }
 
-/// The question by which this host got the same answer from WINS.
+/// Returns the query with which `host` got the same answer from WINS, if there is one.
 fn passed_on<'a>(
     seen: &'a SeenTraffic,
     host: Ipv4Addr,
@@ -78,7 +78,8 @@ fn passed_on<'a>(
     seen.questions.get(&(host, name)).map(Box::as_ref).filter(|it| it.wins.agrees_with(answer))
 }
 
-/// The server that answered, or one that it forwards to, asked WINS: always with suffix 00 (Q173161).
+/// Returns `true` if the DNS server that answered, or one of its forwarders, got the answer from
+/// WINS. Such queries always use suffix `<00>` (Q173161).
 pub fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) -> bool {
     let forwarders = dns
         .from

@@ -1,4 +1,5 @@
-//! `browse.dat` of Samba's nmbd (measured on nmbd 4.17): roles of machines, without addresses.
+//! Parses the `browse.dat` of Samba's nmbd (measured on nmbd 4.17), which lists the roles of hosts
+//! but no addresses.
 //!
 //! ```text
 //! "NAME" server-type "comment" "WORKGROUP"
@@ -30,7 +31,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     });
 }
 
-/// Read from both ends, because quotes in the comment are not escaped.
+/// Splits a line into name, server type and workgroup. Parses from both ends, because quotes in the
+/// comment are not escaped.
 fn split(line: &str) -> Option<(&str, u32, &str)> {
     let (name, rest) = line.strip_prefix('"')?.split_once("\" ")?;
     let (bits, rest) = rest.split_once('"')?;

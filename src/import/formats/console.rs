@@ -1,9 +1,12 @@
-//! "Export List" of the WINS console (TechNet cc787269), with tabs, commas or semicolons.
+//! Parses the "Export List" output of the WINS console (TechNet cc787269), separated by tabs,
+//! commas or semicolons.
 //!
 //! ```text
 //! name, [20h] word, address, state, x if static, owner, version, expiration
 //! ```
-//! Words and dates are in the console's language, and nothing is surely quoted: the bracket is the anchor.
+//!
+//! Words and dates are in the console's language and quoting is unreliable, so parsing is anchored
+//! on the bracketed suffix.
 
 use super::fields;
 use super::fields::{address, at_bracket, contains_any};
@@ -41,7 +44,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     ));
 }
 
-/// Name, suffix, and the cells from the word behind the bracket on.
+/// Splits a row into the name, the suffix, and the cells that start with the word after the
+/// bracket.
 fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
     let (before, suffix, rest) = at_bracket(line)?;
     let before = before.trim_end_matches([' ', '"']);
@@ -71,7 +75,7 @@ fn row(line: ExportLine, export: &mut Export) -> Understood<RecordFact> {
     Ok(record)
 }
 
-/// The list has no column for the type.
+/// Infers the record type, for which the list has no column.
 fn kind(record: &RecordFact, word: &str) -> NameKind {
     let is_group = contains_any(word, &["group", "grup", "groep"])
         || record.name == NetbiosName::MSBROWSE
@@ -85,7 +89,7 @@ fn kind(record: &RecordFact, word: &str) -> NameKind {
     }
 }
 
-/// A record with several addresses takes a row for each.
+/// Merges a further row into `record`. A record with several addresses has one row for each.
 fn join(record: &mut RecordFact, row: RecordFact) -> Understood {
     for address in row.addresses.into_iter().filter(|&address| is_a_host(address)) {
         if record.addresses.len() >= MEMBERS_MAX {
@@ -100,7 +104,7 @@ fn join(record: &mut RecordFact, row: RecordFact) -> Understood {
     Ok(())
 }
 
-/// The name 00 of a domain is a group, whatever the language calls it.
+/// Marks the `<00>` name of each domain as a group, whatever the console's language calls it.
 fn mark_workgroups(records: &mut [RecordFact]) {
     let of_domains = records.iter().filter(|record| record.name.suffix().is_of_domain());
     let groups: BTreeSet<_> = of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();

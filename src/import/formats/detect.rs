@@ -1,4 +1,4 @@
-//! Which format a file has, and which encoding.
+//! Detects the format and encoding of a file.
 
 use super::lines::{Objection, lines};
 use super::{
@@ -11,39 +11,40 @@ use winstorm_netbios::wire::lmhosts::letters_of;
 use winstorm_registry::reg_file_text;
 use winstorm_wire::CodePage;
 
-/// Lines of a file: enough for the LDIF of 300,000 records.
+/// The maximum number of lines in a file, enough for the LDIF of 300,000 records.
 const LINES_MAX: usize = 5_000_000;
-/// Lines that the format is told by, not counting comments.
+/// The number of non-comment lines sampled to detect the format.
 const SAMPLE: usize = 2_000;
-/// Bytes 4 to 7 of a database of the Extensible Storage Engine.
+/// Bytes 4 to 7 of an Extensible Storage Engine database.
 const ESE_SIGNATURE: &[u8] = b"\xEF\xCD\xAB\x89";
 
-/// Why nothing was read from a file, and what to do. The file's name belongs before it.
+/// The reason why a file could not be read, with advice. The caller should prefix the message with
+/// the file name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum Unreadable {
-    /// Nothing but blanks and comments.
+    /// The file contains only whitespace and comments.
     #[error("it is empty, or has only comments")]
     Empty,
-    /// wins.mdb or dhcp.mdb.
+    /// The file is a Jet database, such as `wins.mdb` or `dhcp.mdb`.
     #[error(
         "it is a Jet database, such as wins.mdb, whose tables are not documented: start the WINS service \
          and let winstorm pull from it, or run `winsdmp ADDRESS > records.txt`; for dhcp.mdb run \
          `netsh dhcp server dump > dhcp.txt`"
     )]
     Database,
-    /// A TDB file without names and partners.
+    /// The file is a TDB database without WINS names or partners.
     #[error(
         "it is a database of Samba in which no WINS records or partners were found: take wins.ldb, \
          wins_config.ldb or wins.dat, or what `ldbsearch -H FILE` prints"
     )]
     OtherTdb,
-    /// zip or gzip.
+    /// The file is a zip or gzip archive.
     #[error("it is packed: unpack it, or save a spreadsheet as CSV")]
     Packed,
-    /// More lines than any export has.
+    /// The file has more lines than any real export.
     #[error("it has more than {LINES_MAX} lines: split it")]
     TooLong,
-    /// None of the formats.
+    /// The file matches no known format.
     #[error(
         "its format is not known; winstorm reads captures, WINSDMP lists, lists of the WINS console, \
          `netsh wins` and `netsh dhcp` dumps and outputs, Export-DhcpServer, dhcpd.conf, dnsmasq.conf, \
@@ -53,21 +54,23 @@ pub enum Unreadable {
     Unknown,
 }
 
-/// Who writes files of a format.
+/// The kind of writer that produces a format.
 #[derive(Copy, Clone, PartialEq)]
 enum WrittenBy {
-    /// People, who may leave the last line open.
+    /// A person, who may omit the final newline.
     Hand,
-    /// A command, in the OEM code page.
+    /// A console command, which uses the OEM code page.
     Command,
-    /// A program with windows, in the ANSI code page.
+    /// A GUI program, which uses the ANSI code page.
     Window,
 }
 
-/// Name, writer, whether a trimmed line in small letters is typical of it, and reader.
+/// A text format: its name, its writer, a test for whether a trimmed lower-case line is typical of
+/// it, and its parser.
 type TextFormat = (&'static str, WrittenBy, fn(&str) -> bool, fn(&str, &mut Export));
 
-/// The one with the most typical lines is taken; of equals, the last.
+/// The known text formats. The one with the most typical lines is chosen, and the last one wins a
+/// tie.
 const FORMATS: [TextFormat; 13] = [
     ("LMHOSTS file", WrittenBy::Hand, lmhosts::is_typical, lmhosts::read),
     ("zone file", WrittenBy::Hand, zone::is_typical, zone::read),
@@ -84,11 +87,15 @@ const FORMATS: [TextFormat; 13] = [
     ("Export-DhcpServer file", WrittenBy::Hand, dhcp_xml::is_typical, dhcp_xml::read),
 ];
 
-/// Reads a file that is no capture. Its `name` goes into every citation; it is looked at only to know
-/// `lmhosts.sam`, and a zone that does not name itself.
+/// Reads a file that is not a packet capture.
+///
+/// `name` goes into every citation. Otherwise it is used only to recognize `lmhosts.sam` and to
+/// name a zone that does not name itself.
 ///
 /// # Errors
-/// The file has none of the formats. Mistakes within a file are [`Export::remarks`].
+///
+/// Returns [`Unreadable`] if the file has none of the supported formats or is too long. Problems
+/// within a file are reported in [`Export::remarks`] instead.
 pub fn read(name: &str, bytes: &[u8]) -> Result<Export, Unreadable> {
     let mut export = Export { file: name.into(), ..Export::default() };
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
@@ -144,7 +151,8 @@ fn format_of(text: &str) -> Result<TextFormat, Unreadable> {
     best.ok_or(if sample.is_empty() { Unreadable::Empty } else { Unreadable::Unknown })
 }
 
-/// Whether more bytes are letters in Windows-1252 than in a western OEM code page.
+/// Returns `true` if more of the non-ASCII bytes are letters in Windows-1252 than in a Western OEM
+/// code page.
 fn is_ansi(bytes: &[u8], writer: WrittenBy) -> bool {
     let page = CodePage::current();
     let high = || bytes.iter().filter(|byte| !byte.is_ascii());

@@ -1,4 +1,5 @@
-//! What the configurations of all DHCP servers share: options by number (RFC 2132), scopes, reservations.
+//! Code shared by all DHCP configuration formats: options by number (RFC 2132), scopes and
+//! reservations.
 
 use super::fields;
 use super::fields::number;
@@ -20,21 +21,22 @@ pub(super) const NODE_TYPE: u16 = 46;
 pub(super) const NETBIOS_SCOPE: u16 = 47;
 pub(super) const LEASE: u16 = 51;
 pub(super) const SEARCH_LIST: u16 = 119;
-/// Microsoft's vendor option, and its value for "off" (KB313314).
+/// The code of Microsoft's NetBIOS vendor option. The value `NETBIOS_OFF` disables NetBIOS
+/// (KB313314).
 const NETBIOS: u16 = 1;
 const NETBIOS_OFF: u32 = 2;
-/// Scopes of a server; each line may search them all.
+/// The maximum number of scopes per server, which bounds the linear search made for each line.
 const SCOPES_MAX: usize = 10_000;
 
-/// Of an option that matters, but not for all.
+/// The warning for a relevant option that applies only to a class of clients.
 pub(super) const FOR_SOME: Objection =
     Objection::warning("left out: it holds for a class of clients, and who is in it is not known");
-/// Of a superscope or a shared network.
+/// The warning for a superscope or a shared network.
 pub(super) const ONE_WIRE: Objection =
     Objection::warning("subnets that share a wire are simulated apart");
 
 impl OptionFacts {
-    /// Sets an option of a `vendor` class, or with an empty one a standard option.
+    /// Sets an option of the class `vendor`, or a standard option if `vendor` is empty.
     pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> Understood {
         let first = || values.first().copied().ok_or("its value is missing");
         let hosts = || -> Understood<Vec<Ipv4Addr>> {
@@ -77,7 +79,8 @@ impl OptionFacts {
         Ok(())
     }
 
-    /// Why an option of a class of clients is left out.
+    /// Returns the reason why an option for a class of clients is left out. The result is always an
+    /// error.
     pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> Understood {
         OptionFacts::default().set(vendor, code, values).and(Err(FOR_SOME))
     }
@@ -97,7 +100,8 @@ impl Export {
 }
 
 impl DhcpServerFact {
-    /// A further scope, even if there is one of these addresses: whoever merges says so.
+    /// Adds a scope, even if one with the same addresses exists. Duplicates are reported when the
+    /// facts are merged.
     pub(super) fn add_scope(&mut self, at: Cite, subnet: Prefix) -> Understood<&mut ScopeFact> {
         let place = self.scopes.len();
         if place == SCOPES_MAX {
@@ -107,7 +111,7 @@ impl DhcpServerFact {
         Ok(&mut self.scopes[place])
     }
 
-    /// The latest scope that an address lies in.
+    /// Returns the most recently added scope that contains `address`.
     pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> Understood<&mut ScopeFact> {
         let scope = self.scopes.iter_mut().rfind(|scope| scope.subnet.contains(address));
         scope.ok_or("the file has no scope of this address".into())
@@ -123,7 +127,7 @@ impl DhcpServerFact {
 }
 
 impl ScopeFact {
-    /// The addresses for hosts from one to another.
+    /// Parses an address range within the subnet, and clamps it to the host addresses.
     pub(super) fn range(&self, first: &str, last: &str) -> Understood<(Ipv4Addr, Ipv4Addr)> {
         let (first, last) = (fields::address(first)?, fields::address(last)?);
         if !self.subnet.contains(first) || !self.subnet.contains(last) {

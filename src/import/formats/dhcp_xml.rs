@@ -1,4 +1,4 @@
-//! What `Export-DhcpServer` writes (Windows Server 2012 and later).
+//! Parses the output of `Export-DhcpServer` (Windows Server 2012 and later).
 
 use super::dhcp_options::LEASE;
 use super::fields;
@@ -7,16 +7,17 @@ use super::lines::{ExportLine, Objection, Understood};
 use crate::facts::{DhcpServerFact, Export, OptionFacts};
 use roxmltree::{Document, Node};
 
-/// Elements within each other: an export has 10, and the parser calls itself for each.
+/// The maximum nesting depth of elements, which bounds the parser's recursion. A real export has 10
+/// levels.
 const NESTING_MAX: usize = 32;
-/// Elements that only hold others.
+/// The elements that only contain other elements.
 const LISTS: &str =
     "DHCPServer IPv4 Scopes OptionValues Reservations ExclusionRanges Policies Policy Leases";
-/// Elements that are read with the one they stand in.
+/// The elements that are read as part of their parent.
 const FIELDS: &str = "ScopeId SubnetMask Name StartRange EndRange State LeaseDuration IPAddress";
 
 struct DhcpXml<'a> {
-    /// Where the lines end.
+    /// The byte offsets of the line ends.
     ends: Vec<usize>,
     server: DhcpServerFact,
     export: &'a mut Export,
@@ -50,7 +51,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     }
 }
 
-/// The text up to its last end tag, with those that it then lacks; and whether it lacked any.
+/// Truncates the text after its last end tag and appends any missing end tags. The flag is `true`
+/// if any were missing.
 fn closed(text: &str) -> Understood<(String, bool)> {
     let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
     while let Some(start) = text[at..].find('<') {
@@ -77,7 +79,7 @@ fn closed(text: &str) -> Understood<(String, bool)> {
     Ok((format!("{}{lacking}", &text[..kept.0]), !lacking.is_empty()))
 }
 
-/// The first `>` outside quotes.
+/// Returns the position of the first `>` outside quotes.
 fn end_of_tag(text: &str) -> Option<usize> {
     let mut quote = None;
     text.find(|letter| {
@@ -152,7 +154,8 @@ impl DhcpXml<'_> {
         scope.ranges.extend(self.export.note(line, range));
         let mut options = OptionFacts::default();
         if let Some(span) = texts(node, "LeaseDuration").next() {
-            // `8.00:00:00`; "for ever" is the longest span there is, and the only one with a fraction.
+            // The format is `8.00:00:00`. An infinite lease is written as the maximum span, the
+            // only one with a fraction.
             let units = span.replacen('.', "d", 1).replacen(':', "h", 1).replacen(':', "m", 1);
             let lease = if units.contains('.') { "infinite" } else { &units };
             self.export.note(line, options.set("", LEASE, &[lease]));

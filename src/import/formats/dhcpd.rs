@@ -1,6 +1,7 @@
-//! `dhcpd.conf` of ISC's DHCP server (dhcpd.conf(5), dhcp-options(5)).
+//! Parses the `dhcpd.conf` of ISC's DHCP server (dhcpd.conf(5), dhcp-options(5)).
 //!
-//! Statements end in `;`, blocks stand in braces. A block's options hold for all in it, wherever they stand.
+//! Statements end in `;` and blocks are enclosed in braces. A block's options apply to everything
+//! in it, regardless of their position.
 
 use super::dhcp_options::FOR_SOME;
 use super::fields::{address, before_comment, is_among, starts_with_any};
@@ -9,7 +10,7 @@ use super::{dhcp_options as code, fields};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Blocks within each other.
+/// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;
 const OPTIONS: [(&str, u16); 8] = [
     ("routers", code::ROUTERS),
@@ -21,34 +22,34 @@ const OPTIONS: [(&str, u16); 8] = [
     ("netbios-scope", code::NETBIOS_SCOPE),
     ("domain-search", code::SEARCH_LIST),
 ];
-/// Other statements, by the part of their first word before any hyphen.
+/// The known but irrelevant statements, by the part of their first word before any hyphen.
 const OTHERS: &str = "authoritative not allow deny ignore ddns max min log hardware filename next server \
     update use get ping one always boot lease local omapi failover subclass spawn set do db dynamic pid \
     site stash adaptive dhcp infinite interface match vendor";
 
-/// Words up to a `;`, a brace, or the end of the file.
+/// The words up to a `;`, a brace or the end of the file.
 struct DhcpdStatement<'a> {
     line: ExportLine<'a>,
     words: Vec<String>,
     end: Option<char>,
 }
 
-/// What a block has said.
+/// The settings collected from a block.
 #[derive(Default)]
 struct DhcpdBlock {
     options: OptionFacts,
-    /// The name of a `host`.
+    /// The name of a `host` block.
     host: String,
-    /// Whether it asks for the vendor class of Windows.
+    /// Whether the block matches the Windows vendor class.
     is_for_windows: bool,
 }
 
 struct DhcpdConf<'a> {
     ahead: std::vec::IntoIter<DhcpdStatement<'a>>,
-    /// The option spaces that some clients are sent.
+    /// The vendor option spaces that are sent to some clients.
     sent: BTreeSet<String>,
     codes: BTreeMap<String, u16>,
-    /// Kept to the end, since a pool may stand before its subnet.
+    /// The address ranges, resolved at the end because a pool may precede its subnet.
     ranges: Vec<(ExportLine<'a>, String, String)>,
     server: DhcpServerFact,
     export: &'a mut Export,
@@ -113,7 +114,8 @@ fn statements(text: &str) -> Vec<DhcpdStatement<'_>> {
 }
 
 impl<'a> DhcpdConf<'a> {
-    /// Reads up to a closing brace, and returns its line.
+    /// Parses statements up to a closing brace and returns its line, or `None` at the end of the
+    /// file.
     fn fill(&mut self, block: &mut DhcpdBlock, depth: usize) -> Option<ExportLine<'a>> {
         loop {
             let DhcpdStatement { line, words, end } = self.ahead.next()?;
@@ -131,7 +133,7 @@ impl<'a> DhcpdConf<'a> {
         }
     }
 
-    /// Passes over the rest of a block.
+    /// Skips the rest of a block, and returns `why` as the error.
     fn skip(&mut self, why: Objection) -> Understood {
         let mut depth = 1;
         while depth > 0
@@ -185,7 +187,7 @@ impl<'a> DhcpdConf<'a> {
         Err(Objection::guessed("its options are taken to hold for all clients around it"))
     }
 
-    /// Gives a block's options to the scopes and reservations from these places on.
+    /// Passes a block's options down to the scopes and reservations from the given indices on.
     fn hand_down(
         &mut self,
         head: &[&str],
@@ -206,7 +208,7 @@ impl<'a> DhcpdConf<'a> {
             (_, []) if reservations.is_empty() && *options != OptionFacts::default() => {
                 return Err(FOR_SOME);
             }
-            // Otherwise they have them from their scope.
+            // Only without a scope; otherwise the reservations inherit the options through it.
             (_, []) => {
                 reservations.iter_mut().for_each(|one| one.options = one.options.or(options))
             }

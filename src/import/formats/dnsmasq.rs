@@ -1,6 +1,7 @@
-//! The DHCP part of `dnsmasq.conf` (dnsmasq(8)).
+//! Parses the DHCP part of `dnsmasq.conf` (dnsmasq(8)).
 //!
-//! Ranges and hosts set tags, and options ask for them, in any order: so options are read last.
+//! Ranges and hosts set tags and options refer to them, in any order, so options are processed
+//! last.
 
 use super::fields::{address, before_comment, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
@@ -19,16 +20,16 @@ const OPTIONS: [(&str, u16); 8] = [
     ("option:lease-time", code::LEASE),
     ("option:domain-search", code::SEARCH_LIST),
 ];
-/// In options, the machine that dnsmasq runs on.
+/// The address that means "the host running dnsmasq" in option values.
 const THIS_MACHINE: &str = "0.0.0.0";
 
 #[derive(Default)]
 struct DnsmasqConf<'a> {
     server: DhcpServerFact,
-    /// The places of the scopes, and of the reservations, that set a tag.
+    /// The indices of the scopes that set each tag. `reservations` is the same for reservations.
     scopes: BTreeMap<&'a str, BTreeSet<usize>>,
     reservations: BTreeMap<&'a str, BTreeSet<usize>>,
-    /// The tags of all Windows machines.
+    /// The tags that match all Windows hosts.
     windows: BTreeSet<&'a str>,
 }
 
@@ -56,7 +57,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.dhcp.push(conf.server);
 }
 
-/// `set:hall`, or as old versions wrote it.
+/// Strips the prefix from a tag such as `set:hall`, including the forms used by old versions.
 fn tag(part: &str) -> &str {
     ["set:", "tag:", "net:"].iter().find_map(|prefix| part.strip_prefix(prefix)).unwrap_or(part)
 }
@@ -99,7 +100,7 @@ impl<'a> DnsmasqConf<'a> {
         Ok(())
     }
 
-    /// `[tags,]first,last or mode[,mask[,broadcast]][,lease]`
+    /// Parses a `dhcp-range` value: `[tags,]first,last or mode[,mask[,broadcast]][,lease]`.
     fn range(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
         let (tags, rest) = parts.split_at(parts.iter().take_while(|p| address(p).is_err()).count());
         let [first, last, rest @ ..] = rest else { return Err("a range has two addresses".into()) };
@@ -110,7 +111,8 @@ impl<'a> DnsmasqConf<'a> {
         let high = if *last == "static" { low } else { address(last)? };
         let bits = (u32::from(low) ^ u32::from(high)).leading_zeros().min(24).to_string();
         let subnet = fields::subnet(low, mask.copied().unwrap_or(&bits))?;
-        // Addresses that are given out twice are of two subnets, which whoever merges must say.
+        // Overlapping ranges belong to two subnets. Keep them as separate scopes, so that merging
+        // reports them.
         let is_apart =
             |range: &(Ipv4Addr, Ipv4Addr)| *last == "static" || range.1 < low || high < range.0;
         let mut scopes = self.server.scopes.iter();
@@ -134,7 +136,8 @@ impl<'a> DnsmasqConf<'a> {
             .ok_or(Objection::guessed("no mask is given: 24 bits, or as few as the range needs"))
     }
 
-    /// Hardware addresses, tags, an address, a name and a lease, in any order.
+    /// Parses a `dhcp-host` value: hardware addresses, tags, an address, a name and a lease time,
+    /// in any order.
     fn host(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
         let reserved = parts.iter().find_map(|part| address(part).ok());
         let reserved = reserved.ok_or(Objection::left_out("a host without a fixed address"))?;
@@ -147,7 +150,7 @@ impl<'a> DnsmasqConf<'a> {
         lease.map_or(Ok(()), |lease| options.set("", code::LEASE, &[lease]))
     }
 
-    /// `[tags,][vendor:class,]number or option:name[,values]`
+    /// Parses a `dhcp-option` value: `[tags,][vendor:class,]number or option:name[,values]`.
     fn option(&mut self, parts: &[&str]) -> Understood {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("it names no option")?;
@@ -160,7 +163,7 @@ impl<'a> DnsmasqConf<'a> {
         tags.retain(|asked| !self.windows.contains(tag(asked)));
         let (own, guess) = self.own_address();
         let given = &parts[place + 1..];
-        // A number may end in a letter for its width.
+        // A number may end in a letter that gives its width.
         let bare = given.iter().map(|&value| match value.strip_suffix(['i', 's', 'b']) {
             Some(digits) if digits.parse::<u32>().is_ok() => digits,
             _ if value == THIS_MACHINE => &own,
@@ -188,7 +191,8 @@ impl<'a> DnsmasqConf<'a> {
         scopes.or(reservations).map(drop).ok_or(code::FOR_SOME)
     }
 
-    /// The address of this machine, and what is to be said where it is used.
+    /// Returns the address of the host running dnsmasq, and the warning to report wherever it is
+    /// used.
     fn own_address(&self) -> (String, Understood) {
         match (&self.server.server, self.server.scopes.first()) {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),

@@ -1,4 +1,4 @@
-//! Fields that several formats have: words, numbers, addresses, names, states.
+//! Parsers for fields that several formats share: words, numbers, addresses, names and states.
 
 use super::lines::Understood;
 use std::net::Ipv4Addr;
@@ -6,7 +6,7 @@ use winstorm_base::{Prefix, SimDuration, WallTime};
 use winstorm_netbios::wins::RecordState;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
-/// The words of a line. Quotes hold a word together and are dropped; braces do and are kept.
+/// Splits a line into words. Quotes group a word and are removed; braces group a word and are kept.
 pub(super) fn words(text: &str) -> Vec<String> {
     let (mut all, mut word) = (Vec::new(), None::<String>);
     let (mut quoted, mut braced) = (false, false);
@@ -25,7 +25,7 @@ pub(super) fn words(text: &str) -> Vec<String> {
     all
 }
 
-/// What stands before the first `mark` outside quotes.
+/// Returns the text before the first `mark` outside quotes.
 pub(super) fn before_comment(text: &str, mark: char) -> &str {
     let (mut quoted, mut escaped) = (false, false);
     let end = text.find(|letter| {
@@ -44,12 +44,12 @@ pub(super) fn contains_any(text: &str, parts: &[&str]) -> bool {
     parts.iter().any(|part| text.contains(part))
 }
 
-/// Whether a word is in a list of words with blanks between them.
+/// Returns `true` if `word` is in a space-separated list, ignoring ASCII case.
 pub(super) fn is_among(word: &str, list: &str) -> bool {
     list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
 }
 
-/// Decimal, or hexadecimal after `0x`.
+/// Parses a decimal number, or a hexadecimal one with the prefix `0x`.
 pub(super) fn number<T: TryFrom<u64>>(word: &str) -> Understood<T> {
     match word.trim().strip_prefix("0x") {
         Some(digits) => number_in(digits, 16),
@@ -62,17 +62,17 @@ pub(super) fn number_in<T: TryFrom<u64>>(word: &str, radix: u32) -> Understood<T
     T::try_from(number).map_err(|_| "a number is too large".into())
 }
 
-/// A code of two bits: type, state or node type.
+/// Parses a two-bit code, such as a record type, state or node type.
 pub(super) fn two_bits(word: &str) -> Understood<u8> {
     number(word).ok().filter(|code| *code < 4).ok_or("a code from 0 to 3 was expected".into())
 }
 
-/// A version id from its halves.
+/// Parses a version ID from its high and low 32-bit halves.
 pub(super) fn version(high: &str, low: &str, radix: u32) -> Understood<u64> {
     Ok(u64::from(number_in::<u32>(high, radix)?) << 32 | u64::from(number_in::<u32>(low, radix)?))
 }
 
-/// Seconds, or numbers with units: `1h30m`.
+/// Parses a duration given in seconds or with units, such as `1h30m`.
 pub(super) fn duration(word: &str) -> Understood<SimDuration> {
     const UNITS: [(char, u32); 5] =
         [('s', 1), ('m', 60), ('h', 3600), ('d', 86400), ('w', 604_800)];
@@ -85,7 +85,8 @@ pub(super) fn duration(word: &str) -> Understood<SimDuration> {
     Ok(SimDuration::from_secs(sum.ok_or("a time was expected")?.into()))
 }
 
-/// From seconds since 1970; none for the ways of writing "never" (Q120756).
+/// Converts seconds since 1970 to a time. Returns `None` for the values that mean "never"
+/// (Q120756).
 pub(super) fn stamp(seconds: i64) -> Option<WallTime> {
     let is_a_date = |seconds: &u32| ![0, i32::MAX as u32, u32::MAX].contains(seconds);
     let seconds = u32::try_from(seconds).ok().filter(is_a_date)?;
@@ -100,12 +101,12 @@ pub(super) fn addresses<T: AsRef<str>>(words: &[T]) -> Understood<Vec<Ipv4Addr>>
     words.iter().map(|word| address(word.as_ref())).collect()
 }
 
-/// The addresses that stand anywhere in a text.
+/// Returns all IPv4 addresses that occur anywhere in `text`.
 pub(super) fn addresses_in(text: &str) -> impl Iterator<Item = Ipv4Addr> {
     text.split(|c: char| !c.is_ascii_digit() && c != '.').filter_map(|word| word.parse().ok())
 }
 
-/// The subnet of an address, by a mask or a number of bits.
+/// Returns the subnet that contains `within`, given a mask or a prefix length.
 pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> Understood<Prefix> {
     let bits = match address(mask).map(u32::from) {
         Ok(mask) => (mask.leading_ones() == mask.count_ones()).then_some(mask.count_ones() as u8),
@@ -115,12 +116,12 @@ pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> Understood<Prefix> {
     subnet.ok_or("a mask of 8 to 30 bits was expected".into())
 }
 
-/// A name of exactly these letters: names that look broken are valid (Q194338).
+/// Builds a name from exactly these characters. Names that look malformed are valid (Q194338).
 pub(super) fn name(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
     raw_name(&oem(text.trim_end_matches(' '))?, suffix)
 }
 
-/// A name that its server puts in capitals.
+/// Builds a name in upper case, as its server would store it.
 pub(super) fn name_in_capitals(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
     let capitals = name(text, suffix)?.as_bytes().map(|byte| CodePage::current().upper(byte));
     Ok(NetbiosName::from_bytes(capitals).with_suffix(suffix))
@@ -130,7 +131,7 @@ pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> Understood<NetbiosName> 
     if !(1..=15).contains(&bytes.len()) {
         return Err("a name has 1 to 15 characters".into());
     }
-    // Lists show its control characters as dots or hyphens, or not at all.
+    // Listings show this name's control characters as dots or hyphens, or omit them.
     if suffix == NetbiosName::MSBROWSE.suffix() && bytes.windows(12).any(|w| w == b"__MSBROWSE__") {
         return Ok(NetbiosName::MSBROWSE);
     }
@@ -144,12 +145,13 @@ fn oem(text: &str) -> Understood<Vec<u8>> {
     bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
 }
 
-/// A NetBIOS scope of exactly these letters.
+/// Builds a NetBIOS scope from exactly these characters.
 pub(super) fn scope(text: &str) -> Understood<ScopeId> {
     ScopeId::new(&oem(text)?).map_err(|_| "this is no NetBIOS scope".into())
 }
 
-/// What stands before `[20h]`, the suffix, and what follows.
+/// Splits `text` at a bracketed suffix such as `[20h]` into the text before, the suffix and the
+/// text after.
 pub(super) fn at_bracket(text: &str) -> Option<(&str, Suffix, &str)> {
     text.match_indices('[').find_map(|(at, _)| {
         let suffix = number_in(text.get(at + 1..at + 3)?, 16).ok()?;
@@ -162,7 +164,8 @@ pub(super) fn state_by_code(word: &str) -> Understood<RecordState> {
     RecordState::from_code(number(word)?).ok_or("a state from 0 to 2 was expected".into())
 }
 
-/// A state by its English word, or by a likely translation: none is documented.
+/// Parses a record state from its English name or a likely translation. The translations are not
+/// documented.
 pub(super) fn state_by_word(word: &str) -> Option<RecordState> {
     let stems: [(RecordState, &[&str]); 3] = [
         (RecordState::Active, &["acti", "aktiv", "attiv", "ativ"]),
@@ -173,7 +176,7 @@ pub(super) fn state_by_word(word: &str) -> Option<RecordState> {
     stems.into_iter().find(|(_, stems)| starts_with_any(&word, stems)).map(|(state, _)| state)
 }
 
-/// A name of DNS in small letters, without its final dot.
+/// Parses a DNS name into lower case without a trailing dot.
 pub(super) fn dns_name(text: &str) -> Understood<String> {
     let name = text.trim().trim_end_matches('.').to_lowercase();
     let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);

@@ -1,7 +1,7 @@
-//! What `ipconfig /all` prints, of one machine or of several one after another.
+//! Parses the output of `ipconfig /all`, from one host or from several concatenated.
 //!
-//! Labels are known by parts of words in English, German, French and Spanish, without the letters that a
-//! wrong code page spoils.
+//! Labels are recognized by word fragments in English, German, French and Spanish. The fragments
+//! avoid letters that a wrong code page would corrupt.
 
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
@@ -29,7 +29,7 @@ enum IpconfigLabel {
     Other,
 }
 
-/// The first that fits counts.
+/// The fragments that identify each label. The first match wins.
 const LABELS: [(IpconfigLabel, &[&str]); 15] = [
     (IpconfigLabel::Other, &["v6", "uses dns", "auto", "rout", "enruta", "phys", "sica", "class"]),
     (IpconfigLabel::HostName, &["host", "nom de l'h"]),
@@ -51,14 +51,14 @@ const LABELS: [(IpconfigLabel, &[&str]); 15] = [
 const TITLES: [(&str, &str); 3] =
     [("windows nt", "nt40"), ("windows 98", "w98"), ("windows 2000", "w2k")];
 
-/// What the lines before have said.
+/// The parser state carried over from previous lines.
 #[derive(Default)]
 struct IpconfigPage {
-    /// Old versions name themselves in the title.
+    /// The host's profile, if its version is old enough to name itself in the title.
     profile: Option<&'static str>,
-    /// For values on lines of their own.
+    /// The last label, which applies to values on continuation lines.
     label: Option<IpconfigLabel>,
-    /// Of the adapter that is being shown.
+    /// Whether the current adapter uses DHCP.
     by_dhcp: Option<bool>,
     has_address: bool,
 }
@@ -130,7 +130,7 @@ impl IpconfigPage {
                 }
             }
             IpconfigLabel::Scope => options.set("", NETBIOS_SCOPE, &[value])?,
-            // Tunnels have it off, and one adapter with it is enough.
+            // Tunnel adapters have NetBIOS disabled, and one adapter with it enabled is enough.
             IpconfigLabel::Netbios
                 if self.has_address && (is_on(value) || machine.addresses.len() == 1) =>
             {
@@ -145,7 +145,8 @@ impl IpconfigPage {
             IpconfigLabel::Address => {
                 machine.addresses.push((host?, None));
                 (machine.by_dhcp, self.has_address) = (machine.by_dhcp.or(self.by_dhcp), true);
-                // With /all, which shows the name, no line of WINS or DNS means that there is no server.
+                // Only `/all` shows the host name. In that output, a missing WINS or DNS line means
+                // that there is no server.
                 if machine.name.is_some() {
                     options.wins.get_or_insert_default();
                     options.dns.get_or_insert_default();

@@ -1,5 +1,5 @@
-//! Entries of `wins.ldb` and `wins_config.ldb` of a Samba domain controller (measured on Samba 4.17), and
-//! their text as `ldbsearch` prints it (RFC 2849).
+//! Parses the entries of `wins.ldb` and `wins_config.ldb` of a Samba domain controller (measured on
+//! Samba 4.17), and the LDIF that `ldbsearch` prints for them (RFC 2849).
 
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any, two_bits};
@@ -11,11 +11,11 @@ use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Suffix, is_a_host};
 
-/// Bits of a partner's `type`.
+/// The bits of a partner's `type` attribute.
 const PULL: u8 = 1;
 const PUSH: u8 = 2;
 
-/// The values of an entry, by their attributes in small letters.
+/// The values of an entry, by lower-case attribute name.
 #[derive(Default)]
 pub(super) struct LdbEntry(BTreeMap<String, Vec<Vec<u8>>>);
 
@@ -29,7 +29,8 @@ impl LdbEntry {
         values.map(|value| std::str::from_utf8(value).unwrap_or("\u{FFFD}").trim())
     }
 
-    /// The first value; entries added by hand may have it in their `dn` alone.
+    /// Returns the first value of `attribute`. Falls back to the `dn`, since entries added by hand
+    /// may have it only there.
     fn bytes(&self, attribute: &str) -> Option<&[u8]> {
         let in_dn = || {
             let mut parts = self.texts("dn").next()?.split(',').filter_map(|p| p.split_once('='));
@@ -84,7 +85,7 @@ fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> Understood {
     Ok(())
 }
 
-/// Keeps what an entry says.
+/// Adds the facts from an entry to `export`.
 pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understood {
     let is = |class| entry.texts("objectclass").any(|known| is_among(known, class));
     if is("wreplPartner") {
@@ -95,7 +96,7 @@ pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Un
         .texts("dn")
         .any(|dn| dn.starts_with('@') || is_among(dn, "CN=VERSION CN=PARTNERS"))
     {
-        // The frame: indexes, the version counter, the folder of partners.
+        // Structural entries: indexes, the version counter and the partners container.
         Ok(())
     } else {
         Err("neither a winsRecord nor a wreplPartner".into())
@@ -131,7 +132,7 @@ fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understoo
     }
     let interval = entry.get("pullinterval", fields::duration)?.filter(|time| !time.is_zero());
     let changes = entry.get("pushchangecount", number::<u64>)?.filter(|&count| count > 0);
-    // All entries are of one server, though only some may give its address.
+    // All entries belong to one server, although only some may give its address.
     if export.servers.is_empty() {
         export.wins_server(line, None)?;
     }

@@ -1,4 +1,4 @@
-//! Numbered lines, and how readers put down what they make of them.
+//! Numbered lines, and the helpers with which parsers record facts and warnings.
 
 use crate::facts::{
     Cite, Export, ExportRemark, MachineRef, PartnerFact, RecordFact, RemarkKind, WinsServerFact,
@@ -7,30 +7,32 @@ use winstorm_base::visible;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::is_a_host;
 
-/// Characters of a line that a remark shows.
+/// The maximum number of characters of a line that a warning quotes.
 const QUOTED_MAX: usize = 160;
-/// Servers in a file, and partners of one: far more than the largest networks had.
+/// The maximum number of servers per file, and of partners per server. The largest real networks
+/// had far fewer.
 const SERVERS_MAX: usize = 1_000;
 
-/// A line that is not empty.
+/// A non-empty line of an export.
 #[derive(Copy, Clone, Default)]
 pub(super) struct ExportLine<'a> {
-    /// Counted from 1.
+    /// The 1-based line number.
     pub number: u32,
-    /// Without blanks at its ends.
+    /// The line without leading or trailing whitespace.
     pub text: &'a str,
-    /// Whether it began with one.
+    /// Whether the line started with a space or a tab.
     pub is_indented: bool,
 }
 
-/// Why a line gave no fact, or none that is sure.
+/// The reason why a line produced no fact, or only an uncertain one.
 #[derive(Copy, Clone)]
 pub(super) struct Objection(RemarkKind, &'static str);
 
-/// What a reader makes of a line or a field.
+/// The result of parsing a line or a field.
 pub(super) type Understood<T = ()> = Result<T, Objection>;
 
-/// The lines that are not empty. Files that were joined have byte order marks in the middle.
+/// Returns the non-empty lines of `text`. Byte order marks are stripped from every line, because
+/// concatenated files have them in the middle.
 pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     let all = text.lines().zip(1..).map(|(text, number)| ExportLine {
         number,
@@ -40,7 +42,7 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
     all.filter(|line| !line.text.is_empty())
 }
 
-/// The place of the server that `is_it` knows; a `new` one if there is none.
+/// Returns the index of the server that matches `is_it`, appending one from `new` if there is none.
 pub(super) fn place_of<T>(
     servers: &mut Vec<T>,
     is_it: impl Fn(&T) -> bool,
@@ -56,9 +58,9 @@ pub(super) fn place_of<T>(
 }
 
 impl Objection {
-    /// Of most settings of most programs.
+    /// The issue for a setting that does not affect name resolution, as is true of most.
     pub const NO_BEARING: Objection = Objection::left_out("no bearing on how names are found");
-    /// Of a line that names a further file.
+    /// The issue for a line that includes another file.
     pub const INCLUDE: Objection =
         Objection::warning("the file that it names is not followed: import that too");
 
@@ -76,14 +78,15 @@ impl Objection {
 }
 
 impl From<&'static str> for Objection {
-    /// Not understood, for this reason.
+    /// Creates a "not understood" issue with the given reason.
     fn from(why: &'static str) -> Objection {
         Objection(RemarkKind::NotUnderstood, why)
     }
 }
 
 impl Export {
-    /// Gives every line that is no comment to `read`, and keeps its objections.
+    /// Calls `read` for every line that is not a comment, and records the issues it returns as
+    /// warnings.
     pub(super) fn each_line<'a>(
         &mut self,
         text: &'a str,
@@ -96,7 +99,7 @@ impl Export {
         }
     }
 
-    /// The value, or a remark.
+    /// Returns the value of `outcome`, or records its issue as a warning and returns `None`.
     pub(super) fn note<T>(&mut self, line: ExportLine, outcome: Understood<T>) -> Option<T> {
         outcome.map_err(|objection| self.remark(line, objection)).ok()
     }
@@ -116,12 +119,12 @@ impl Export {
         Cite { file: self.file.clone(), line: line.number }
     }
 
-    /// The file's name without folders, in small letters.
+    /// Returns the file name without directories, in lower case.
     pub(super) fn base_name(&self) -> String {
         self.file.rsplit(['/', '\\']).next().unwrap_or_default().to_lowercase()
     }
 
-    /// Keeps a record, without the addresses that only fill a place.
+    /// Adds a record, dropping its placeholder addresses.
     pub(super) fn add_record(&mut self, mut record: RecordFact) -> Understood {
         record.addresses.retain(|&address| is_a_host(address));
         let is_held = record.kind.is_held() && record.state == RecordState::Active;
@@ -135,7 +138,8 @@ impl Export {
         Ok(())
     }
 
-    /// The place of a WINS server in `servers`; without a name, of the machine that the file is from.
+    /// Returns the index of a WINS server in `servers`, adding it if necessary. If `machine` is
+    /// `None`, the server is the host that the file came from.
     pub(super) fn wins_server(
         &mut self,
         line: ExportLine,
@@ -156,7 +160,8 @@ impl Export {
 }
 
 impl WinsServerFact {
-    /// The entry of a partner, which is now at least pulled from or notified as said.
+    /// Returns a partner's entry, adding it if necessary, and marks it as a pull or push partner as
+    /// requested. Existing roles are kept.
     pub(super) fn partner(
         &mut self,
         at: Cite,

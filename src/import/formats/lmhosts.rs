@@ -1,6 +1,7 @@
-//! LMHOSTS files of Windows and of Samba, as [`winstorm_netbios::wire::lmhosts`] reads them.
+//! Imports the LMHOSTS files of Windows and Samba, using [`winstorm_netbios::wire::lmhosts`].
 //!
-//! `NAME#20` is a suffix to Samba and a comment to Windows; a file with keywords is one of Windows.
+//! In `NAME#20`, Samba sees a suffix and Windows a comment. A file that uses keywords is taken to
+//! be a Windows file.
 
 use super::fields::{address, contains_any};
 use super::lines::{ExportLine, Objection, Understood, lines};

@@ -1,8 +1,9 @@
-//! The files that people can hand over, read into [facts](super::facts). `docs/formats.md` lists them.
+//! Parsers that read user-supplied files into [facts](super::facts). `docs/formats.md` lists the
+//! formats.
 //!
-//! The format is told by the content. Every line becomes a fact or a remark, unless it is empty, a comment
-//! or the frame around a table. Where no layout is documented, lines are read by their shape (suffixes in
-//! brackets, addresses), which holds in every language.
+//! The format is detected from the content. Every line becomes a fact or a warning, unless it is
+//! empty, a comment or the frame of a table. Where no layout is documented, lines are recognized by
+//! their shape (bracketed suffixes, addresses), which works in every language.
 
 mod browse_dat;
 mod console;

@@ -1,9 +1,11 @@
-//! Scripts, dumps and outputs of `netsh wins` and `netsh dhcp`, also mixed in one file (TechNet cc779375).
+//! Parses scripts, dumps and output of `netsh wins` and `netsh dhcp`, which may be mixed in one
+//! file (TechNet cc779375).
 //!
 //! ```text
 //! [netsh] [wins|dhcp] [server [\\NAME]] [scope ADDRESS] [verb object argument..]
 //! ```
-//! What a line leaves out at its beginning is as in the line before.
+//!
+//! Any context that a line omits is inherited from the previous line.
 
 use super::fields::{at_bracket, contains_any, is_among, starts_with_any};
 use super::lines::{ExportLine, Objection, Understood};
@@ -15,7 +17,7 @@ use crate::facts::{Export, MachineRef};
 use std::net::Ipv4Addr;
 
 const VERBS: &str = "add set delete show init initiate check dump reset";
-/// Lines that say nothing.
+/// The prefixes of lines that carry no information.
 const FRAME: [&str; 6] = ["rem ", "@rem", "::", "@echo", "echo ", "command completed successfully"];
 const TYPICAL: [&str; 14] = [
     "netsh wins",
@@ -34,7 +36,7 @@ const TYPICAL: [&str; 14] = [
     "currently there is no replication",
 ];
 
-/// Whom the lines are about.
+/// The netsh context that the following lines refer to.
 #[derive(Default)]
 struct NetshContext {
     is_dhcp: bool,
@@ -47,7 +49,7 @@ struct NetshContext {
 
 pub(super) fn is_typical(line: &str) -> bool {
     let line = without_prompt(line);
-    // smb.conf and ipconfig have these words too.
+    // `smb.conf` and `ipconfig` output contain the same words, so exclude their forms.
     let rest = line.strip_prefix("wins server").or(line.strip_prefix("dhcp server"));
     rest.is_some_and(|rest| !rest.trim_start().starts_with(['=', '.', ':']))
         || starts_with_any(line, &TYPICAL) && !line.trim_matches('*').is_empty()
@@ -66,7 +68,7 @@ fn finds_no_service(line: &str) -> bool {
     contains_any(line, &["endpoint mapper", "endpoints available", "endpunktzuordnung"])
 }
 
-/// A line that was copied from a console, without `C:\>` or `netsh wins>`.
+/// Strips a prompt such as `C:\>` or `netsh wins>` from a line copied from a console.
 fn without_prompt(line: &str) -> &str {
     let is_prompt = |text: &str| match text.strip_prefix("netsh") {
         Some(contexts) => {
@@ -112,7 +114,8 @@ impl NetshContext {
         option.unwrap_or_else(|| self.shown.line(line, server, export))
     }
 
-    /// Takes the context from the first words, and returns the others; nothing if this is no command.
+    /// Updates the context from the leading words, and returns the remaining ones. Returns `None`
+    /// if the line is not a command.
     fn enter<'a>(&mut self, mut words: &'a [&'a str]) -> Option<&'a [&'a str]> {
         let mut take = |fits: &dyn Fn(&str) -> bool| {
             let (&first, rest) = words.split_first().filter(|(first, _)| fits(first))?;

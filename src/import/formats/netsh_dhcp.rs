@@ -1,4 +1,4 @@
-//! The commands of a `netsh dhcp server dump`, and the blocks of `show optionvalue`.
+//! Parses the commands of `netsh dhcp server dump` and the output of `show optionvalue`.
 
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any};
@@ -6,12 +6,12 @@ use super::lines::{ExportLine, Objection, Understood};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::net::Ipv4Addr;
 
-/// What dumps add and set besides.
+/// The other objects that dumps add or set, none of which affects name resolution.
 const OTHER_OBJECTS: &str = "class optiondef databasename databasepath databasebackuppath \
     databasebackupinterval databaseloggingflag databaserestoreflag databasecleanupinterval dnsconfig \
     dnscredentials auditlog detectconflictretry napstate napdeffail nappolicy delayoffer filter mscope \
     comment bindings server";
-/// Values of one option: it has 255 bytes.
+/// The maximum number of values of one option, which holds at most 255 bytes.
 const VALUES_MAX: usize = 255;
 
 pub(super) fn command(
@@ -37,7 +37,7 @@ pub(super) fn command(
             let scope = server.scope_of(named?)?;
             scope.excluded.push(scope.range(first, last)?);
         }
-        // 2 and 3 are 0 and 1 in a switched network.
+        // States 2 and 3 are the equivalents of 0 and 1 in a switched network.
         ("set state", [state]) => {
             server.scope_of(named?)?.active = fields::two_bits(state)? % 2 == 1
         }
@@ -72,7 +72,7 @@ fn options_of(
     })
 }
 
-/// `44 IPADDRESS [user=..] [vendor=..] value..`
+/// Parses option arguments such as `44 IPADDRESS [user=..] [vendor=..] value..`.
 fn option(arguments: &[&str], options: &mut OptionFacts) -> Understood {
     let (mut vendor, mut user, mut others) = ("", "", Vec::new());
     for &argument in arguments {
@@ -89,7 +89,7 @@ fn option(arguments: &[&str], options: &mut OptionFacts) -> Understood {
     }
 }
 
-/// The block of `show optionvalue` that is being read.
+/// The parser state for a block of `show optionvalue` output.
 #[derive(Default)]
 pub(super) struct ShownOptions {
     scope: Option<Ipv4Addr>,
@@ -100,7 +100,8 @@ pub(super) struct ShownOptions {
 }
 
 impl ShownOptions {
-    /// Nothing if the line is of no such block.
+    /// Parses a line of `show optionvalue` output. Returns `None` if the line is not part of such
+    /// output.
     pub fn line(
         &mut self,
         line: ExportLine,

@@ -1,8 +1,8 @@
-//! What `netsh wins server show` prints: `name`, `database`, `recbyversion`, `partner`, `versionmap`,
-//! `version`, `statistics`, `reccount`.
+//! Parses the output of `netsh wins server show` for `name`, `database`, `recbyversion`, `partner`,
+//! `versionmap`, `version`, `statistics` and `reccount`.
 //!
-//! Layouts are not documented and labels may be translated, so records are known by their values. Dates
-//! are in the regional form of whoever asked, and are not read.
+//! The layouts are undocumented and labels may be translated, so records are recognized by their
+//! values. Dates use the user's regional format and are ignored.
 
 use super::fields;
 use super::fields::{address, addresses_in, at_bracket, contains_any, starts_with_any};
@@ -13,7 +13,7 @@ use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::NodeType;
 
-/// How lines begin that count, explain or head a table.
+/// The prefixes of lines that hold counters, explanations or table headings.
 const COUNTS_AND_TITLES: [&str; 14] = [
     "total",
     "last ",
@@ -31,12 +31,12 @@ const COUNTS_AND_TITLES: [&str; 14] = [
     "time stamp",
 ];
 
-/// What has been shown so far.
+/// The parser state for `netsh wins server show` output.
 #[derive(Default)]
 pub(super) struct ShownWins {
-    /// The record that further lines may add to, with its first line.
+    /// The record that following lines may extend, with the text of its first line.
     open: Option<(RecordFact, String)>,
-    /// Whether that has a line for each field.
+    /// Whether the open record is shown with one line per field.
     is_block: bool,
 }
 
@@ -95,7 +95,7 @@ impl ShownWins {
         }
     }
 
-    /// Keeps the open record.
+    /// Adds the open record, if any, to `export`.
     pub fn close(&mut self, export: &mut Export) {
         if let Some((record, text)) = self.open.take() {
             let line = ExportLine { number: record.at.line, text: &text, is_indented: false };
@@ -132,7 +132,8 @@ fn other_server(line: ExportLine, address: Ipv4Addr, export: &mut Export) -> Und
     export.wins_server(line, Some(&MachineRef::Address(address))).map(drop)
 }
 
-/// `-D-A- 1f3 -U- 10.0.0.5 - date`. By position, since `A` and `D` are versions too.
+/// Parses a table row such as `-D-A- 1f3 -U- 10.0.0.5 - date`. Cells are matched by position,
+/// because `A` and `D` are also valid versions.
 fn row(rest: &str, record: &mut RecordFact) -> Understood {
     const LAYOUT: &str = "expected after the name: D or S, A or R or T, version, type, address";
     let rest = rest.to_uppercase();
@@ -160,7 +161,7 @@ fn row(rest: &str, record: &mut RecordFact) -> Understood {
     Ok(())
 }
 
-/// A line of `show name`, in small letters.
+/// Parses one lower-case line of `show name` output.
 fn field(label: &str, value: &str, record: &mut RecordFact) -> Understood {
     let halves = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
     let kinds: [(NameKind, &[&str]); 4] = [

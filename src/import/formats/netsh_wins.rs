@@ -1,4 +1,4 @@
-//! The commands of `netsh wins server` that set something (TechNet cc779375, cc779856).
+//! Parses the `netsh wins server` commands that change settings (TechNet cc779375, cc779856).
 
 use super::fields;
 use super::fields::number;
@@ -9,7 +9,7 @@ use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
-/// Commands with their tags, in the order that arguments without tags have.
+/// The commands with their tags, in the order of their positional arguments.
 const TAGS: [(&str, &str); 18] = [
     ("set namerecord", "renew extinction extimeout verification"),
     ("set backuppath", "dir shutdown"),
@@ -31,7 +31,8 @@ const TAGS: [(&str, &str); 18] = [
     ("add name", "name endchar scope rectype group ip"),
 ];
 
-/// Command, tag, the key of scenarios, and how the value is read; none leaves the default.
+/// A command, one of its tags, the matching scenario key, and the parser of its value. A parser
+/// returns `None` to keep the default.
 type TagMeaning =
     (&'static str, &'static str, &'static str, fn(&str) -> Understood<Option<SettingValue>>);
 
@@ -69,7 +70,8 @@ const OF_PARTNER: [TagMeaning; 7] = [
 type ByTag<'a> = BTreeMap<&'static str, &'a str>;
 type ByKey = BTreeMap<&'static str, SettingValue>;
 
-/// What holds for all partners of a server, also for those that later lines add; by its place.
+/// The pull and push settings that apply to all partners of a server, including those added by
+/// later lines, by server index.
 #[derive(Default)]
 pub(super) struct WinsScript {
     pull: BTreeMap<usize, ByKey>,
@@ -141,7 +143,8 @@ fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> Understood<ByTag<'a>> {
     let known = TAGS.iter().find(|(known, _)| *known == command);
     let tags =
         known.ok_or("no command of `netsh wins` that is known to set something")?.1.split(' ');
-    // Few have a scope, or a second name for a partner: these are the first to be left out.
+    // Scopes and second partner names are rare, so assume that they are the first arguments to be
+    // omitted.
     let has_all = arguments.len() == tags.clone().count();
     let mut in_order = tags.clone().filter(|tag| has_all || !["scope", "netbios"].contains(tag));
     let mut found = ByTag::new();
@@ -172,7 +175,7 @@ fn needed<'a>(tags: &ByTag<'a>, tag: &str) -> Understood<&'a str> {
     tags.get(tag).copied().ok_or("an argument is missing".into())
 }
 
-/// The members of `{a,b}`; batch files put backslashes in.
+/// Splits a list such as `{a,b}`, ignoring the backslashes that batch files insert.
 fn list(word: &str) -> Vec<&str> {
     word.split(['{', '}', ',', ' ', '\\']).filter(|member| !member.is_empty()).collect()
 }

@@ -1,4 +1,4 @@
-//! `smb.conf`, best as `testparm -s` prints it (smb.conf(5)): one Samba machine.
+//! Parses the `smb.conf` of one Samba host, preferably as printed by `testparm -s` (smb.conf(5)).
 
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
@@ -7,14 +7,14 @@ use super::lines::{ExportLine, Objection, Understood, lines};
 use crate::facts::{Cite, ClientFact, Export, SettingValue, WinsServerFact};
 use winstorm_wire::name_service::NodeType;
 
-/// What testparm says before the settings.
+/// The prefixes of the lines that `testparm` prints before the settings.
 const FRAME: [&str; 5] =
     ["Load smb config", "Loaded services", "Weak crypto", "Server role:", "Press enter"];
 
 #[derive(Default)]
 struct SmbConf {
     machine: ClientFact,
-    /// The line with `wins support = yes`.
+    /// The line that sets `wins support = yes`, if any.
     serves: Option<Cite>,
     lifetime: Option<(Cite, SettingValue)>,
     has_support: bool,
@@ -27,7 +27,7 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    // What only a server minds may stand before the line that makes it one.
+    // Scan ahead, because server-only settings may precede the line that enables the server.
     let mut settings = lines(text).filter_map(|line| line.text.split_once('='));
     let has_support = settings
         .any(|(key, value)| key_of(key) == "winssupport" && matches!(flag(value.trim()), Ok(true)));
@@ -60,7 +60,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.clients.push(machine);
 }
 
-/// Samba minds neither case nor blanks in keys.
+/// Normalizes a key. Samba ignores both case and whitespace in keys.
 fn key_of(text: &str) -> String {
     text.replace([' ', '\t'], "").to_lowercase()
 }
@@ -156,7 +156,8 @@ impl SmbConf {
     }
 }
 
-/// Of devices, subnets and addresses, the last say who the machine is.
+/// Reads the host's addresses from `interfaces`, ignoring the device names and subnets that the
+/// list may also hold.
 fn interfaces(list: &[&str], machine: &mut ClientFact) -> Understood {
     for (own, mask) in list.iter().map(|&entry| entry.split_once('/').unwrap_or((entry, ""))) {
         let Ok(own) = address(own) else { continue };

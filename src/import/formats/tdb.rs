@@ -1,11 +1,14 @@
-//! Samba's files of keys and values: `wins.ldb`, `wins_config.ldb`, `wins.tdb` (measured on Samba 4.17).
+//! Reads Samba's TDB key-value files: `wins.ldb`, `wins_config.ldb` and `wins.tdb` (measured on
+//! Samba 4.17).
 //!
 //! ```text
-//! header    168 bytes; at 36 the number of chains
-//! table     where the free list begins, then where each chain does
-//! record    next, room, length of key, length of value, hash, mark; key; value
+//! header    168 bytes; the number of hash chains is at offset 36
+//! table     offset of the free list, then the offset of each chain
+//! record    next, capacity, key length, value length, hash, magic; key; value
 //! ```
-//! All numbers have 32 bits, lowest byte first. Chains are followed, because free room holds old records.
+//!
+//! All numbers are 32-bit little-endian. The reader follows the hash chains instead of scanning the
+//! file, because free space still holds old records.
 
 use super::ldb::LdbEntry;
 use super::lines::{ExportLine, Objection, Understood};
@@ -19,16 +22,16 @@ use winstorm_wire::Suffix;
 pub(super) const SIGNATURE: &[u8] = b"TDB file\n";
 const CHAIN_COUNT_AT: usize = 36;
 const CHAINS_AT: usize = 172;
-/// The mark of a record that is not deleted.
+/// Magic number of a record that has not been deleted.
 const LIVE: u32 = 0x2601_1999;
-/// What the value of an LDB entry begins with.
+/// Magic number at the start of a packed LDB entry.
 const PACKED: u32 = 0x2601_1967;
-/// A key of nmbd: 64 bytes of name, and the suffix.
+/// Length of an nmbd record's key: 64 bytes of name followed by the suffix.
 const NMBD_KEY_LEN: usize = 65;
-/// The source of `*` and `__SAMBA__`.
+/// Value of nmbd's source field for the built-in names `*` and `__SAMBA__`.
 const NMBD_BUILT_IN: u8 = 5;
 
-/// Nothing if the file is not about WINS.
+/// Reads a TDB file into `export`. Returns `None` if the file is not a WINS database.
 pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
     export.format = "database of Samba";
     let (pairs, is_whole) = pairs(bytes)?;
@@ -54,7 +57,8 @@ pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
         .then_some(())
 }
 
-/// Values by their keys, and whether every chain could be followed to its end.
+/// Returns the live key-value pairs, and whether every hash chain could be followed to its end.
+/// Returns `None` if the header is truncated.
 fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
     let from = |at: usize| bytes.get(at..).map(LittleEndian::new);
     let (mut found, mut seen, mut room) = (BTreeMap::new(), BTreeSet::new(), bytes.len());
@@ -64,7 +68,8 @@ fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
             let [after, _, key, value, _, mark] = [(); 6].map(|()| record.u32().ok());
             let (key, value) =
                 (record.take(key? as usize).ok()?, record.take(value? as usize).ok()?);
-            // Records that overlap could make a small file endless.
+            // Limit the total size, because overlapping records could make a small file yield
+            // unbounded data.
             room = room.checked_sub(key.len() + value.len())?;
             found.extend((mark? == LIVE).then_some((key, value)));
             next = after?;
@@ -76,8 +81,10 @@ fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
     Some((found, whole == count as usize))
 }
 
-/// Mark, count, name; for each attribute its name, a count, and values with their lengths. A zero ends
-/// each name and value.
+/// Parses a packed LDB entry, or returns `None` if `value` is not one.
+///
+/// The layout is a magic number, the attribute count and the DN; then, for each attribute, its
+/// name, a value count and the length-prefixed values. Every name and value ends with a NUL byte.
 fn unpack(value: &[u8]) -> Option<LdbEntry> {
     fn ended<'a>(bytes: &mut LittleEndian<'a>) -> Option<&'a [u8]> {
         let length = bytes.ahead().iter().position(|&byte| byte == 0)?;
@@ -98,7 +105,10 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
     Some(entry)
 }
 
-/// Flags of 16 bits, source of 8; death, refresh, version of 64, owner, bits with the state; addresses.
+/// Parses an nmbd record and adds it to `export`.
+///
+/// The layout is: flags (16 bits), source (8 bits), expiry time, refresh time, version (64 bits),
+/// owner, WINS flags including the state, and the addresses.
 fn of_nmbd(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> Understood {
     let cut = |_| Objection::from("a damaged entry");
     let mut record = RecordFact::new(export.cite(line), fields::name(line.text, Suffix(suffix))?);

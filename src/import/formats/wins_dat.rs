@@ -1,7 +1,7 @@
-//! `wins.dat` of Samba's nmbd (measured on nmbd 4.17).
+//! Reads the `wins.dat` file of Samba's nmbd (measured on nmbd 4.17).
 //!
 //! ```text
-//! "NAME#20" time-of-death address.. flagsR
+//! "NAME#20" expiry-time address.. flagsR
 //! ```
 
 use super::fields;
@@ -13,9 +13,10 @@ use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::NbFlags;
 
-/// The flag of the server's own names.
+/// Flag that marks the server's own names.
 const PERMANENT: u8 = 0x02;
-/// The default of `max wins ttl`: so long before a time of death, at most, the file was written.
+/// Default value of `max wins ttl`. The file was written at most this long before a record's expiry
+/// time.
 const LIFETIME_MAX: SimDuration = SimDuration::from_days(6);
 
 pub(super) fn is_typical(line: &str) -> bool {
@@ -24,7 +25,8 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    // The file has no date. The middle one, so that a far date written by hand ends no other line.
+    // The file has no date, so estimate one from the expiry times. Use the median, so that one
+    // distant date entered by hand does not make the other lines look expired.
     let death = |line: ExportLine| number(split(line.text)?.1.first()?).ok().filter(|at| *at != 0);
     let mut deaths: Vec<i64> = lines(text).filter_map(death).collect();
     deaths.sort_unstable();
@@ -38,7 +40,8 @@ pub(super) fn read(text: &str, export: &mut Export) {
     ));
 }
 
-/// Nothing is escaped: the name ends at the last quote.
+/// Splits a line into the quoted name and the remaining fields. The format has no escapes, so the
+/// name ends at the last quote.
 fn split(line: &str) -> Option<(&str, Vec<&str>)> {
     let (name, rest) = line.strip_prefix('"')?.rsplit_once('"')?;
     Some((name, rest.split_whitespace().collect()))
@@ -61,7 +64,8 @@ fn record(line: ExportLine, written: i64, export: &mut Export) -> Understood {
     add(RecordFact { addresses, ..RecordFact::new(export.cite(line), name) }, flags, death, export)
 }
 
-/// Keeps a record with nmbd's flags and time of death. The server is known by its own names.
+/// Adds `record` to `export`, given its nmbd `flags` and its expiry time `death` (0 for a static
+/// record). The server's own names are used to identify the server.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,
@@ -77,7 +81,7 @@ pub(super) fn add(
     record.node_type = Some(nb_flags.node_type());
     record.is_static = death == 0;
     record.expires = fields::stamp(death);
-    // Lines added by hand often copy the flags of the server's own.
+    // Lines added by hand often copy the flags of the server's own records.
     let is_server = is_own && !record.is_static && record.name.suffix() == Suffix::SERVER;
     if let (true, None, Some(&own)) = (is_server, &export.database_of, record.addresses.first()) {
         let line = ExportLine { number: record.at.line, ..Default::default() };

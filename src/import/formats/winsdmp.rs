@@ -1,4 +1,5 @@
-//! What WINSDMP of the Resource Kit prints: one record a line (Q142302, Q169216).
+//! Reads the output of the Resource Kit tool WINSDMP, which prints one record per line (Q142302,
+//! Q169216).
 //!
 //! ```text
 //! owner,"name",suffix,length,type,state,version high,version low,static,time stamp,count,address,..
@@ -23,14 +24,16 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &['#'], |line, export| record(line, radixes, export));
 }
 
-/// Owner, name and the other fields. The name may hold commas and quotes.
+/// Splits a line into the owner, the name and the remaining fields. The name may contain commas and
+/// quotes.
 fn split(line: &str) -> Option<(&str, &str, Vec<&str>)> {
     let (owner, rest) = line.split_once(',')?;
     let (name, rest) = rest.trim_start().strip_prefix('"')?.rsplit_once('"')?;
     Some((owner, name, rest.trim_matches([',', ' ']).split(',').map(str::trim).collect()))
 }
 
-/// Of suffixes and of versions. Neither is documented, so the file must show them.
+/// Returns the radix of the suffixes and the radix of the version numbers. Neither is documented,
+/// so both are inferred from the file.
 fn radixes(text: &str, export: &mut Export) -> (u32, u32) {
     let has_letter =
         |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();

@@ -1,6 +1,8 @@
-//! Zone files (RFC 1035 5.1), with what Windows adds: `WINS` and `WINSR` records (Q164176), and `[AGE:n]`.
+//! Reads zone files (RFC 1035 5.1), including the Windows extensions: `WINS` and `WINSR` records
+//! (Q164176) and `[AGE:n]`.
 //!
-//! Libraries refuse a whole file for these, and do not tell the line of a record.
+//! Existing libraries reject a whole file that contains these extensions, and do not report a
+//! record's line number.
 
 use super::fields::{address, before_comment, dns_name, duration, is_among};
 use super::lines::{ExportLine, Objection, Understood, lines};
@@ -10,14 +12,14 @@ use winstorm_dns::CONTROLLERS;
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
     NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
-/// The name of a zone where nothing gives one (RFC 2606).
+/// Zone name used when none can be determined (RFC 2606).
 const UNNAMED: &str = "zone.example";
 
-/// What the lines before have left.
+/// Parser state carried from one line of a zone file to the next.
 #[derive(Default)]
 struct ZoneFile {
     origin: Option<String>,
-    /// In full.
+    /// Fully qualified owner name of the previous record.
     owner: Option<String>,
 }
 
@@ -63,7 +65,7 @@ fn is_reverse(zone: &str) -> bool {
     zone.ends_with("in-addr.arpa") || zone.ends_with("ip6.arpa")
 }
 
-/// The zone that a comment of Windows names at the top of its files.
+/// Extracts the zone name from the comment that Windows writes at the top of a zone file.
 fn named_in(comment: &str) -> Option<String> {
     match comment.trim_start_matches(';').split_whitespace().collect::<Vec<_>>()[..] {
         ["Database", "file", .., "in", "zone", name]
@@ -73,7 +75,8 @@ fn named_in(comment: &str) -> Option<String> {
     }
 }
 
-/// By the file's name (`corp.example.dns`, `db.corp.example`), else by the domain of its `primary`.
+/// Guesses the zone name from the file name (`corp.example.dns`, `db.corp.example`), or else from
+/// the domain of the `primary` server.
 fn guessed_name(file: &str, primary: Option<&str>) -> String {
     let mut stem = file.trim_start_matches("db.");
     for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
@@ -126,7 +129,7 @@ impl ZoneFile {
             owner.map(|name| self.full(name)).or(self.owner.take()).unwrap_or(self.full("@"));
         self.owner = Some(owner.clone());
         let at = export.cite(line);
-        // A transfer ends with its SOA again.
+        // A zone transfer ends by repeating its SOA record, which must not start a new zone.
         if export.zones.last().is_none_or(|zone| is_soa && zone.name != owner) {
             let name = dns_name(&if is_soa { owner.clone() } else { self.full("@") })?;
             export.zones.push(ZoneFact { at: at.clone(), name, ..Default::default() });
@@ -190,11 +193,13 @@ impl ZoneFile {
     }
 }
 
-/// `[LOCAL] L2 C900 address..`, the same with bare numbers, or as bytes (RFC 3597 5).
+/// Parses the data of a WINS record: `[LOCAL] L2 C900 address..`, the same form with bare numbers,
+/// or raw bytes (RFC 3597 5). Returns `None` if the data is malformed or lists no server.
 fn wins(at: Cite, data: &[&str]) -> Option<WinsLookupFact> {
     let mut fact = WinsLookupFact { at, servers: Vec::new(), timeout: None, cache: None };
     if let [r"\#", _, digits @ ..] = data {
-        // Flags, both times and a count, then addresses. Of both orders of bytes, the smaller time.
+        // The layout is flags, two times, a count and the addresses. Each time is read in whichever
+        // byte order gives the smaller value.
         let bytes = data_encoding::HEXLOWER.decode(digits.concat().as_bytes()).ok()?;
         let mut bytes = BigEndian::new(&bytes);
         let time = |n: u32| SimDuration::from_secs(n.min(n.swap_bytes()).into());

@@ -1,4 +1,5 @@
-//! How each machine is set up: by a lease or by hand, with which servers, as which version, under which name.
+//! Determines each host's configuration: DHCP or static, its servers, its OS version and its name
+//! in the scenario.
 
 use super::network::{ImportedHost, ImportedNetwork, is_usable};
 use super::records::can_be_written;
@@ -9,9 +10,11 @@ use std::net::Ipv4Addr;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// WINS servers of one client (Q870623); as many DNS servers are more than any asks.
+/// Maximum number of WINS servers per client (Q870623). The limit also applies to DNS servers,
+/// where it exceeds what any client queries.
 const SERVERS_MAX: usize = 12;
-/// Versions with every service and zone that a scenario can give a server; the first is the guess.
+/// Server profiles that support every service and zone a scenario can configure. The first is used
+/// when the version is guessed.
 const LATER_SERVERS: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
 const EARLY_SERVERS: [&str; 3] = ["nt40", "w2k", "w2k3"];
 const ACCENTED: [(&str, char); 8] = [
@@ -24,9 +27,9 @@ const ACCENTED: [(&str, char); 8] = [
     ("ß", 's'),
     ("üùúû", 'u'),
 ];
-/// The machine that is asked for where no source has any name.
+/// Name of the placeholder host that clients look up when no source provides a name.
 pub(super) const STAND_IN: &str = "MADE-UP-SERVER";
-/// What the file calls other things.
+/// Identifiers that have another meaning in the scenario file and cannot name a host or subnet.
 const RESERVED: [&str; 10] = [
     "core",
     "hosts",
@@ -41,8 +44,8 @@ const RESERVED: [&str; 10] = [
 ];
 
 impl ImportedNetwork {
-    /// A made-up client for each scope of which no machine is known, and one if there is none at all; and
-    /// a server, if there is nothing to ask WINS for.
+    /// Adds placeholder hosts: a client for each DHCP scope without a known client, a client if the
+    /// network has none at all, and a server if WINS has no name to resolve.
     pub(super) fn add_stand_ins(&mut self, exports: &[Export]) {
         let servers = self.infrastructure();
         let scopes = self.scopes().map(|(.., scope)| scope);
@@ -121,7 +124,8 @@ impl ImportedNetwork {
             .take_if(|it| it.is_none() || !can_be_written(&(NetbiosName::MSBROWSE, it.clone())));
     }
 
-    /// What DHCP tells a machine, unless its address or its records say that it does not ask.
+    /// Returns the DHCP options that a host receives, or `None` if its address or its records show
+    /// that it does not use DHCP.
     fn lease_of(&self, address: Ipv4Addr, machine: &ImportedHost) -> Option<&OptionFacts> {
         let scope = self.scope_at(address).filter(|_| machine.more_addresses.is_empty())?;
         let is_in_range =
@@ -138,7 +142,7 @@ impl ImportedNetwork {
         let (own, is_server) = (&mut machine.options, self.servers.contains_key(&address));
         if is_server || machine.owner.is_some() || machine.asks_wins {
             own.netbios = None;
-            // It uses WINS, whatever it calls itself.
+            // The host uses WINS, whatever node type it reports.
             if own.node_type.or(lease.node_type) == Some(NodeType::B) {
                 own.node_type = Some(NodeType::H);
             }
@@ -146,7 +150,7 @@ impl ImportedNetwork {
         own.wins.take_if(|it| is_server && it.is_empty());
         let is_made_up = machine.guessed.contains_key("address");
         let is_guessed = own.wins.is_none();
-        // A capture shows some of its servers, in any order.
+        // A capture shows only some of a client's WINS servers, in no particular order.
         if let (Some(seen), Some(owner)) = (&mut own.wins, machine.owner)
             && self.has_database
             && machine.settings_at.is_none()
@@ -171,7 +175,8 @@ impl ImportedNetwork {
             machine.guessed.insert("nbt.servers", why);
         }
         let has_server = own.wins.iter().chain(&lease.wins).any(|it| !it.is_empty());
-        // Beside servers that are typed in, only some versions heed the lease's node type (Q142042).
+        // With manually configured servers, only some versions honor the lease's node type
+        // (Q142042).
         let told = lease.node_type.unwrap_or(NodeType::H);
         let is_sure = own.wins.is_none() || told == NodeType::H;
         own.node_type =
@@ -224,7 +229,7 @@ impl ImportedNetwork {
         machine.guessed.insert("profile", why);
     }
 
-    /// Whether the server with the zones can have GlobalNames.
+    /// Returns `true` if the DNS server that hosts the zones supports the GlobalNames zone.
     pub fn can_have_global_names(&self) -> bool {
         self.dns_servers
             .first()
@@ -232,8 +237,10 @@ impl ImportedNetwork {
             .is_some_and(|it| LATER_SERVERS.contains(&it))
     }
 
-    /// Names for the file. A machine that is called as its computer goes first; one without a computer name
-    /// must not get that of a record.
+    /// Assigns the identifiers that hosts and subnets have in the scenario file.
+    ///
+    /// Hosts whose computer name is usable as an identifier without change are served first. A host
+    /// without a computer name must not receive the name of a record.
     pub(super) fn give_ids(&mut self) {
         let mut ids =
             IdSupply { taken: RESERVED.map(String::from).into(), counts: BTreeMap::new() };
@@ -270,12 +277,13 @@ impl ImportedNetwork {
     }
 }
 
-/// The servers that are typed in: none if the lease brings them all.
+/// Returns the servers to configure manually, or `None` if the lease already supplies all of `own`.
 fn beside(own: Option<Vec<Ipv4Addr>>, lease: &Option<Vec<Ipv4Addr>>) -> Option<Vec<Ipv4Addr>> {
     own.filter(|own| lease.as_ref().is_none_or(|told| own.iter().any(|it| !told.contains(it))))
 }
 
-/// In letters that mean nothing to TOML, templates and paths.
+/// Converts `text` to an identifier without characters that are special in TOML, templates or
+/// paths.
 fn plain(text: &str) -> String {
     let bare =
         |c: char| ACCENTED.iter().find(|(all, _)| all.contains(c)).map_or(c, |(_, bare)| *bare);

@@ -1,4 +1,4 @@
-//! Who asks for what, how often.
+//! Derives the lookup workload: which hosts look up which names, and how often.
 
 use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::facts::Export;
@@ -8,10 +8,11 @@ use winstorm_base::SimDuration;
 use winstorm_dns::CONTROLLERS;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Minutes between two look-ups of a name. More would only meet the cache; fewer would not show in a run.
+/// Permitted intervals between two lookups of a name, in minutes. More frequent lookups would only
+/// hit the cache; less frequent ones would not show up in a run.
 const PACES: [u64; 5] = [1, 2, 5, 10, 30];
 const SLOWEST: SimDuration = SimDuration::from_mins(PACES[PACES.len() - 1]);
-/// Names of each sort that a guessed demand asks for.
+/// Maximum number of names of each kind in a guessed workload.
 const GUESSED_MAX: usize = 4;
 
 impl ImportedNetwork {
@@ -19,7 +20,8 @@ impl ImportedNetwork {
         let lookups = || exports.iter().flat_map(|it| &it.lookups);
         let direct = BTreeSet::from_iter(lookups().filter(|it| !it.is_for_dns).map(|it| it.name));
         let mut by_name: BTreeMap<_, BTreeMap<Ipv4Addr, SimDuration>> = BTreeMap::new();
-        // A DNS server stands for its clients, unless they were seen themselves.
+        // Queries from a DNS server represent its clients, unless clients were seen looking up the
+        // name themselves.
         for lookup in lookups().filter(|it| !it.is_for_dns || !direct.contains(&it.name)) {
             let client = self.first_address(lookup.client);
             let is_other = |own: NetbiosName| own.base() != lookup.name.base();
@@ -59,7 +61,8 @@ impl ImportedNetwork {
             };
             self.doubts.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
         } else if self.has_database {
-            // A capture says nothing of the clients of another server, nor of those it was too short for.
+            // A capture shows neither the clients of other servers nor clients that were idle while
+            // it ran.
             let captures = exports.iter().filter(|it| it.format == Export::CAPTURE);
             let shown = captures.flat_map(|it| &it.clients).flat_map(|it| &it.addresses);
             let shown = shown.map(|it| it.0).chain(lookups().map(|it| it.client));
@@ -68,13 +71,14 @@ impl ImportedNetwork {
         }
     }
 
-    /// For the machines of which it is unknown what they ask for.
+    /// Adds a guessed workload for the hosts selected by `is_unknown`, whose real lookups are not
+    /// known.
     fn guess_demand(&mut self, is_unknown: impl Fn(&Ipv4Addr, &ImportedHost) -> bool) {
         let domains =
             BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
         let servers = self.infrastructure();
         let mut domains = Vec::from_iter(domains);
-        // Nobody is known to be a member: where DNS lists controllers, its domains are the likely ones.
+        // Domain membership is unknown. If DNS lists domain controllers, prefer those domains.
         let is_in_dns = |name: &NetbiosName| {
             let mut listing = self.zones.iter().filter(|it| it.1.records.contains_key(CONTROLLERS));
             listing.any(|(zone, _)| zone.split('.').next() == Some(&name.text().to_lowercase()))
@@ -84,7 +88,8 @@ impl ImportedNetwork {
         }
         domains.truncate(GUESSED_MAX);
         let is_listed = self.zones.values().any(|it| it.records.contains_key(CONTROLLERS));
-        // Where it is open whether DNS lists controllers, only those ask who may be older than Windows 2000.
+        // If it is unknown whether DNS lists the controllers, only hosts that may predate Windows
+        // 2000 look them up.
         let of_domains =
             (domains, is_listed || self.dns_servers.is_empty(), is_listed.then_some("locator"));
         for (names, is_for_all, by) in [(self.likely_names(), true, None), of_domains] {
@@ -110,14 +115,15 @@ impl ImportedNetwork {
         })
     }
 
-    /// What somebody took the trouble to enter, and what looks like a server.
+    /// Returns the names that clients probably look up: static mappings, and hosts that look like
+    /// servers.
     fn likely_names(&self) -> Vec<NetbiosName> {
         let statics = self
             .servers
             .values()
             .flat_map(|it| &it.statics)
             .filter(|it| !it.is_group() && it.scope.is_none());
-        // By address, so that the same ones are chosen under other names.
+        // Sort by address, so that renaming the hosts does not change the selection.
         let statics = BTreeSet::from_iter(statics.map(|it| (it.addresses.first(), it.name)));
         let mut statics = Vec::from_iter(statics.into_iter().map(|(_, name)| name));
         statics.sort_by_key(|it| {

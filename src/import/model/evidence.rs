@@ -1,5 +1,7 @@
-//! What a capture saw goes before configurations and guesses; where the scenario cannot follow, its answer
-//! says so.
+//! Reconciles the model with captured traffic, which takes precedence over configurations and
+//! guesses.
+//!
+//! Where the scenario cannot reproduce an observation, a caveat is printed with the result.
 
 use super::clients::STAND_IN;
 use super::network::{ImportedName, ImportedNetwork, joined};
@@ -12,7 +14,8 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl ImportedNetwork {
-    /// Who asked WINS uses it; and where no answer was seen, the name is taken to exist.
+    /// Marks every host that was seen querying WINS as a WINS client. A name for which no response
+    /// was captured is assumed to exist.
     pub(super) fn heed_questions(&mut self, exports: &[Export]) {
         let mut made_up = BTreeSet::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.asks_wins) {
@@ -50,7 +53,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// The address that a unique name leads to.
+    /// Returns the address that a unique name resolves to.
     pub fn holder_of(&self, name: NetbiosName) -> Option<Ipv4Addr> {
         let key = (name, ScopeId::none());
         let record = self.records.get(&key).filter(|it| it.is_active() && !it.is_group());
@@ -60,7 +63,7 @@ impl ImportedNetwork {
             .or(record.and_then(|it| it.addresses.first().copied()))
     }
 
-    /// What the scenario's DNS would tell the client.
+    /// Returns the record with which the scenario's DNS would answer `lookup`, if any.
     fn in_dns(&self, lookup: &LookupFact) -> Option<&ImportedName> {
         let (client, label) =
             (self.first_address(lookup.client), lookup.name.text().to_lowercase());
@@ -70,7 +73,8 @@ impl ImportedNetwork {
         zones.find_map(|it| it.records.get(&label)).or(self.global_names.get(&label))
     }
 
-    /// Whether a look-up must go past DNS to come out as it was seen to.
+    /// Returns `true` if `lookup` must bypass DNS to reproduce the observed result. Records a
+    /// contradiction if DNS was seen to deny a name that the imported zones contain.
     pub(super) fn goes_past_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
         if let Some((by, data)) = self.in_dns(lookup).filter(|_| lookup.dns_denied).cloned() {
@@ -81,7 +85,8 @@ impl ImportedNetwork {
         lookup.skips_dns && !lookup.is_for_dns
     }
 
-    /// Computers and static mappings: where each name leads in NetBIOS, and who says so.
+    /// Returns the NetBIOS address of each computer name and static mapping, with its source. Keys
+    /// are in lowercase.
     fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Cite)> {
         let records = self.records.values().filter(|it| it.is_active() && !it.is_group());
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
@@ -90,13 +95,14 @@ impl ImportedNetwork {
         all.map(|(name, leads)| (name.text().to_lowercase(), leads)).collect()
     }
 
-    /// What DNS has under a short name, in any zone.
+    /// Returns the DNS records for a single-label name, from every zone.
     fn labelled(&self, label: &str) -> impl Iterator<Item = &ImportedName> {
         let zones = self.zones.values().map(|it| &it.records).chain([&self.global_names]);
         zones.filter_map(move |records| records.get(label))
     }
 
-    /// A record in DNS that nobody has kept up does harm as soon as it is all there is.
+    /// Reports DNS records that disagree with NetBIOS. An unmaintained DNS record causes harm once
+    /// DNS is the only name service.
     pub(super) fn find_stale_records(&mut self) {
         let mut stale = Vec::new();
         for (label, (address, at)) in self.host_names() {
@@ -113,8 +119,8 @@ impl ImportedNetwork {
         self.doubts.contradictions.extend(stale);
     }
 
-    /// Names that only WINS has, and that the scenario says nothing of. Static mappings come first: somebody
-    /// has missed them once.
+    /// Returns the names that only WINS knows and that no workload looks up. Static mappings come
+    /// first, because each shows that the name was needed at some point.
     fn unjudged_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
         let asked = BTreeSet::from_iter(asked.map(|it| it.text().to_lowercase()));
@@ -123,12 +129,13 @@ impl ImportedNetwork {
         let statics = self.records.values().filter(|it| it.is_static);
         let statics = BTreeSet::from_iter(statics.map(|it| it.name.text().to_lowercase()));
         let mut all = Vec::from_iter(all);
-        // By address, so that the same ones are named under other names.
+        // Sort by address, so that renaming the hosts does not change which ones are listed.
         all.sort_by_key(|(label, (address, _))| (!statics.contains(label), *address));
         all.into_iter().map(|(label, _)| label.to_uppercase()).collect()
     }
 
-    /// Why a look-up that only WINS was seen to answer may not show as such.
+    /// Returns the reason why the simulation may hide that `lookup` depends on WINS, although only
+    /// WINS was seen to answer it.
     fn hides_dependence(&self, lookup: &LookupFact) -> Option<&'static str> {
         let client = self.first_address(lookup.client);
         let subnet = |address| self.subnet_of(address).map(|it| it.prefix);
@@ -150,7 +157,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// What the answer rests on.
+    /// Adds caveats that list the assumptions behind the result.
     pub(super) fn add_caveats(&mut self, exports: &[Export]) {
         let mut hidden: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.needs_wins) {

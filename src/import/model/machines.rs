@@ -1,4 +1,4 @@
-//! Which machines there are, and which names are whose.
+//! Determines which hosts exist and which names each of them owns.
 
 use super::network::{ImportedNetwork, ScopedName, is_usable, joined};
 use super::records::can_be_written;
@@ -10,9 +10,10 @@ use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Names of one host. They are registered one after the other, and all must be there within minutes.
+/// Maximum number of names per host. Names are registered sequentially, and all must be registered
+/// within minutes.
 const HOST_NAMES_MAX: usize = 64;
-/// Further adapters of one host.
+/// Maximum number of additional adapters per host.
 const ADAPTERS_MAX: usize = 8;
 const NODE_TYPE: &str = "node type";
 const SERVES: ServerType = ServerType::NT_SERVER
@@ -22,24 +23,25 @@ const SERVES: ServerType = ServerType::NT_SERVER
     .with(ServerType::BDC);
 
 impl ImportedNetwork {
-    /// The machines behind the records.
+    /// Adds the hosts that registered the active records.
     pub(super) fn add_registrants(&mut self) {
         let mut records =
             Vec::from_iter(self.records.values().filter(|it| it.is_active()).cloned());
-        // First those that say which addresses are one machine's.
+        // Start with the records that show which addresses belong to the same host.
         records.sort_by_key(|it| (it.is_group(), it.addresses.len() < 2, !is_host_name(&it.name)));
         records.iter().for_each(|record| self.add_holders(record));
     }
 
-    /// The machines behind a record, or behind an answer in a capture.
+    /// Adds the hosts that hold the name in `record`, which comes from a database or from a
+    /// captured response.
     fn add_holders(&mut self, record: &RecordFact) {
         let mut addresses =
             Vec::from_iter(record.addresses.iter().copied().filter(|&it| is_usable(it)));
-        // If it is a server's own record, that address comes first.
+        // In a server's own record, put the server's address first.
         addresses.sort_by_key(|&it| Some(it) != record.owner);
         match record.kind {
             NameKind::Group => return,
-            // The search for a domain succeeds only if somebody is there.
+            // Locating a domain succeeds only if a host exists at the address.
             _ if record.is_static && (record.is_group() || record.name.suffix().is_of_domain()) => {
             }
             _ if record.is_static => return,
@@ -61,7 +63,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// WINS does not list the members of a normal group: unless one is known, somebody must keep it alive.
+    /// Assigns a member to each normal group that has no known one. WINS does not list the members
+    /// of a normal group, but some host must refresh the record.
     pub(super) fn add_group_members(&mut self) {
         let clients =
             self.machines.iter().filter(|(address, _)| self.server_of(**address).is_some());
@@ -90,7 +93,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Makes one machine of these addresses, as far as they are nobody's yet.
+    /// Combines the unassigned `addresses` into one multihomed host and returns its primary
+    /// address, or `None` if `addresses` is empty.
     fn join_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
         let known = addresses.iter().find(|&&it| self.is_taken(it));
         let first = self.first_address(*known.or(addresses.first())?);
@@ -104,7 +108,7 @@ impl ImportedNetwork {
         Some(first)
     }
 
-    /// Gives a machine a name, if it can have it.
+    /// Assigns a name to the host at `address`. Returns `false` if the host cannot hold the name.
     fn claim_name(
         &mut self,
         address: Ipv4Addr,
@@ -114,7 +118,7 @@ impl ImportedNetwork {
     ) -> bool {
         let (address, name) = (self.first_address(address), key.0);
         let record = self.records.get(&key).filter(|it| it.is_active());
-        // Only groups with 1C get a list by registration.
+        // Registration builds a member list only for groups with the suffix `<1C>`.
         let group = if name.suffix() == Suffix::DOMAIN_CONTROLLERS {
             NameKind::InternetGroup
         } else {
@@ -150,7 +154,8 @@ impl ImportedNetwork {
         true
     }
 
-    /// Of a machine's names that one is the computer's which has the most suffixes.
+    /// Chooses a computer name for each host that lacks one: the name that the host registers with
+    /// the most suffixes.
     pub(super) fn name_computers(&mut self) {
         for (&address, machine) in self.machines.iter_mut().filter(|(_, it)| it.computer.is_none())
         {
@@ -164,7 +169,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// A machine may have several names. Those of different sources or servers are of two machines.
+    /// Reports addresses that two different computers appear to share. One host may have several
+    /// names, but names from different sources or owner servers indicate two hosts.
     pub(super) fn find_shared_addresses(&mut self) {
         for (address, machine) in &self.machines {
             let Some(computer) = machine.computer else { continue };
@@ -188,7 +194,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// The machine that a source means.
+    /// Returns the primary address of the host that a source refers to, creating the host if
+    /// necessary.
     pub(super) fn locate(
         &mut self,
         machine: Option<&MachineRef>,
@@ -223,7 +230,8 @@ impl ImportedNetwork {
         all.find(|&it| is_usable(it)).map(|it| self.first_address(it))
     }
 
-    /// Names a machine, unless it has a name or the name is another's.
+    /// Sets a host's computer name, unless the host already has one or the name belongs to another
+    /// host.
     pub(super) fn call(&mut self, address: Ipv4Addr, name: &str) {
         let address = self.first_address(address);
         let is_free = |name: &NetbiosName| {
@@ -251,7 +259,7 @@ impl ImportedNetwork {
         let scope = client.options.netbios_scope.clone().unwrap_or_default();
         let computer = client.name.as_deref().and_then(computer_name);
         let mut names = client.names.clone();
-        // With a database it is known who has names.
+        // If a database was imported, it already shows which hosts register names.
         if !self.has_database
             && self.machine(address).names.is_empty()
             && names.is_empty()
@@ -310,7 +318,7 @@ impl ImportedNetwork {
             ("NetBIOS", options.netbios.map(on)),
             ("DHCP", client.by_dhcp.map(on)),
         ];
-        // A capture, which has no lines, shows only a part of each.
+        // Skip captures (which have no line numbers), because they show only part of each setting.
         for (what, said) in settings.into_iter().filter(|_| client.at.line > 0) {
             let Some(said) = said else { continue };
             let (taken, by) = machine.said.entry(what).or_insert((said.clone(), client.at.clone()));
@@ -328,7 +336,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// An answer in a capture shows a machine, unless a database has told of it.
+    /// Adds the host revealed by a captured response, unless a database already has the name.
+    /// Records a contradiction if the two disagree.
     pub(super) fn add_answer(&mut self, answer: &RecordFact) {
         match self.records.get(&answer.key()).filter(|it| it.is_active()) {
             None => self.add_holders(answer),
@@ -368,7 +377,7 @@ fn is_kept_by_wins(name: NetbiosName, is_group: bool) -> bool {
     }
 }
 
-/// A host name as NetBIOS has it: cut at 15 letters.
+/// Converts a host name to a NetBIOS computer name, truncating it to 15 characters.
 fn computer_name(text: &str) -> Option<NetbiosName> {
     let read = |text: &str| NetbiosName::new(text, Suffix::WORKSTATION).ok();
     let name = read(text).or_else(|| read(&String::from_iter(text.chars().take(15))));

@@ -1,4 +1,4 @@
-//! From the facts of any number of sources to one network.
+//! Merges the facts from any number of sources into one network model.
 
 mod clients;
 mod demand;
@@ -17,7 +17,8 @@ pub(super) use subnets::{runs, without};
 use super::facts::{Export, MachineRef};
 
 impl ImportedNetwork {
-    /// Where sources contradict each other, the earlier one is believed.
+    /// Builds the network that `exports` describe. If sources contradict each other, the earlier
+    /// one wins.
     pub fn of(exports: &[Export]) -> ImportedNetwork {
         let mut network = ImportedNetwork::default();
         network.has_database = exports.iter().any(Export::is_database);
@@ -46,7 +47,7 @@ impl ImportedNetwork {
     }
 
     fn add_machines(&mut self, exports: &[Export]) {
-        // A server goes by the address that its partners know, whatever others it has.
+        // A server is identified by the address that its partners know, even if it has others.
         let homes = exports.iter().filter_map(|it| it.database_of.as_ref());
         homes
             .filter(|it| matches!(it, MachineRef::Address(_)))
@@ -59,7 +60,7 @@ impl ImportedNetwork {
         self.name_computers();
         let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);
         reservations.for_each(|it| self.add_reservation(it));
-        // These are found by their names.
+        // Clients without an address are matched by name.
         clients().filter(|it| it.addresses.is_empty()).for_each(|it| self.add_client(it));
         if !self.has_database && exports.iter().all(|it| it.format != Export::CAPTURE) {
             self.hosts_of_zones().iter().for_each(|it| self.add_client(it));

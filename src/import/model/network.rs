@@ -1,4 +1,4 @@
-//! The one network that all sources describe.
+//! The merged model of the network that the sources describe.
 
 use crate::facts::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,30 +9,32 @@ use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, is_a_host};
 
-/// Machines of unknown address are counted on from here: a range for tests (RFC 2544).
+/// First address given to hosts whose real address is unknown. The range is reserved for testing
+/// (RFC 2544).
 const INVENTED_FROM: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
 pub type ScopedName = (NetbiosName, ScopeId);
 pub type PartnerSettings = BTreeMap<&'static str, SettingValue>;
 
-/// A machine goes by its first address, here and in all parts.
+/// The network described by all sources together. Every field identifies a host by its primary
+/// address.
 #[derive(Default)]
 pub struct ImportedNetwork {
-    /// The databases as one.
+    /// The merged records of all WINS databases.
     pub records: BTreeMap<ScopedName, RecordFact>,
-    /// Whether any source is one.
+    /// Whether any source is a WINS database.
     pub has_database: bool,
     pub machines: BTreeMap<Ipv4Addr, ImportedHost>,
-    /// Whose the further addresses are.
+    /// Maps each additional address of a multihomed host to its primary address.
     pub adapters: BTreeMap<Ipv4Addr, Ipv4Addr>,
-    /// Who has a unique name, and who says so.
+    /// The holder of each unique name, with the source of that fact.
     pub holders: BTreeMap<ScopedName, (Ipv4Addr, Cite)>,
-    /// By computer name, with suffix 00.
+    /// Host addresses by computer name (suffix `<00>`).
     pub computers: BTreeMap<NetbiosName, Ipv4Addr>,
     pub servers: BTreeMap<Ipv4Addr, ImportedServer>,
-    /// By network address; none overlap.
+    /// Subnets by network address. Subnets never overlap.
     pub subnets: BTreeMap<Ipv4Addr, ImportedSubnet>,
-    /// The first has the zones, the others forward to it.
+    /// The DNS servers. The first hosts the zones, and the others forward to it.
     pub dns_servers: Vec<Ipv4Addr>,
     pub zones: BTreeMap<String, ImportedZone>,
     pub global_names: BTreeMap<String, ImportedName>,
@@ -43,34 +45,36 @@ pub struct ImportedNetwork {
 
 #[derive(Default)]
 pub struct ImportedHost {
-    /// Its name in the scenario.
+    /// The host's identifier in the scenario.
     pub id: String,
-    /// With suffix 00.
+    /// The computer name, with suffix `<00>`.
     pub computer: Option<NetbiosName>,
-    /// What it registers, and whether as a group.
+    /// The names that the host registers. The value is `true` for a group name.
     pub names: BTreeMap<NetbiosName, bool>,
     pub scope: ScopeId,
     pub more_addresses: Vec<Ipv4Addr>,
-    /// The server that has its records.
+    /// The WINS server that owns the host's records.
     pub owner: Option<Ipv4Addr>,
-    /// At first what is known of it; in the end what is typed in there, without what a lease brings.
+    /// Initially, all known settings of the host. Once the model is complete, only the manually
+    /// configured settings, without those supplied by DHCP.
     pub options: OptionFacts,
-    /// The file that lists its WINS servers.
+    /// The source that lists the host's WINS servers.
     pub settings_at: Option<Cite>,
-    /// What files say of its other settings, each in words, with the first that does.
+    /// The host's other settings as stated in files: each value as text, with the first source that
+    /// states it.
     pub said: BTreeMap<&'static str, (String, Cite)>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
     pub is_proxy: bool,
-    /// Whether it was seen to.
+    /// Whether the host was seen querying WINS.
     pub asks_wins: bool,
-    /// Whether it announces itself as more than a desk.
+    /// Whether the host announces a server role, as opposed to being a plain workstation.
     pub is_server: bool,
-    /// What it is called if it has no name.
+    /// The host's role, used to build its identifier if it has no computer name.
     pub purpose: Option<&'static str>,
     pub lmhosts: Vec<LmhostsMapping>,
-    /// Keys of its entry that are guessed, each with the reason.
+    /// The guessed keys of the host's scenario entry, each with the reason for the guess.
     pub guessed: BTreeMap<&'static str, &'static str>,
 }
 
@@ -81,9 +85,9 @@ pub struct ImportedServer {
     pub push_to: BTreeMap<Ipv4Addr, PartnerSettings>,
     pub persona_non_grata: BTreeSet<Ipv4Addr>,
     pub statics: Vec<RecordFact>,
-    /// The owners in its database, if that is among the sources.
+    /// The record owners in this server's database, or `None` if the database was not imported.
     pub owners: Option<BTreeSet<Ipv4Addr>>,
-    /// Where its partners are listed.
+    /// The source that lists this server's replication partners.
     pub partners_at: Option<Cite>,
     pub is_silent: bool,
 }
@@ -91,10 +95,11 @@ pub struct ImportedServer {
 pub struct ImportedSubnet {
     pub id: String,
     pub prefix: Prefix,
-    /// None if it is guessed.
+    /// The source that defines the subnet, or `None` if the subnet is guessed.
     pub at: Option<Cite>,
     pub router: Option<Ipv4Addr>,
-    /// Who serves it, and the scope with all options that hold there. Exclusions are taken out of its ranges.
+    /// The subnet's DHCP server and scope. The scope contains all effective options, and exclusions
+    /// have been removed from its ranges.
     pub dhcp: Option<(Ipv4Addr, ScopeFact)>,
 }
 
@@ -104,33 +109,34 @@ pub struct ImportedZone {
     pub wins: Option<WinsLookupFact>,
 }
 
-/// Addresses, or one full name; and who says so.
+/// A DNS record's source and data. The data is a set of addresses or one fully qualified name.
 pub type ImportedName = (Cite, BTreeSet<String>);
 
-/// Each of the hosts asks for each of the names.
+/// A lookup workload in which every one of `hosts` looks up every one of `names`.
 pub struct ImportedDemand {
     pub hosts: Vec<Ipv4Addr>,
     pub names: Vec<NetbiosName>,
     pub every: SimDuration,
-    /// The kind of program, if not the usual one for the suffix.
+    /// The kind of application that performs the lookup, or `None` for the suffix's default.
     pub by: Option<&'static str>,
-    /// The shortest and the longest time between two look-ups in a capture; none if all is guessed.
+    /// The shortest and longest captured interval between two lookups, or `None` if the workload is
+    /// guessed.
     pub seen: Option<(SimDuration, SimDuration)>,
 }
 
-/// What a reader must know before he trusts the scenario.
+/// Uncertainties that a reader should know about before trusting the scenario.
 #[derive(Default)]
 pub struct ImportDoubts {
     pub contradictions: BTreeSet<String>,
     pub guesses: Vec<String>,
-    /// What is printed with the answer.
+    /// Caveats printed with the result.
     pub caveats: Vec<String>,
-    /// Records that the simulated servers have otherwise, by reason.
+    /// Records that differ on the simulated servers, grouped by reason.
     pub differences: BTreeMap<&'static str, Vec<String>>,
 }
 
 impl ImportDoubts {
-    /// Of two sources the first is believed.
+    /// Records that two sources disagree about `what`. The value in `taken` is the one used.
     pub fn contradict(
         &mut self,
         what: impl Display,
@@ -150,12 +156,13 @@ impl ImportDoubts {
 }
 
 impl ImportedNetwork {
-    /// The address by which the machine with this one goes.
+    /// Returns the primary address of the host that has `address`.
     pub fn first_address(&self, address: Ipv4Addr) -> Ipv4Addr {
         self.adapters.get(&address).copied().unwrap_or(address)
     }
 
-    /// A machine in a sentence: by its name, for its address may be made up.
+    /// Returns a label for a host in messages. Prefers the computer name, because the address may
+    /// be a placeholder.
     pub fn shown(&self, address: Ipv4Addr) -> String {
         self.machines
             .get(&address)
@@ -167,12 +174,12 @@ impl ImportedNetwork {
         self.machines.contains_key(&self.first_address(address))
     }
 
-    /// The machine with this address, new if need be.
+    /// Returns the host that has `address`, creating it if necessary.
     pub fn machine(&mut self, address: Ipv4Addr) -> &mut ImportedHost {
         self.machines.entry(self.first_address(address)).or_default()
     }
 
-    /// A machine that must be there, although no source gives its address.
+    /// Creates a required host whose address no source gives, and returns its placeholder address.
     pub fn invent(&mut self, purpose: &'static str) -> Ipv4Addr {
         loop {
             let address = Ipv4Addr::from_bits(INVENTED_FROM.to_bits() + self.invented);
@@ -194,12 +201,12 @@ impl ImportedNetwork {
         self.machines.range(prefix.network()..=prefix.broadcast())
     }
 
-    /// The scope that serves an address.
+    /// Returns the DHCP scope that serves `address`.
     pub fn scope_at(&self, address: Ipv4Addr) -> Option<&ScopeFact> {
         self.subnet_of(address)?.dhcp.as_ref().map(|(_, scope)| scope)
     }
 
-    /// Each with its subnet and its server.
+    /// Returns every DHCP scope with its subnet and its server's address.
     pub fn scopes(&self) -> impl Iterator<Item = (&ImportedSubnet, Ipv4Addr, &ScopeFact)> {
         self.subnets
             .values()
@@ -210,27 +217,35 @@ impl ImportedNetwork {
         self.scopes().map(|(_, server, _)| server).collect()
     }
 
-    /// Those with WINS, DHCP or DNS.
+    /// Returns the addresses of all WINS, DHCP and DNS servers.
     pub fn infrastructure(&self) -> BTreeSet<Ipv4Addr> {
         self.servers.keys().chain(&self.dns_servers).copied().chain(self.dhcp_servers()).collect()
     }
 
-    /// The WINS servers that answer.
+    /// Returns the addresses of the WINS servers that respond.
     pub fn live_servers(&self) -> impl Iterator<Item = Ipv4Addr> {
         self.servers.iter().filter(|(_, it)| !it.is_silent).map(|(address, _)| *address)
     }
 
-    /// What is typed in at a machine, and what its lease brings.
+    /// Returns a host's effective options: its manual settings combined with those from its lease.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `address` is not the primary address of a host.
     pub fn options_at(&self, address: Ipv4Addr) -> OptionFacts {
         let machine = &self.machines[&address];
         let scope = self.scope_at(address).filter(|_| machine.is_leased());
         let all = scope.map_or(machine.options.clone(), |scope| machine.options.or(&scope.options));
-        // These know no option that switches NetBIOS off.
+        // Samba and Windows before 2000 do not support the DHCP option that disables NetBIOS.
         let is_deaf = machine.is_before_2000() || machine.profile == Some("samba");
         OptionFacts { netbios: if is_deaf { machine.options.netbios } else { all.netbios }, ..all }
     }
 
-    /// The server with which a machine registers.
+    /// Returns the WINS server with which a host registers, if any.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `address` is not the primary address of a host.
     pub fn server_of(&self, address: Ipv4Addr) -> Option<Ipv4Addr> {
         let options = self.options_at(address);
         let asks = options.netbios != Some(false) && options.node_type != Some(NodeType::B);
@@ -256,12 +271,13 @@ impl ImportedHost {
         self.has_netbios() && self.options.wins.iter().any(|it| !it.is_empty())
     }
 
-    /// Whether it registers its computer name with this suffix.
+    /// Returns `true` if the host registers its computer name with `suffix`.
     pub fn has_suffix(&self, suffix: Suffix) -> bool {
         self.computer.is_some_and(|name| self.names.get(&name.with_suffix(suffix)) == Some(&false))
     }
 
-    /// The 1C name of the domain that it controls. Web servers have such a group too, in small letters.
+    /// Returns the `<1C>` name of the domain for which the host is a controller. Ignores the
+    /// lowercase `<1C>` group that web servers register.
     pub fn controls(&self) -> Option<NetbiosName> {
         let groups = self.names.iter().filter(|(_, is_group)| **is_group).map(|(name, _)| *name);
         groups
@@ -270,7 +286,7 @@ impl ImportedHost {
     }
 }
 
-/// Whether a machine of a scenario can have this address.
+/// Returns `true` if a host in a scenario can have `address`.
 pub fn is_usable(address: Ipv4Addr) -> bool {
     is_a_host(address)
         && !matches!(address.octets()[0], 0 | 255)

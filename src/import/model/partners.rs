@@ -1,4 +1,5 @@
-//! Who replicates with whom: as configured, and as it must be for records to be where they are.
+//! Determines the replication topology: the configured partners, plus the links needed to explain
+//! where records were found.
 
 use super::network::ImportedNetwork;
 use crate::facts::{PartnerFact, SettingValue};
@@ -8,10 +9,10 @@ use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
-/// What `after_changes` takes.
+/// Valid range of `after_changes`.
 const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;
 const DAY: SimDuration = SimDuration::from_days(1);
-/// Hosts have started and registered after this long.
+/// Time by which all hosts have booted and registered their names.
 const START: SimDuration = SimDuration::from_mins(10);
 
 impl ImportedNetwork {
@@ -23,7 +24,7 @@ impl ImportedNetwork {
         self.server(other);
         let pair = format!("{} for {}", self.shown(own), self.shown(other));
         let server = self.servers.entry(own).or_default();
-        // A capture shows some partners, a configuration all.
+        // A capture shows only some partners, whereas a configuration lists all of them.
         let listed = server.partners_at.clone();
         server.partners_at = listed.clone().or((fact.at.line > 0).then(|| fact.at.clone()));
         for (all, settings) in
@@ -44,7 +45,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// A server whose partners are not known knows those who name it.
+    /// Gives each server without a known partner list the servers that name it as their partner.
     fn mirror_partners(&mut self) {
         for own in Vec::from_iter(self.live_servers()) {
             let server = &self.servers[&own];
@@ -88,7 +89,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Gives each partner what its server says for all of them, and leaves out what is usual.
+    /// Applies each server's server-wide replication settings to its partners, then removes
+    /// settings that equal the defaults.
     pub(super) fn settle_partner_settings(&mut self) {
         for (address, server) in &mut self.servers {
             let ways = [
@@ -124,7 +126,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// The other way round too, unless the other's database speaks against it.
+    /// Adds a guessed link by which `own` pulls from `from`. Also adds the reverse link, unless the
+    /// database of `from` shows that replication is one-way.
     fn guess_pull(&mut self, own: Ipv4Addr, from: Ipv4Addr, why: &'static str) {
         let has = |at, owner| self.servers[&at].owners.as_ref().map(|all| all.contains(&owner));
         let is_one_way = has(from, own) == Some(false) && has(own, own) == Some(true);
@@ -137,7 +140,7 @@ impl ImportedNetwork {
         [own, from].into_iter().for_each(|it| _ = self.machine(it).guessed.insert("partners", why));
     }
 
-    /// The servers whose records come to this one, and how long that can take.
+    /// Returns the servers whose records reach `own`, each with the worst-case replication delay.
     fn sources_of(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
         let (mut found, mut open) = (BTreeMap::new(), BTreeSet::from([(SimDuration::ZERO, own)]));
         while let Some((time, server)) = open.pop_first() {
@@ -157,7 +160,8 @@ impl ImportedNetwork {
         found
     }
 
-    /// The whole hours after which every server has what it will get.
+    /// Returns the time after which replication has converged on every server, rounded up to whole
+    /// hours.
     pub fn settles_in(&self) -> SimDuration {
         let longest = self.servers.keys().flat_map(|&own| self.sources_of(own).into_values()).max();
         SimDuration::from_hours((longest.unwrap_or_default() + START).secs().div_ceil(3600))

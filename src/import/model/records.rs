@@ -1,4 +1,5 @@
-//! Databases become one; and in the end each of its records is registered, entered by hand, or marked.
+//! Merges the WINS databases, then accounts for every record: a host registers it, it becomes a
+//! static mapping, or it is reported as a difference.
 
 use super::network::{ImportedNetwork, ScopedName, joined};
 use crate::facts::{Export, RecordFact};
@@ -21,7 +22,7 @@ impl RecordFact {
         matches!(self.kind, NameKind::Group | NameKind::InternetGroup)
     }
 
-    /// What a query would be told.
+    /// Describes the response that a query for this record would receive.
     pub(super) fn answer(&self) -> String {
         match (self.state, self.kind) {
             (RecordState::Active, NameKind::Group) => "a group".into(),
@@ -32,7 +33,8 @@ impl RecordFact {
 }
 
 impl ImportedNetwork {
-    /// Of one owner the higher version counts, else an active record, else the earlier source.
+    /// Merges `record` into the database. Between records of the same owner, the higher version
+    /// wins. Otherwise an active record wins, and then the earlier source.
     pub(super) fn merge_record(&mut self, mut record: RecordFact) {
         let Some(known) = self.records.get_mut(&record.key()) else {
             self.records.insert(record.key(), record);
@@ -51,7 +53,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Whose an LMHOSTS file is, it does not say. Beside a database it is a client's; else it stands for one.
+    /// Adds an LMHOSTS file, which does not identify its host. If a database was imported, the file
+    /// is given to a placeholder client; otherwise its lines become static mappings in WINS.
     pub(super) fn add_lmhosts(&mut self, export: &Export) {
         let mut own: BTreeMap<_, RecordFact> = BTreeMap::new();
         for (at, line) in &export.lmhosts {
@@ -92,7 +95,8 @@ impl ImportedNetwork {
         self.doubts.guesses.push(format!("{} does not say whose it is: {what}", export.file));
     }
 
-    /// Holds what the machines will register against the records.
+    /// Compares the names that the hosts will register with the imported records, and reports the
+    /// differences.
     pub(super) fn account_for_records(&mut self) {
         let mut registered = self.registered();
         let records = std::mem::take(&mut self.records);
@@ -135,7 +139,8 @@ impl ImportedNetwork {
         self.records = records;
     }
 
-    /// At which servers each name will be registered, and for which addresses.
+    /// Returns, for each name, the servers at which it will be registered and the addresses it will
+    /// have.
     fn registered(&self) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {
         let mut all: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
         for (&address, machine) in &self.machines {
@@ -150,7 +155,8 @@ impl ImportedNetwork {
         all
     }
 
-    /// Makes a static mapping of a record, if it can be one.
+    /// Adds `record` as a static mapping. Returns `false` if no server exists or the scenario
+    /// cannot express the record.
     fn enter(&mut self, record: &RecordFact, owner: Option<Ipv4Addr>) -> bool {
         let allowed = match record.kind {
             NameKind::Group => 0..=MEMBERS_MAX,
@@ -165,7 +171,8 @@ impl ImportedNetwork {
     }
 }
 
-/// Whether a scenario can say a name and its scope so that they are read as they were.
+/// Returns `true` if a name and its scope can be written to a scenario file and read back
+/// unchanged.
 pub(super) fn can_be_written((name, scope): &ScopedName) -> bool {
     let is_label = |label: &[u8]| {
         (1..=ScopeId::LABEL_MAX).contains(&label.len())

@@ -1,4 +1,5 @@
-//! The WINS servers: whoever is configured as one, owns records, or is named to clients.
+//! Determines the WINS servers: hosts that are configured as servers, own records, or appear in
+//! client settings.
 
 use super::network::{ImportedNetwork, ImportedServer, is_usable};
 use crate::facts::{Export, MachineRef, SettingValue, WinsServerFact};
@@ -47,7 +48,8 @@ impl ImportedNetwork {
         self.drop_impossible_settings();
     }
 
-    /// A partner that only takes, and that is known in no other way, is a tool: as a rule this one.
+    /// Removes pull-only partners about which nothing else is known. Such a partner is a tool,
+    /// usually winstorm itself, and not a WINS server.
     fn drop_readers(&mut self, named: &[Ipv4Addr]) {
         let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
         let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.first_address(it)));
@@ -71,7 +73,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// A record without an owner is of the server whose file has it.
+    /// Assigns each record without an owner to the server whose export contains it.
     fn give_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
         for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
@@ -84,13 +86,14 @@ impl ImportedNetwork {
         }
     }
 
-    /// The server at an address, new if need be.
+    /// Returns the WINS server at `address`, creating it if necessary.
     pub(super) fn server(&mut self, address: Ipv4Addr) -> &mut ImportedServer {
         self.machine(address).purpose.get_or_insert("wins");
         self.servers.entry(self.first_address(address)).or_default()
     }
 
-    /// Those that records, clients, scopes and zones name, each once.
+    /// Returns the WINS servers that records, clients, scopes and zones refer to, without
+    /// duplicates.
     fn named_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
         let told =
@@ -108,7 +111,7 @@ impl ImportedNetwork {
             .collect()
     }
 
-    /// The server whose database an export is.
+    /// Adds the server whose database `export` contains, and returns its address.
     fn add_database(&mut self, export: &Export, candidates: &[Ipv4Addr]) -> Ipv4Addr {
         let mut owners: BTreeMap<Ipv4Addr, usize> = BTreeMap::new();
         for owner in export
@@ -146,7 +149,8 @@ impl ImportedNetwork {
         home
     }
 
-    /// Without an address, a configuration is that of the first server which it can be.
+    /// Returns the address of the server that a configuration describes. A configuration without an
+    /// address is assigned to the first plausible candidate.
     fn server_meant(
         &mut self,
         fact: &WinsServerFact,
@@ -195,7 +199,7 @@ impl ImportedNetwork {
         fact.partners.iter().for_each(|partner| self.add_partner(address, partner));
     }
 
-    /// Samba and the registry take values that the simulated server does not.
+    /// Removes settings that Samba or the registry accept but the simulated server rejects.
     fn drop_impossible_settings(&mut self) {
         for (address, server) in &mut self.servers {
             let (version, sp) = match self.machines[address].profile {
@@ -204,7 +208,7 @@ impl ImportedNetwork {
                 _ => (WinsVersion::W2k3, 0),
             };
             let (mut profile, mut open) = (WinsProfile::new(version, sp), server.settings.clone());
-            // One timer's limits depend on another.
+            // Repeat, because the limits of one timer depend on the value of another.
             for _ in 0..open.len() {
                 open.retain(|key, (_, value)| !try_setting(&mut profile, key, *value));
             }
@@ -232,7 +236,7 @@ fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> boo
     is_good
 }
 
-/// As a scenario writes it.
+/// Formats the value in scenario syntax.
 impl fmt::Display for SettingValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

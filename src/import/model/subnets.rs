@@ -1,4 +1,5 @@
-//! Subnets: those of DHCP scopes and masks, then as many more as it takes to give every machine one.
+//! Determines the subnets: first those given by DHCP scopes and masks, then guessed ones until
+//! every host has a subnet.
 
 use super::network::{ImportedNetwork, ImportedSubnet, is_usable, joined};
 use crate::facts::{Cite, Export, OptionFacts, ScopeFact};
@@ -6,7 +7,7 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 
-/// First and last addresses, in order, with gaps between them.
+/// Sorted, non-adjacent address ranges, each given by its first and last address.
 pub type AddressRuns = Vec<(Ipv4Addr, Ipv4Addr)>;
 
 const USUAL_BITS: u8 = 24;
@@ -25,7 +26,8 @@ impl ImportedNetwork {
                 let (options, ranges) =
                     (scope.options.or(&fact.options), without(&scope.ranges, &scope.excluded));
                 let scope = ScopeFact { options, ranges, excluded: Vec::new(), ..scope.clone() };
-                // Another export of one server may say the same again. Two files that name none may be twins.
+                // A second export of the same server may repeat a scope. Two files that name no
+                // server may come from different, identically configured servers.
                 let whose = fact.server.clone().ok_or(&fact.at.file);
                 let said = (whose, ScopeFact { at: Cite::default(), ..scope.clone() });
                 if known.contains(&said) {
@@ -49,8 +51,11 @@ impl ImportedNetwork {
         self.add_masks(exports);
     }
 
-    /// A broadcast address tells where a subnet ends, not where it begins: of those with one end the widest
-    /// counts. Of others the narrowest, so that broadcasts never seem to reach further than they do.
+    /// Adds the subnets implied by client masks.
+    ///
+    /// A broadcast address shows where a subnet ends but not where it begins, so the widest of the
+    /// subnets with the same end wins. Among other overlapping subnets the narrowest wins, so that
+    /// broadcasts never appear to reach further than they do.
     fn add_masks(&mut self, exports: &[Export]) {
         let clients = exports.iter().flat_map(|it| &it.clients);
         let mut all =
@@ -66,7 +71,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// Whether the network has just this subnet now.
+    /// Adds a subnet unless it is unusable or overlaps a different one. Returns `true` if the
+    /// network now contains exactly this subnet.
     fn add_subnet(&mut self, prefix: Prefix, at: &Cite) -> bool {
         let known = self
             .overlapping(prefix)
@@ -96,7 +102,8 @@ impl ImportedNetwork {
         before.take_while(move |it| it.prefix.overlaps(prefix))
     }
 
-    /// Joins a scope with an earlier one of its subnet, if there is one: servers often share a range.
+    /// Merges `scope` into an earlier scope of the same subnet, because servers often split a range
+    /// between them. Returns `false` if there is no earlier scope.
     fn join_scope(&mut self, scope: &ScopeFact) -> bool {
         let subnet = scope.subnet;
         let Some((_, known)) =
@@ -139,7 +146,7 @@ impl ImportedNetwork {
         let free = |prefix: Prefix| {
             (next(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
         };
-        // Neither end can be a host's, and the router needs an address.
+        // No host may have the network or broadcast address, and the router needs a free address.
         let holds_all = |prefix: &Prefix| {
             !taken.contains(&prefix.network())
                 && !taken.contains(&prefix.broadcast())
@@ -169,7 +176,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// A simulated host has one adapter in a subnet.
+    /// Removes adapters so that each host has at most one per subnet, as the simulator requires.
     pub(super) fn drop_second_adapters(&mut self) {
         for (address, machine) in &mut self.machines {
             let subnet = |address: &Ipv4Addr| {
@@ -180,7 +187,7 @@ impl ImportedNetwork {
         }
     }
 
-    /// A guessed subnet for an address, in the place of those within it.
+    /// Adds a guessed subnet for `address`, replacing the subnets that it contains.
     fn widen(&mut self, prefix: Prefix, address: Ipv4Addr) {
         for (old, at) in
             Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))
@@ -207,7 +214,7 @@ fn next(address: Ipv4Addr) -> Ipv4Addr {
     Ipv4Addr::from_bits(address.to_bits().saturating_add(1))
 }
 
-/// The same addresses in the fewest ranges.
+/// Merges `ranges` into the smallest number of ranges that cover the same addresses.
 pub fn runs(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRuns {
     let mut all = AddressRuns::new();
     for (first, last) in BTreeSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
@@ -219,7 +226,7 @@ pub fn runs(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRuns {
     all
 }
 
-/// The addresses of `ranges` that are in none of `holes`.
+/// Returns the addresses in `ranges` that are not in any of `holes`.
 pub fn without(ranges: &[(Ipv4Addr, Ipv4Addr)], holes: &[(Ipv4Addr, Ipv4Addr)]) -> AddressRuns {
     let (holes, mut left) = (runs(holes.iter().copied()), AddressRuns::new());
     for (mut first, last) in runs(ranges.iter().copied()) {

@@ -1,5 +1,7 @@
-//! DNS: it knows what zone files and captures show, and no more. So a gap in the sources looks like harm,
-//! never like safety.
+//! Builds the DNS model from zone files and captures.
+//!
+//! The model contains only what the sources show, so a gap in the sources makes the result
+//! pessimistic, never optimistic.
 
 use super::network::{ImportedNetwork, is_usable, joined};
 use crate::facts::{Cite, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
@@ -9,7 +11,7 @@ use winstorm_dns::{CONTROLLERS, DnsName};
 
 const GLOBAL_NAMES: &str = "globalnames";
 
-/// Whether a scenario takes it for just this name.
+/// Returns `true` if a scenario parses `text` as exactly this DNS name.
 pub(super) fn is_dns_name(text: &str) -> bool {
     text.parse::<DnsName>().is_ok_and(|name| name.as_str() == text)
 }
@@ -41,7 +43,7 @@ impl ImportedNetwork {
             it.parse::<Ipv4Addr>().is_ok()
                 || is_dns_name(it) && it.contains('.') && it.contains(char::is_alphabetic)
         };
-        // Active Directory keeps that record in a zone of its own.
+        // Active Directory keeps the controller's SRV record in a separate `_msdcs` zone.
         let domain = fact.name.trim_start_matches("_msdcs.");
         if let Some(controller) = fact
             .controller
@@ -67,7 +69,7 @@ impl ImportedNetwork {
             let records =
                 self.zones.get_mut(&fact.name).map_or(&mut self.global_names, |it| &mut it.records);
             let (by, taken) = records.entry(name.clone()).or_insert((at.clone(), data.clone()));
-            // A capture shows the address that an alias leads to.
+            // A capture shows the address that an alias resolves to, not the alias itself.
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
             if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
                 self.doubts.contradict(full, (&joined(&*taken), by), (&joined(&data), &at));
@@ -75,8 +77,8 @@ impl ImportedNetwork {
         }
     }
 
-    /// The machines that zones have by one short name and one address, as far as they have no name yet. Of
-    /// several names for one address the first is taken.
+    /// Returns the unnamed hosts for which a zone has a single-label name with exactly one address.
+    /// If an address has several names, the first is used.
     pub(super) fn hosts_of_zones(&self) -> Vec<ClientFact> {
         let mut hosts = BTreeMap::new();
         for (label, (at, data)) in self.zones.values().flat_map(|it| &it.records) {
@@ -97,7 +99,7 @@ impl ImportedNetwork {
         hosts.into_values().collect()
     }
 
-    /// Machines that only their addresses were known of.
+    /// Gives hosts that were known only by address their names from DNS.
     pub(super) fn call_as_dns_does(&mut self) {
         for ClientFact { name, addresses, .. } in self.hosts_of_zones() {
             if let Some(name) = name.filter(|_| self.is_taken(addresses[0].0)) {
@@ -110,7 +112,7 @@ impl ImportedNetwork {
         let own = BTreeSet::from_iter(
             self.machines.keys().chain(self.subnets.keys()).map(|it| it.octets()[0]),
         );
-        // A provider's server knows none of the network's names.
+        // An ISP's DNS server knows none of the network's names.
         let is_own =
             |it: &Ipv4Addr| is_usable(*it) && (it.is_private() || own.contains(&it.octets()[0]));
         let passing_on = exports
@@ -153,7 +155,7 @@ impl ImportedNetwork {
         }));
     }
 
-    /// A DNS server was seen to ask WINS, but not for which zone.
+    /// Guesses the zone for which a DNS server was seen to query WINS; a capture does not show it.
     fn guess_wins_record(&mut self, server: Ipv4Addr) {
         let Some(servers) = self.machine(server).options.wins.clone() else { return };
         if self.zones.values().all(|it| it.wins.is_none())

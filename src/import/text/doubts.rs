@@ -1,4 +1,4 @@
-//! The end of the file: all that a reader should check.
+//! Builds the lists of findings at the end of the scenario file, which a reader should review.
 
 use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
@@ -7,18 +7,18 @@ use crate::model::{ImportedNetwork, joined};
 use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A list below a heading.
+/// A titled list of findings.
 pub struct DoubtList {
     pub title: &'static str,
     pub items: Vec<String>,
-    /// How many lines, records or names they are about.
+    /// The number of lines, records or names that the items cover.
     pub count: usize,
-    /// Whether the first ones are told at once too.
+    /// Whether the first items also appear in the terminal summary.
     pub is_urgent: bool,
 }
 
 impl ImportedNetwork {
-    /// Those that are not empty.
+    /// Returns the non-empty lists of findings.
     pub(super) fn doubt_lists(&self, exports: &[Export], notes: &[String]) -> Vec<DoubtList> {
         let remarks =
             |kind| exports.iter().flat_map(|it| &it.remarks).filter(move |it| it.kind == kind);

@@ -1,4 +1,5 @@
-//! Entries of hosts. Machines are alike if the same would be written of them.
+//! Writes the host entries. Hosts whose entries would be identical are grouped under a name
+//! template.
 
 use super::page::{TomlPage, address_texts, list, name_text, text};
 use super::templates::{HostTemplate, templates};
@@ -12,10 +13,10 @@ use winstorm_scenario::document::quoted_key;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// WINS servers that every version takes (Q870623).
+/// Number of WINS servers that every Windows version accepts (Q870623).
 const USUAL_SERVERS_MAX: usize = 2;
 
-/// The parts of the file that have hosts, in order.
+/// The sections of the scenario file that contain hosts, in file order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HostChapter {
     Servers,
@@ -27,15 +28,16 @@ pub struct HostEntry {
     pub chapter: HostChapter,
     pub template: HostTemplate,
     pub oddities: Vec<String>,
-    /// All keys that its hosts share.
+    /// The TOML text of the keys that the entry's hosts share.
     body: String,
 }
 
-/// What each name of a domain is called in the file.
+/// Maps each domain's NetBIOS name to its identifier in the scenario file.
 pub type DomainIds = BTreeMap<NetbiosName, String>;
 
 impl ImportedNetwork {
-    /// A machine by its name; an address of nobody as it is.
+    /// Returns a quoted reference to the host at `address`: its identifier, or the address itself
+    /// if no host has it.
     pub(super) fn reference(&self, address: &Ipv4Addr) -> String {
         self.machines.get(&self.first_address(*address)).map_or(text(address), |it| text(&it.id))
     }
@@ -239,7 +241,7 @@ impl ImportedHost {
             .copied()
     }
 
-    /// Why it needs a look before WINS goes.
+    /// Returns the reasons why this host needs review before WINS is retired.
     fn oddities(&self) -> Vec<String> {
         let is_usual = |it: &NetbiosName| {
             it.suffix() == Suffix::MESSENGER

@@ -1,4 +1,4 @@
-//! A network as a scenario file that people can read.
+//! Writes an imported network as a readable scenario file.
 
 mod doubts;
 mod hosts;
@@ -19,21 +19,24 @@ use winstorm_base::figures::{so_many, some_of};
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::CodePage;
 
-/// Items of a list of doubts that the summary has.
+/// Maximum number of items from each list of findings that the summary shows.
 const TOLD_MAX: usize = 5;
 
-/// What an import comes to.
+/// The result of an import.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ImportedScenario {
-    /// The scenario file.
+    /// The text of the scenario file.
     pub toml: String,
-    /// For the terminal: its first screen, and the first of its doubts.
+    /// A summary for the terminal: the file's overview and the first of its findings.
     pub summary: String,
 }
 
 impl ImportedScenario {
-    /// The scenario of what all sources say; where they contradict each other, the earlier one is believed.
-    /// `notes` are further warnings, a sentence each. Names are written in the current code page.
+    /// Builds the scenario that `exports` describe. If sources contradict each other, the earlier
+    /// one wins.
+    ///
+    /// `notes` are additional warnings of one sentence each. Names are written in the current code
+    /// page.
     pub fn of(exports: &[Export], notes: &[String]) -> ImportedScenario {
         let network = ImportedNetwork::of(exports);
         let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));

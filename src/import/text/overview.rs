@@ -1,4 +1,4 @@
-//! The first screen: sites, servers, odd machines.
+//! Writes the overview at the top of the scenario file: sites, servers and unusual hosts.
 
 use super::hosts::{HostChapter, HostEntry};
 use super::page::TomlPage;
@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::{so_many, some_of};
 use winstorm_wire::Suffix;
 
-/// Rows of each of the three tables.
+/// Maximum number of rows in each of the three tables.
 const ROWS_MAX: usize = 7;
 
 impl ImportedNetwork {
@@ -43,7 +43,7 @@ impl ImportedNetwork {
             odd.entry("static in WINS").or_default().push(name);
         }
         let mut odd = Vec::from_iter(odd);
-        // Further names are many, and each is a row.
+        // List additional registered names last, because there are many and each takes a row.
         odd.sort_by_key(|(why, _)| why.contains('<'));
         odd.into_iter().map(|(why, who)| [format!("{}: {why}", some_of(who))]).collect()
     }

@@ -1,4 +1,4 @@
-//! TOML with comments, in lines that fit a screen.
+//! A writer for commented TOML with lines that fit the screen.
 
 use std::fmt::Display;
 use std::net::Ipv4Addr;
@@ -8,7 +8,7 @@ use winstorm_wire::NetbiosName;
 
 const COLUMNS: usize = 110;
 
-/// The text so far.
+/// A TOML document under construction.
 #[derive(Default)]
 pub struct TomlPage(pub String);
 
@@ -18,7 +18,8 @@ impl TomlPage {
         self.0.push('\n');
     }
 
-    /// A comment behind `lead`; further lines begin below its first word.
+    /// Writes a comment that starts with `lead`. Continuation lines are indented to align with the
+    /// start of `text`.
     pub fn hanging(&mut self, lead: &str, text: &str) {
         let text = text.replace(['\n', '\r', '\t'], " ");
         self.flow(
@@ -40,7 +41,7 @@ impl TomlPage {
         self.line(format_args!("{key} = {value}"));
     }
 
-    /// Marks the last line, if there is a reason; which may be empty.
+    /// Marks the last line as guessed if `why` is `Some`. The reason may be empty.
     pub fn guessed(&mut self, why: Option<&str>) {
         if let Some(why) = why {
             self.0.pop();
@@ -48,7 +49,7 @@ impl TomlPage {
         }
     }
 
-    /// A list of values, unless it is empty. Tables stand one to a line.
+    /// Writes an array, unless `items` is empty. Inline tables are written one per line.
     pub fn list(&mut self, key: &str, items: impl IntoIterator<Item = String>) {
         let items = Vec::from_iter(items);
         let Some(first) = items.first() else { return };
@@ -93,7 +94,7 @@ pub fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {
     if first == last { text(first) } else { text(format_args!("{first}..{last}")) }
 }
 
-/// Addresses in their order, neighbours as ranges.
+/// Formats addresses in the given order, combining consecutive ones into ranges.
 pub fn address_texts(all: &[Ipv4Addr]) -> impl Iterator<Item = String> {
     all.chunk_by(|a, b| a.to_bits() + 1 == b.to_bits())
         .map(|run| range_text((run[0], run[run.len() - 1])))

@@ -1,7 +1,7 @@
-//! What happens: the look-ups of every day, and the plans of retirement that this network allows.
+//! Writes the everyday lookup workloads and the WINS retirement plans that apply to the network.
 //!
-//! When replication has settled, look-ups run for an hour. Then a plan begins; one that has preparations
-//! stops the servers an hour later.
+//! Once replication has converged, lookups run for an hour before a plan begins. A plan with
+//! preparatory steps stops the servers an hour after that.
 
 use super::page::{TomlPage, name_text, text};
 use super::templates::templates;
@@ -13,14 +13,15 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
 const HOUR: SimDuration = SimDuration::from_hours(1);
-/// How long it takes to put another server in the place of one.
+/// Time needed to replace one server with another.
 const EXCHANGE: SimDuration = SimDuration::from_mins(5);
-/// From the last step to the end: an answer of DNS is kept for an hour, then the rarest name is asked again.
+/// Time from the last step to the end of the run. A DNS response stays cached for an hour, and the
+/// least frequent lookup must recur after that.
 const AFTERMATH: SimDuration = SimDuration::from_mins(100);
-/// Servers that get a plan of their own.
+/// Maximum number of servers that get a plan in which they alone are stopped.
 const ONE_LESS_MAX: usize = 4;
 
-/// Times since the start of the run.
+/// The milestones of a plan, measured from the start of the run.
 #[derive(Copy, Clone)]
 pub struct PlanTimes {
     pub work: SimDuration,
@@ -35,7 +36,8 @@ impl PlanTimes {
     }
 }
 
-/// It takes underscores too (KB909264).
+/// Returns `true` if Microsoft DNS accepts `name`. Unlike standard DNS, it allows underscores
+/// (KB909264).
 pub fn fits_microsoft_dns(name: &[u8]) -> bool {
     fits_dns(&Vec::from_iter(name.iter().map(|&byte| if byte == b'_' { b'-' } else { byte })))
 }
@@ -258,7 +260,8 @@ impl ImportedNetwork {
         ))
     }
 
-    /// A record for each name that is asked for and that some zone lacks: if possible in GlobalNames.
+    /// Returns steps that add a DNS record for each looked-up name that some zone lacks, in
+    /// GlobalNames if possible.
     fn dns_steps(&self, at: SimDuration) -> Vec<String> {
         let mut wanted = BTreeMap::new();
         for name in self

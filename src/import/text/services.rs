@@ -1,4 +1,5 @@
-//! What servers run: WINS in their entries; the long lists of DHCP and DNS further down.
+//! Writes the server roles: WINS within each host's entry, and the long DHCP and DNS lists in later
+//! sections.
 
 use super::page::{TomlPage, address_texts, list, name_text, range_text, text};
 use super::templates::templates;
@@ -11,9 +12,9 @@ use winstorm_netbios::wins::NameKind;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::Suffix;
 
-/// Longer than any run.
+/// A duration longer than any run.
 const FOR_EVER: SimDuration = SimDuration::from_days(999);
-/// Settings that mean nothing to a server without partners.
+/// Settings that have no effect on a server without partners.
 const OF_PARTNERS: [&str; 2] = ["pull_retries", "persistent_associations"];
 
 impl ImportedNetwork {
@@ -165,7 +166,8 @@ fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut
     }
 }
 
-/// The three records of a machine are one mapping, as they were typed in.
+/// Formats static mappings. A host's three records are combined into one mapping, as they were
+/// originally entered.
 fn statics(records: &[RecordFact]) -> Vec<String> {
     let alike = |it: &RecordFact| {
         (it.name.with_suffix(Suffix::SERVER), it.scope.clone(), it.kind, it.addresses.clone())

@@ -1,21 +1,22 @@
-//! Many machines in few words: `desk-{01..20,23}`, `{anna,bert,carl}`.
+//! Compresses lists of host names into templates such as `desk-{01..20,23}` and `{anna,bert,carl}`.
 
 use crate::model::ImportedNetwork;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Letters between the braces: a template is also a cell in the table of the answer.
+/// Maximum number of characters between the braces. A template must also fit into a cell of the
+/// result table.
 const BRACED_MAX: usize = 48;
-/// Up to so many machines whose names have nothing in common stand each by itself.
+/// Hosts with unrelated names are listed individually if there are at most this many.
 const SINGLES_MAX: usize = 3;
 
 pub struct HostTemplate {
     pub text: String,
-    /// In the order in which it names them.
+    /// The hosts, in the order in which the template expands.
     pub hosts: Vec<Ipv4Addr>,
 }
 
-/// Templates that name just these machines.
+/// Returns templates that expand to exactly `hosts`.
 pub fn templates(
     network: &ImportedNetwork,
     hosts: impl IntoIterator<Item = Ipv4Addr>,

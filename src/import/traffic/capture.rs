@@ -1,7 +1,7 @@
-//! Files in the pcap and pcapng formats, read once from front to end through a buffer of fixed size.
+//! Reads pcap and pcapng files in a single pass through a fixed-size buffer.
 //!
-//! Packets are taken raw from the library, which refuses those that were cut and takes all ticks for
-//! nanoseconds: `findings/pcap-file-misreads-plain-captures.sh`.
+//! Packets are read raw, because the library rejects truncated packets and treats all timestamps as
+//! nanoseconds (see `findings/pcap-file-misreads-plain-captures.sh`).
 
 use super::packet::{UnreadFrame, read_frame};
 use pcap_file::pcap::PcapReader;
@@ -22,47 +22,48 @@ use winstorm_base::WallTime;
 use winstorm_wire::Captured;
 
 const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
-/// Of microseconds and of nanoseconds, in either order of bytes.
+/// The pcap magic numbers for microsecond and nanosecond timestamps. Either byte order may occur.
 const PCAP_MAGICS: [u32; 2] = [0xA1B2_C3D4, 0xA1B2_3C4D];
-/// The library keeps the descriptions of all interfaces of a section; real ones have some hundred bytes.
+/// The limit on a section's interface descriptions in bytes, all of which the library keeps in
+/// memory. Real ones take a few hundred bytes.
 const INTERFACE_BYTES_MAX: usize = 1 << 20;
 const SECOND: u64 = 1_000_000_000;
 
-/// Why nothing of a file can be used.
+/// An error that makes a whole capture file unusable.
 #[derive(Debug, Error)]
 pub enum UnreadCapture {
-    /// The disk's fault.
+    /// Reading the file failed.
     #[error("{0}")]
     Io(#[from] io::Error),
-    /// It has no byte.
+    /// The file is empty.
     #[error("the file is empty")]
     Empty,
-    /// It is an archive.
+    /// The file is compressed.
     #[error("the file is compressed: unpack it first")]
     Compressed,
-    /// It is of another format.
+    /// The file is neither pcap nor pcapng.
     #[error(
         "this is neither pcap nor pcapng; `editcap -F pcapng` converts Network Monitor's and other captures, \
          `pktmon etl2pcap` or `etl2pcapng` an .etl file"
     )]
     Foreign,
-    /// It ends or is damaged before its first packet.
+    /// The file is truncated or damaged before its first packet.
     #[error("the capture's header is cut off or damaged")]
     Header,
 }
 
-/// How the reading of a capture ended.
+/// The statistics from reading a capture.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct CaptureEnd {
-    /// Whole frames of any protocol.
+    /// The number of complete frames of any protocol.
     pub packets: u64,
-    /// Those of them that were not read, by reason.
+    /// The number of skipped frames, by reason.
     pub passed_over: BTreeMap<UnreadFrame, u64>,
-    /// Whether the file is cut off or damaged behind them.
+    /// Whether the file is truncated or damaged after the last complete frame.
     pub is_broken: bool,
 }
 
-/// Whether a file that begins with these bytes is a capture.
+/// Returns `true` if `start` is the beginning of a pcap or pcapng file.
 pub fn capture_begins(start: &[u8]) -> bool {
     let is_it = |magic: &u32| {
         start.starts_with(&magic.to_le_bytes()) || start.starts_with(&magic.to_be_bytes())
@@ -70,10 +71,12 @@ pub fn capture_begins(start: &[u8]) -> bool {
     start.starts_with(PCAPNG_MAGIC) || PCAP_MAGICS.iter().any(is_it)
 }
 
-/// Gives every datagram and segment of a capture to `each`, in the order of the file.
+/// Calls `each` for every UDP datagram and TCP segment of a capture, in file order.
 ///
 /// # Errors
-/// See [`UnreadCapture`]. A file that breaks off later than its header is none: see [`CaptureEnd`].
+///
+/// See [`UnreadCapture`]. Truncation after the header is not an error; it is reported in
+/// [`CaptureEnd`].
 pub fn read_capture(
     file: &mut dyn Read,
     each: &mut dyn FnMut(Captured<'_>),
@@ -114,7 +117,7 @@ fn pcap(
 ) -> Result<(), PcapError> {
     let header = reader.header();
     let tick = if header.ts_resolution == TsResolution::NanoSecond { 1 } else { 1000 };
-    // The upper half tells of frame check sequences.
+    // The upper 16 bits describe frame check sequences.
     let link = DataLink::from(u32::from(header.datalink) & 0xFFFF);
     while let Some(packet) = reader.next_raw_packet().transpose()? {
         let time = u64::from(packet.ts_sec) * SECOND + u64::from(packet.ts_frac) * tick;
@@ -153,7 +156,8 @@ fn pcapng(
     }
 }
 
-/// Interface, ticks and frame (draft-ietf-opsawg-pcapng 4.3, 4.4 and appendix A).
+/// Parses a packet block into its interface ID, timestamp in ticks and frame
+/// (draft-ietf-opsawg-pcapng 4.3, 4.4 and appendix A).
 fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Option<u64>, &[u8])> {
     let read = if order.is_big() { u32::from_be_bytes } else { u32::from_le_bytes };
     let word = |n: usize| Some(read(*body.get(4 * n..)?.first_chunk()?));

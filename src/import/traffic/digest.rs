@@ -1,4 +1,4 @@
-//! Packets in, what was seen out; and the notes on what was not.
+//! Aggregates captured packets into tables, with notes on whatever could not be used.
 
 use super::capture::{CaptureEnd, UnreadCapture, read_capture};
 use super::dns::{DnsListener, LLMNR_PORT, MDNS_PORT};
@@ -18,14 +18,16 @@ use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{Captured, NetbiosName, Suffix, name_service};
 
-/// Port 137 goes first: DNS servers ask WINS from port 53 (Q160828).
+/// The UDP ports of interest. Port 137 comes first because DNS servers query WINS from port 53
+/// (Q160828).
 const UDP_PORTS: [u16; 6] =
     [name_service::PORT, datagram::PORT, DHCP_PORT, DNS_PORT, LLMNR_PORT, MDNS_PORT];
-/// No network is silent for so long: a clock was set, or files were merged.
+/// The gap above which time is considered to have jumped. No network is silent for this long, so a
+/// clock was set or files were merged.
 const JUMP_MIN: SimDuration = SimDuration::from_days(7);
 const STRETCHES: TableBound = TableBound("stretches of time", 100_000);
 
-/// Takes any number of files, one after the other.
+/// Accumulates the traffic of any number of files, one after the other.
 #[derive(Default, Debug)]
 pub struct TrafficDigest {
     tables: SeenTables,
@@ -48,17 +50,18 @@ struct FileInHand {
 }
 
 impl TrafficDigest {
-    /// Takes a whole pcap or pcapng file.
+    /// Processes a whole pcap or pcapng file.
     ///
     /// # Errors
-    /// Those of [`read_capture`].
+    ///
+    /// Returns the errors of [`read_capture`].
     pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), UnreadCapture> {
         let end = read_capture(file, &mut |packet| self.packet(&packet))?;
         self.end_file(name, &end);
         Ok(())
     }
 
-    /// Takes a packet of a file that [`TrafficDigest::end_file`] will name.
+    /// Processes one packet of the current file, which [`TrafficDigest::end_file`] names later.
     pub fn packet(&mut self, packet: &Captured<'_>) {
         self.reach(packet.time);
         let (tables, reading) = (&mut self.tables, &mut self.reading);
@@ -90,7 +93,7 @@ impl TrafficDigest {
         }
     }
 
-    /// The packets since the last file were those of this one.
+    /// Ends the current file, attributing to `name` all packets since the previous file.
     pub fn end_file(&mut self, name: &str, end: &CaptureEnd) {
         self.end_stretch();
         let (reading, seen) = (std::mem::take(&mut self.reading), &mut self.tables.seen);
@@ -98,7 +101,7 @@ impl TrafficDigest {
         seen.files.push(SeenFile { name: name.into(), packets: end.packets, ..reading.file });
     }
 
-    /// Puts the evidence of all files together.
+    /// Combines the evidence from all files.
     pub fn finish(mut self) -> SeenTraffic {
         self.replication.finish(&mut self.tables);
         dns_evidence::add(&std::mem::take(&mut self.dns.questions), &mut self.tables);
@@ -187,7 +190,8 @@ impl FileInHand {
 }
 
 impl SeenTraffic {
-    /// Addresses under which two computers were seen, in different files, VLANs or network cards.
+    /// Returns the addresses at which two computers were seen, in different files or VLANs or with
+    /// different network cards.
     pub fn shared_addresses(&self) -> Vec<(Ipv4Addr, [NetbiosName; 2])> {
         let shared = self.hosts.iter().filter_map(|(&address, host)| {
             let mut computers = host.names.iter().filter(|(name, seen)| {

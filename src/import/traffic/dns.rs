@@ -1,4 +1,4 @@
-//! DNS, LLMNR and mDNS: who asked for the address of which name, and what came back.
+//! Tracks DNS, LLMNR and mDNS: which client queried the address of which name, and the response.
 
 use super::packet::DNS_PORT;
 use super::recent::{RecentKeys, apart, key_of};
@@ -12,28 +12,31 @@ use winstorm_base::{SimDuration, WallTime, hash_bytes};
 pub(super) use winstorm_dns::{LLMNR_PORT, MDNS_PORT};
 use winstorm_wire::{Captured, NetbiosName, Suffix};
 
-/// Answers of mDNS go to all, and are kept under this client.
+/// The pseudo-client under which mDNS answers are stored, since they are multicast.
 pub(super) const ANY_CLIENT: Ipv4Addr = Ipv4Addr::UNSPECIFIED;
-/// Windows 10 was seen to wait 7 s for DNS before it asked by NetBIOS.
+/// The window within which a DNS query and a NetBIOS query belong to one lookup. Windows 10 was
+/// seen to wait 7 s for DNS before it tried NetBIOS.
 const TOGETHER_WITHIN: SimDuration = SimDuration::from_secs(10);
-/// A DNS server with a look-up record asks WINS at once.
+/// The window within which a DNS server with a WINS lookup record forwards a query, which it does
+/// immediately.
 const PASSED_ON_WITHIN: SimDuration = SimDuration::from_millis(200);
 const RECENT_KEPT: usize = 1 << 16;
-/// So many full names of one first label are looked at for each query: `www` has thousands.
+/// The maximum number of full names with the same first label that are examined per query. `www`
+/// has thousands.
 const SUFFIXES_MAX: usize = 256;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum AskedBy {
     Llmnr,
     Mdns,
-    /// With a hash of the full name.
+    /// Unicast DNS, with a hash of the full name.
     Dns(u32),
 }
 
-/// Client, first label, way.
+/// The client, the name's first label and the protocol.
 pub(super) type FullQuestionKey = (Ipv4Addr, NetbiosName, AskedBy);
 
-/// One client's interest in one full name.
+/// All of one client's queries for one fully qualified name.
 #[derive(Default, Debug)]
 pub(super) struct FullQuestion {
     pub name: Box<str>,
@@ -41,7 +44,7 @@ pub(super) struct FullQuestion {
     pub first: WallTime,
     pub last: WallTime,
     pub times: u32,
-    /// Whether the client asked for its first label alone at about the same time.
+    /// Whether the client queried the first label alone at about the same time.
     pub is_near_short: bool,
     id: Option<u16>,
 }
@@ -49,9 +52,9 @@ pub(super) struct FullQuestion {
 #[derive(Debug)]
 pub(super) struct DnsListener {
     pub questions: BTreeMap<FullQuestionKey, FullQuestion>,
-    /// By client and name.
+    /// Recent queries for short names, by client and name.
     short_names: RecentKeys,
-    /// By server and first label, until it answers.
+    /// Unanswered DNS queries, by server and first label.
     waiting: RecentKeys,
     since_weeding: usize,
 }
@@ -64,7 +67,7 @@ impl Default for DnsListener {
 }
 
 impl DnsListener {
-    /// None if the packet cannot be read.
+    /// Processes a packet. Returns `None` if it cannot be parsed.
     pub fn hear(&mut self, packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
         let message = Message::from_vec(&packet.payload).ok()?;
         let (head, from) = (message.metadata, *packet.from.ip());
@@ -96,7 +99,8 @@ impl DnsListener {
         Some(())
     }
 
-    /// A client asks for a name without a suffix: what it asks DNS about now is the same look-up.
+    /// Records a client's query for a name without a suffix. Its DNS queries at about the same time
+    /// belong to the same lookup.
     pub fn short_name_asked(&mut self, client: Ipv4Addr, name: NetbiosName, time: WallTime) {
         if !is_host_name(&name) {
             return;
@@ -109,7 +113,7 @@ impl DnsListener {
         }
     }
 
-    /// Whether a DNS server has just been asked for this name and has not answered yet.
+    /// Returns `true` if a DNS server has just been queried for `name` and has not answered yet.
     pub fn is_waited_for(&self, server: Ipv4Addr, name: NetbiosName, time: WallTime) -> bool {
         self.waiting.has(name_key(server, name), time, PASSED_ON_WITHIN)
     }
@@ -140,7 +144,7 @@ impl DnsListener {
         let (head, server) = (message.metadata, *packet.from.ip());
         let is_final = matches!(head.response_code, ResponseCode::NoError | ResponseCode::NXDomain);
         if is_final && !(head.truncation && message.answers.is_empty()) {
-            // The last word counts: a record that has gone stands in for nothing.
+            // The latest answer wins: a record that has been removed cannot replace WINS.
             question.answers.addresses = Default::default();
             question.answers.answer(server, message.answers.iter().filter_map(address_in));
         }
@@ -175,7 +179,8 @@ impl DnsListener {
         Some(question)
     }
 
-    /// Most names in DNS are the Internet's, and without end: they go before they can fill the table.
+    /// Periodically drops non-local names. Most DNS names belong to the Internet, and would
+    /// otherwise fill the table.
     fn weed(&mut self, now: WallTime) {
         self.since_weeding += 1;
         if self.since_weeding >= DNS_QUESTIONS.1 / 2 {
@@ -194,7 +199,7 @@ impl FullQuestion {
         self.name.split_once('.').map_or("", |(_, suffix)| suffix)
     }
 
-    /// Whether the answer lies in the client's own network, as far as an address tells.
+    /// Returns `true` if the answer is in the client's own network, as far as the address shows.
     pub fn is_local(&self, client: Ipv4Addr) -> bool {
         self.answers
             .addresses
@@ -211,7 +216,7 @@ fn address_in(record: &Record) -> Option<Ipv4Addr> {
     if let RData::A(address) = &record.data { Some(address.0) } else { None }
 }
 
-/// In small letters, without the last dot and without the library's escapes.
+/// Formats a name in lower case, without the trailing dot and without the library's escapes.
 fn text_of(name: &Name) -> String {
     let mut bytes = Vec::with_capacity(name.len());
     for label in name.iter() {

@@ -1,7 +1,8 @@
-//! What DNS, LLMNR and mDNS say about short names, once the whole capture is known.
+//! Derives evidence about short names from DNS, LLMNR and mDNS, once the whole capture has been
+//! read.
 //!
-//! `mail.example.org` is no answer for `MAIL`: a full name counts if the client appends that suffix. It may
-//! have been asked at any time, since clients remember answers.
+//! A full name such as `mail.example.org` answers a query for `MAIL` only if the client appends
+//! that suffix. The DNS query may have occurred at any time, because clients cache answers.
 
 use super::dns::{ANY_CLIENT, AskedBy, FullQuestion, FullQuestionKey};
 use super::seen::{SeenAnswers, SeenQuestion};
@@ -10,7 +11,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Windows puts these before each of its suffixes by itself.
+/// The names that Windows automatically queries under each of its DNS suffixes.
 const SEARCHED: [&[u8]; 2] = [b"WPAD", b"ISATAP"];
 
 pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &mut SeenTables) {
@@ -49,7 +50,8 @@ pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &
     }
 }
 
-/// Whether the client makes this full name of a short one; none if its suffixes are unknown.
+/// Returns whether the client appends this full name's suffix to short names, or `None` if its
+/// suffixes are unknown.
 fn appends(tables: &SeenTables, client: Ipv4Addr, full: &FullQuestion) -> Option<bool> {
     let suffixes = &tables.seen.hosts.get(&client)?.dns_suffixes;
     let has_it = full.suffix().is_empty() || suffixes.iter().any(|suffix| suffix == full.suffix());
@@ -77,14 +79,14 @@ fn add_answer(tables: &mut SeenTables, client: Ipv4Addr, short: NetbiosName, ful
         let dns = &mut question.dns;
         dns.asked = dns.asked.saturating_add(full.answers.asked);
         dns.denied |= full.answers.denied;
-        // The first suffix that has the name wins.
+        // The first suffix under which the name exists wins.
         if !dns.is_found() {
             (dns.from, dns.addresses) = (full.answers.from, full.answers.addresses.clone());
         }
     });
 }
 
-/// The client's questions for the name with 00 and with 20.
+/// Applies `change` to the client's queries for the name with suffixes `<00>` and `<20>`.
 fn each_short(
     tables: &mut SeenTables,
     client: Ipv4Addr,

@@ -1,28 +1,30 @@
-//! One direction of a TCP connection, put together from its segments.
+//! Reassembles one direction of a TCP connection from its segments.
 
 use std::collections::BTreeMap;
 
-/// What a segment that waits costs beside its bytes.
+/// The memory overhead of a buffered segment in bytes, in addition to its payload.
 const SEGMENT_COST: usize = 96;
 
-/// The stream so far. Its owner bounds it by [`TcpFlow::waiting`].
+/// A TCP stream being reassembled. The owner must bound its memory with [`TcpFlow::waiting`].
 #[derive(Default, Debug)]
 pub struct TcpFlow {
-    /// The sequence number of its first byte.
+    /// The sequence number of the stream's first byte.
     first: Option<u32>,
     given: i64,
-    /// Segments behind a gap, by their place in the stream.
+    /// Segments that follow a gap, by stream offset.
     early: BTreeMap<i64, Vec<u8>>,
     waiting: usize,
 }
 
 impl TcpFlow {
-    /// Whether a segment with this sequence number and SYN opens another connection between the same ports.
+    /// Returns `true` if a segment with this sequence number and SYN flag opens a new connection
+    /// between the same ports.
     pub fn is_ended_by(&self, (sequence, syn): (u32, bool)) -> bool {
         syn && self.first != Some(sequence.wrapping_add(1))
     }
 
-    /// The bytes with which the stream goes on after this segment: each once, and in order.
+    /// Adds a segment, and returns the bytes that have become contiguous. Each byte is returned
+    /// once, in order.
     pub fn add(&mut self, place: (u32, bool), payload: &[u8]) -> Vec<u8> {
         self.insert(place, payload);
         std::iter::from_fn(|| self.next_part()).flatten().collect()
@@ -42,7 +44,7 @@ impl TcpFlow {
         }
     }
 
-    /// What is new in the next segment, unless a gap lies before it.
+    /// Returns the new bytes of the next segment, or `None` if a gap precedes it.
     pub(super) fn next_part(&mut self) -> Option<Vec<u8>> {
         let (at, mut bytes) =
             self.early.first_entry().filter(|entry| *entry.key() <= self.given)?.remove_entry();
@@ -52,12 +54,12 @@ impl TcpFlow {
         Some(bytes)
     }
 
-    /// The memory, in bytes, of what waits behind a gap.
+    /// Returns the memory in bytes used by the segments buffered after a gap.
     pub fn waiting(&self) -> usize {
         self.waiting
     }
 
-    /// Gives the first gap up: the stream goes on behind it.
+    /// Abandons the first gap and continues the stream after it.
     pub(super) fn skip_gap(&mut self) {
         self.given = self.early.first_key_value().map_or(self.given, |(at, _)| *at);
     }

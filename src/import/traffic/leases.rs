@@ -1,4 +1,5 @@
-//! DHCP: what clients call themselves, and what they are told. That one asks for option 44 means nothing.
+//! Extracts clients' names and leased options from DHCP traffic. A client's request for option 44
+//! is not evidence of anything.
 
 use super::seen::SeenLease;
 use super::tables::SeenTables;
@@ -7,13 +8,14 @@ use winstorm_dhcp::{DamagedMessage, DhcpMessage, MessageType, OptionCode, Option
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Captured, is_a_host};
 
-/// Longer names are cut, and longer lists.
+/// The length in bytes at which option texts are truncated. `SERVERS_MAX` likewise limits server
+/// lists.
 const TEXT_MAX: usize = 64;
 const SERVERS_MAX: usize = 12;
-/// Code 1, four bytes, value 2 (KB313314).
+/// The vendor option that disables NetBIOS: code 1, length 4, value 2 (KB313314).
 const NETBIOS_OFF: &[u8] = &[1, 4, 0, 0, 0, 2];
 
-/// None if the packet cannot be read.
+/// Processes a DHCP packet. Returns `None` if it cannot be parsed.
 pub(super) fn hear(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
     match DhcpMessage::decode(&packet.payload) {
         Ok(message) => keep(&message, tables).or(Some(())),
@@ -38,7 +40,8 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
             let (kept, told) = (&mut tables.host(address)?.lease, lease(message));
             let domain = told.domain.clone();
             match kept {
-                // An answer to INFORM adds to the lease, and holds only what was asked for.
+                // A reply to DHCPINFORM holds only the requested options, so it supplements the
+                // lease.
                 Some(_) if told.lasts.is_none() && told.wins_servers.is_empty() => {}
                 Some(kept) if told.lasts.is_none() => kept.wins_servers = told.wins_servers,
                 _ => *kept = Some(Box::new(told)),

@@ -1,11 +1,12 @@
-//! From captures of a living network to what was seen in it.
+//! Summarizes packet captures of a real network.
 //!
-//! [`read_capture`] streams the packets of a file; a [`TrafficDigest`] takes them, or those of a recording,
-//! and ends in [`SeenTraffic`]. Read are UDP 137 and 138, DHCP, DNS, LLMNR, mDNS and TCP 42, over IPv4.
+//! [`read_capture`] streams the packets of a file. A [`TrafficDigest`] consumes them, or those of a
+//! recording, and produces a [`SeenTraffic`]. The supported protocols are UDP 137 and 138, DHCP,
+//! DNS, LLMNR, mDNS and TCP 42, all over IPv4.
 //!
-//! Promised: memory grows with hosts and names, never with packets, and up to the bounds in `tables.rs`;
-//! whatever is left out is told in [`SeenTraffic::notes`]. Not done: IPv6, IP fragments, DNS over TCP,
-//! tunnels.
+//! Memory use grows with the number of hosts and names, up to fixed bounds, and never with the
+//! number of packets. Anything left out is reported in [`SeenTraffic::notes`]. IPv6, IP fragments,
+//! DNS over TCP and tunnels are not supported.
 
 mod capture;
 mod digest;

@@ -1,4 +1,5 @@
-//! Ports 137 and 138: who uses which server, holds which names, and asks for what.
+//! Tracks NetBIOS traffic on ports 137 and 138: the servers that each host uses, the names it holds
+//! and the names it queries.
 
 use super::dns::DnsListener;
 use super::packet::DNS_PORT;
@@ -12,11 +13,13 @@ use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, TYPE_NB, TYPE_NBSTAT};
 use winstorm_wire::{Captured, NetbiosName, Suffix, is_a_host};
 
-/// Longer than any client waits for an answer.
+/// The window for matching an answer to its query, longer than any client waits.
 const ANSWER_WITHIN: SimDuration = SimDuration::from_secs(30);
-/// Longer than the pause between two packets of one look-up: 1.5 s of Windows, 2 s of Samba.
+/// The window within which packets belong to one lookup. It exceeds the retry interval: 1.5 s for
+/// Windows, 2 s for Samba.
 const SAME_LOOKUP_WITHIN: SimDuration = SimDuration::from_millis(2500);
-/// Queries that are remembered for their answers; older ones are told by their flags.
+/// The number of queries remembered for matching answers. Answers to older ones are classified by
+/// their flags.
 const QUERIES_KEPT: usize = 1 << 16;
 const EVERYBODY: Ipv4Addr = Ipv4Addr::BROADCAST;
 
@@ -25,7 +28,7 @@ pub(super) struct NameListener {
     queries: RecentKeys,
 }
 
-/// A packet of the name service.
+/// A parsed name service packet with its addresses.
 struct NameMessage<'a> {
     packet: &'a Captured<'a>,
     said: NamePacket<'a>,
@@ -41,7 +44,7 @@ impl Default for NameListener {
 }
 
 impl NameListener {
-    /// None if the packet cannot be read.
+    /// Processes a name service packet. Returns `None` if it cannot be parsed.
     pub fn hear(
         &mut self,
         packet: &Captured<'_>,
@@ -85,7 +88,8 @@ impl NameListener {
         if !is_repeated {
             dns.short_name_asked(from, name, packet.time);
         }
-        // Another id to where the last look-up began is a new one; to elsewhere it is that one's next step.
+        // A new transaction ID sent to the last lookup's first destination starts a new lookup.
+        // Sent elsewhere, it continues that lookup.
         let beginning = key_of(&[SocketAddrV4::new(from, 0), packet.to], 0, name.as_bytes());
         let goes_on = tables.seen.questions.get(&(from, name)).is_some_and(|question| {
             apart(question.last, packet.time) <= SAME_LOOKUP_WITHIN
@@ -123,7 +127,8 @@ impl NameListener {
             (true, true) => as_server,
             (true, false) => true,
             (false, true) => false,
-            // A capture of one direction. Samba's hosts answer with a server's flags, for their own names.
+            // The capture holds only one direction. Samba hosts answer for their own names with a
+            // server's flags, so those answers are excluded.
             _ if as_server
                 && !is_own
                 && (is_positive || !tables.seen.servers.contains_key(&to)) =>
@@ -149,18 +154,21 @@ impl NameListener {
 }
 
 impl NameMessage<'_> {
-    /// A broadcast address need not end in 255.
+    /// Returns `true` for a broadcast. The address alone is not enough, because it need not end in
+    /// 255.
     fn is_broadcast(&self) -> bool {
         self.said.flags.broadcast() || self.packet.to_all || !is_a_host(self.to)
     }
 
-    /// Whether a WINS server speaks to one that is none: a challenge, or a demand to release.
+    /// Returns `true` if a WINS server sent this to a host that is not one: a challenge or a
+    /// release demand.
     fn is_to_client(&self, tables: &SeenTables) -> bool {
         tables.seen.servers.contains_key(&self.from) && !tables.seen.servers.contains_key(&self.to)
     }
 }
 
-/// Clients ask from any port, and the answer goes there.
+/// Computes the key that matches an answer to its query. It includes the client's port, because
+/// clients may query from any port.
 fn query_key(client: SocketAddrV4, asked: Ipv4Addr, id: u16, name: NetbiosName) -> u64 {
     key_of(&[client, SocketAddrV4::new(asked, 0)], id, name.as_bytes())
 }
@@ -180,7 +188,7 @@ fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<(
     tables.server(message.to).map(|server| server.requests += 1)
 }
 
-/// A registration, refresh or release.
+/// Processes a registration, refresh or release.
 fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     let (record, opcode) = (message.said.additional.as_ref()?, message.said.opcode());
     let (entry, is_release) = (record.entries().next()?, opcode == Opcode::Release);
@@ -195,7 +203,7 @@ fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
         Opcode::Refresh | Opcode::RefreshAlternate => host.refreshes += 1,
         _ => host.registrations += 1,
     }
-    // What it tells its server goes before what it broadcasts.
+    // Values sent to the server take precedence over broadcast ones.
     if !is_release && (!message.is_broadcast() || host.registrations + host.refreshes == 0) {
         (host.node_type, host.ttl) = (Some(entry.flags.node_type()), Some(record.ttl));
     }
@@ -220,14 +228,14 @@ fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()
         && ttl > 0
         && !matches!(message.said.opcode(), Opcode::Wack | Opcode::Release)
     {
-        // Burst handling grants less.
+        // Keep the maximum, because burst handling grants shorter lifetimes.
         server.renewal_interval =
             server.renewal_interval.max(Some(SimDuration::from_secs(ttl.into())));
     }
     Some(())
 }
 
-/// Port 138. None if the packet cannot be read.
+/// Processes a datagram on port 138. Returns `None` if it cannot be parsed.
 pub(super) fn hear_datagram(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
     let DatagramBody::Whole { section, .. } = DatagramPacket::decode(&packet.payload).ok()?.body
     else {

@@ -1,7 +1,7 @@
-//! Questions that systems ask by themselves, and that look like dependence.
+//! Identifies queries that systems send automatically and that only look like a dependence on WINS.
 //!
-//! In public captures they are more than half of all query packets. But for the fixed names and browsing, a
-//! name that WINS answered with another's address is never noise.
+//! In public captures, these make up more than half of all query packets. Except for the fixed
+//! names and browsing, a name that WINS resolved to another host's address is never noise.
 
 use super::recent::apart;
 use super::seen::{NoiseRule, SeenQuestion, SeenTraffic, is_host_name, short_name};
@@ -11,21 +11,23 @@ use winstorm_base::SimDuration;
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_wire::{NetbiosName, Suffix, is_a_host};
 
-/// What set-up proposes, in some languages.
+/// The default workgroup names of Windows setup in several languages.
 const WORKGROUPS: [&[u8]; 5] =
     [b"WORKGROUP", b"MSHOME", b"ARBEITSGRUPPE", b"MSHEIMNETZ", b"GRUPO_TRABAJO"];
-/// Chromium asks for three names of 7 to 15 letters at once, and never again.
+/// The number of random names that Chromium queries at once. Each has 7 to 15 letters and is never
+/// queried again.
 const PROBES: usize = 3;
 const PROBE_LETTERS_MIN: usize = 7;
 const PROBES_WITHIN: SimDuration = SimDuration::from_secs(3);
 const PROBE_LASTS_MAX: SimDuration = SimDuration::from_secs(60);
-/// From A to Z: ten times the natural logarithm of how much more often English has the letter than chance.
+/// The weights of the letters A to Z: ten times the natural logarithm of the letter's frequency in
+/// English relative to a uniform distribution.
 const LETTER_WEIGHTS: [i32; 26] = [
     8, -9, -3, 1, 12, -5, -6, 5, 6, -32, -16, 0, -5, 6, 7, -7, -37, 4, 5, 9, -3, -14, -5, -32, -7,
     -40,
 ];
 
-/// What the whole capture tells of names, each with suffix 00.
+/// The names in the whole capture, classified by kind and normalized to suffix `<00>`.
 #[derive(Default)]
 struct NameKinds {
     computers: BTreeSet<NetbiosName>,
@@ -34,7 +36,7 @@ struct NameKinds {
 }
 
 impl NoiseRule {
-    /// What the rule is called, and its reason.
+    /// Returns the rule's name and its rationale.
     pub fn words(self) -> (&'static str, &'static str) {
         match self {
             NoiseRule::Wpad => ("wpad", "Windows searches for a web proxy by itself"),
@@ -107,7 +109,7 @@ impl NameKinds {
         let plain = name.with_suffix(Suffix::WORKSTATION);
         let is_of_no_domain =
             name.suffix() == Suffix::DOMAIN_CONTROLLERS && !self.domains.contains(&plain);
-        // A silent server may well have known the domain.
+        // A server that did not answer may still have known the domain.
         let is_open = question.wins.asked > 0 && !question.wins.denied;
         Some(match (name.base(), name.suffix()) {
             (b"WPAD", _) => NoiseRule::Wpad,
@@ -119,7 +121,7 @@ impl NameKinds {
             _ if name == NetbiosName::MSBROWSE || name == NetbiosName::ALL_DOMAIN_MASTERS => {
                 NoiseRule::Browsing
             }
-            // All that WINS says of a normal group is "broadcast".
+            // WINS answers for a normal group with only the broadcast address.
             _ if matches!(*question.wins.addresses, [only] if !is_a_host(only)) => {
                 NoiseRule::Browsing
             }
@@ -148,13 +150,15 @@ impl NameKinds {
     }
 }
 
-/// As the set-up of Windows 7 and of Windows 10 names them.
+/// Returns `true` for the default computer names of Windows 7 and Windows 10 setup.
 fn is_proposed_for_computers(name: &[u8]) -> bool {
     name.ends_with(b"-PC") || name.starts_with(b"DESKTOP-")
 }
 
-/// `FILESERVER` has 7 to 15 letters too. Probes come in threes, nobody holds or else asks for them, and their
-/// letters are more like chance than like words.
+/// Finds the random-name probes of web browsers.
+///
+/// Length alone is not enough, since `FILESERVER` also has 7 to 15 letters. Probes come in threes,
+/// no other host holds or queries them, and their letters look random rather than like words.
 fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)> {
     let has_shape =
         |base: &[u8]| base.len() >= PROBE_LETTERS_MIN && base.iter().all(u8::is_ascii_uppercase);
@@ -177,7 +181,7 @@ fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)>
     maybe.sort_unstable();
     let mut found = Vec::new();
     for together in maybe.chunk_by_mut(|a, b| a.0 == b.0 && apart(a.1, b.1) <= PROBES_WITHIN) {
-        // A real name that is asked in the same moment is left over.
+        // A real name queried at the same moment sorts last and is left out.
         together.sort_by_key(|(.., name)| likeness_to_words(name));
         let probes = &together[..together.len() / PROBES * PROBES];
         if probes.iter().map(|(.., name)| likeness_to_words(name)).sum::<i32>() < 0 {
@@ -187,7 +191,7 @@ fn probes(seen: &SeenTraffic, kinds: &NameKinds) -> Vec<(Ipv4Addr, NetbiosName)>
     found
 }
 
-/// Of a name of capitals only.
+/// Scores how much a name resembles English. The name must consist of capital letters only.
 fn likeness_to_words(name: &NetbiosName) -> i32 {
     name.base().iter().map(|letter| LETTER_WEIGHTS[usize::from(letter - b'A')]).sum()
 }

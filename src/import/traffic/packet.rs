@@ -1,6 +1,6 @@
-//! From a frame to what UDP or TCP over IPv4 carries in it.
+//! Extracts the UDP or TCP payload from an IPv4 frame.
 //!
-//! Checksums are not looked at: those of the capturing host are often wrong.
+//! Checksums are ignored, because those of the capturing host are often wrong.
 
 use etherparse::{EtherType, IpNumber, LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use pcap_file::DataLink;
@@ -9,23 +9,23 @@ use winstorm_base::{WallTime, hash_bytes};
 use winstorm_wire::Captured;
 
 pub(super) const DNS_PORT: u16 = winstorm_dns::PORT;
-/// LINKTYPE_LINUX_SLL2, which `tcpdump -i any` writes and the library has no name for.
+/// `LINKTYPE_LINUX_SLL2`, which `tcpdump -i any` writes and the library does not name.
 const COOKED_2: u32 = 276;
 
-/// Why a frame that may have mattered was not read.
+/// The reason why a possibly relevant frame was skipped.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum UnreadFrame {
-    /// A kind of link, by its number at tcpdump.org.
+    /// The link type, numbered as at tcpdump.org, is not supported.
     Link(u16),
-    /// It ends before its ports.
+    /// The frame ends before its port numbers.
     Headless,
-    /// A part of a UDP datagram.
+    /// The frame is a fragment of a UDP datagram.
     Fragment,
-    /// DNS by another way than UDP over IPv4.
+    /// The frame is DNS over something other than UDP and IPv4.
     OtherDns,
 }
 
-/// None for a frame of another protocol.
+/// Parses a frame. Returns `Ok(None)` for a frame of another protocol.
 pub(super) fn read_frame<'a>(
     number: u64,
     time: WallTime,

@@ -1,25 +1,26 @@
-//! A memory of fixed size for what happened a moment ago.
+//! A fixed-size cache of recent events.
 
 use std::net::SocketAddrV4;
 use winstorm_base::{Digest, SimDuration, WallTime};
 use winstorm_wire::Captured;
 
-/// The oldest of so many entries gives way to a new one.
+/// The associativity of the cache. A new entry evicts the oldest one in its set.
 const WAYS: usize = 4;
-/// Linux records a packet twice within this time where it passes two interfaces.
+/// The window within which Linux captures a packet twice when it crosses two interfaces.
 const TWICE_WITHIN: SimDuration = SimDuration::from_millis(5);
-/// More packets than a name server gets in that time.
+/// The capacity of the duplicate cache, more packets than a name server receives within
+/// `TWICE_WITHIN`.
 const TWICE_PACKETS: usize = 1 << 12;
 
-/// When each of the last keys was marked. A key is a hash: see [`key_of`].
+/// The times at which recent keys were last marked. Keys are hashes from [`key_of`].
 #[derive(Debug)]
 pub(super) struct RecentKeys(Vec<[(u64, WallTime); WAYS]>);
 
-/// Finds packets that a capture holds twice.
+/// Detects packets that occur twice in a capture.
 #[derive(Debug)]
 pub struct Duplicates(RecentKeys);
 
-/// The time between two moments: clocks of captures also step back.
+/// Returns the absolute difference between two times, since capture clocks can step backwards.
 pub(super) fn apart(a: WallTime, b: WallTime) -> SimDuration {
     SimDuration(a.0.abs_diff(b.0))
 }
@@ -61,7 +62,8 @@ impl Default for Duplicates {
 }
 
 impl Duplicates {
-    /// Whether a datagram with the same ends, IP identification and payload was given within 5 ms.
+    /// Returns `true` if a datagram with the same endpoints, IP identification and payload was seen
+    /// within 5 ms.
     pub fn is_repeated(&mut self, packet: &Captured<'_>) -> bool {
         let key = key_of(&[packet.from, packet.to], packet.ip_id, &packet.payload);
         let is_repeated = self.0.has(key, packet.time, TWICE_WITHIN);

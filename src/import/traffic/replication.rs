@@ -1,6 +1,8 @@
-//! TCP 42: who pulls from whom, and the records that travel.
+//! Tracks WINS replication on TCP port 42: which server pulls from which, and the records
+//! transferred.
 //!
-//! A capture may begin inside a message or lack segments: reading goes on where a segment begins a message.
+//! A capture may start inside a message or lack segments. Parsing resumes at the next segment that
+//! starts a message.
 
 use super::flow::TcpFlow;
 use super::recent::apart;
@@ -14,15 +16,18 @@ use winstorm_netbios::wire::replication::{
 };
 use winstorm_wire::Captured;
 
-/// Directions of connections; beyond that the one that was quiet longest is ended.
+/// The maximum number of tracked connection directions. Beyond it, the longest idle one is closed.
 const STREAMS_MAX: usize = 512;
-/// Unfinished messages of all streams; likewise.
+/// The maximum number of bytes buffered across all streams. Beyond it, the longest idle stream is
+/// closed.
 const HELD_BYTES_MAX: usize = PACKET_LEN_MAX as usize + WAITING_BYTES_MAX;
-/// With so much behind a gap, the segment is not late but missing.
+/// The number of bytes buffered after a gap beyond which the missing segment is considered lost
+/// rather than late.
 const WAITING_BYTES_MAX: usize = 1 << 20;
-/// Requests for records that wait for their answers; partners send one at a time.
+/// The maximum number of unanswered record requests tracked per stream. Partners send one at a
+/// time.
 const REQUESTS_MAX: usize = 256;
-/// So many bytes of members and scope cost as much as one more record.
+/// The number of bytes of members and scope that count as one additional record.
 const RECORD_BYTES: usize = 200;
 
 type StreamEnds = (SocketAddrV4, SocketAddrV4);
@@ -32,7 +37,7 @@ pub(super) struct ReplicationListener {
     streams: BTreeMap<StreamEnds, OverheardStream>,
     held: usize,
     records: usize,
-    /// Whether a message was not whole.
+    /// Whether any message was incomplete.
     pub has_lost: bool,
 }
 
@@ -40,7 +45,7 @@ pub(super) struct ReplicationListener {
 struct OverheardStream {
     flow: TcpFlow,
     frames: FrameReader,
-    /// Whose records it was asked for: answers do not say.
+    /// The owners whose records were requested, in order. Responses do not name the owner.
     owners: VecDeque<Ipv4Addr>,
     last: WallTime,
     file: usize,
@@ -85,7 +90,8 @@ impl ReplicationListener {
         self.has_lost |= stream.held() > 0;
     }
 
-    /// Reads segment by segment, and over gaps while more than `waiting_max` bytes wait behind them.
+    /// Reads the available segments, skipping gaps while more than `waiting_max` bytes are buffered
+    /// after them.
     fn read_on(
         &mut self,
         ends: StreamEnds,
@@ -129,7 +135,8 @@ impl ReplicationListener {
                 _ => return self.lose(stream),
             };
         }
-        // A buffer keeps the size of its largest message. What is left behind one lies in these bytes.
+        // Replace the buffer, which would otherwise keep the capacity of its largest message. The
+        // remainder after a complete message lies within `bytes`.
         let left = stream.frames.pending_len();
         if left < before {
             stream.frames = FrameReader::default();
@@ -194,8 +201,8 @@ impl OverheardStream {
     }
 }
 
-/// Behind the length stands a word with the bits 7800, and behind the handle one of four types (MS-WINSRA
-/// 2.2.2).
+/// Returns `true` if `bytes` could start a message: the word after the length has the bits 0x7800,
+/// and the handle is followed by one of four types (MS-WINSRA 2.2.2).
 fn may_begin_message(bytes: &[u8]) -> bool {
     bytes
         .first_chunk::<16>()

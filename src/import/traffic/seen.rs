@@ -1,6 +1,7 @@
-//! What was seen in captures and recordings: the tables that `audit` judges and `import` makes a scenario of.
+//! The observations from captures and recordings: the tables that `audit` evaluates and `import`
+//! turns into a scenario.
 //!
-//! A host is an IPv4 address. Lists are in the order in which their members were first seen.
+//! A host is identified by its IPv4 address. Lists are in order of first appearance.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -10,239 +11,247 @@ use winstorm_netbios::wire::replication::ReplicaRecord;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// All that any number of captures show.
+/// The combined observations from any number of captures.
 #[derive(Clone, Default, Debug)]
 pub struct SeenTraffic {
-    /// The files, in the order in which they were read.
+    /// The files, in the order they were read.
     pub files: Vec<SeenFile>,
-    /// The time that they cover together, without jumps of the clock.
+    /// The total time that the files cover, excluding clock jumps.
     pub span: SimDuration,
-    /// Whoever spoke NetBIOS, asked DNS or got a lease.
+    /// The hosts that used NetBIOS, queried DNS or received a lease.
     pub hosts: BTreeMap<Ipv4Addr, Box<SeenHost>>,
-    /// Whoever was addressed as a WINS server or replicated, be it silent.
+    /// The hosts that were addressed as WINS servers or that replicated, even if they never
+    /// answered.
     pub servers: BTreeMap<Ipv4Addr, SeenServer>,
-    /// By client and name. A local name that was asked of DNS alone stands here with suffix 00.
+    /// The queries, by client and name. A local name that was queried only through DNS is stored
+    /// with suffix `<00>`.
     pub questions: BTreeMap<(Ipv4Addr, NetbiosName), Box<SeenQuestion>>,
-    /// Full names, in small letters, for which DNS gave addresses of this network.
+    /// The full names, in lower case, that DNS resolved to addresses in this network.
     pub dns_names: BTreeMap<String, SeenAnswers>,
-    /// By who pulls, and from whom.
+    /// The replication partners, by pulling server and source server.
     pub partners: BTreeMap<(Ipv4Addr, Ipv4Addr), SeenPartner>,
-    /// The last record that replication carried of each name.
+    /// The latest replicated record of each name.
     pub records: BTreeMap<(NetbiosName, ScopeId), SeenRecord>,
-    /// What could not be read or kept, a sentence each. Whoever shows results shows these.
+    /// Sentences that describe what could not be read or kept. Any report of the results must show
+    /// them.
     pub notes: Vec<String>,
 }
 
-/// One capture or recording.
+/// A capture or recording file.
 #[derive(Clone, Default, Debug)]
 pub struct SeenFile {
-    /// As the user wrote it.
+    /// The file name as the user gave it.
     pub name: String,
-    /// All of its packets.
+    /// The total number of packets.
     pub packets: u64,
-    /// Those of UDP port 137 that could be read.
+    /// The number of valid packets on UDP port 137.
     pub name_packets: u64,
-    /// Likewise of UDP port 53.
+    /// The number of valid packets on UDP port 53.
     pub dns_packets: u64,
-    /// Those that were recorded twice and count once.
+    /// The number of packets that were captured twice and counted once.
     pub duplicates: u64,
 }
 
-/// One address.
+/// The observations about one address.
 #[derive(Clone, Default, Debug)]
 pub struct SeenHost {
-    /// The first of [`SeenTraffic::files`] that shows it.
+    /// The index in [`SeenTraffic::files`] of the first file that shows the host.
     pub file: usize,
-    /// What it registered, announced or listed as its own. Suffix 03 may be a person.
+    /// The names that the host registered, announced or listed as its own. A name with suffix
+    /// `<03>` may be a person's.
     pub names: BTreeMap<NetbiosName, SeenName>,
-    /// Its NetBIOS scope.
+    /// The host's NetBIOS scope.
     pub scope: ScopeId,
-    /// What it is configured for, which need not be what it does.
+    /// The configured node type, which may differ from the host's actual behaviour.
     pub node_type: Option<NodeType>,
-    /// What it told browsers.
+    /// The host's browser announcement.
     pub announced: Option<SeenAnnouncement>,
-    /// The lifetime it asks for its names, in seconds.
+    /// The lifetime that the host requests for its names, in seconds.
     pub ttl: Option<u32>,
-    /// DHCP option 12.
+    /// The host name from DHCP option 12.
     pub dhcp_name: Option<String>,
-    /// DHCP option 60.
+    /// The vendor class from DHCP option 60.
     pub dhcp_vendor: Option<String>,
-    /// What DHCP gave it.
+    /// The options that DHCP assigned to the host.
     pub lease: Option<Box<SeenLease>>,
-    /// The WINS servers it sent requests to.
+    /// The WINS servers that the host sent requests to.
     pub wins_servers: Vec<Ipv4Addr>,
-    /// The DNS servers it asked.
+    /// The DNS servers that the host queried.
     pub dns_servers: Vec<Ipv4Addr>,
-    /// What it appends to short names, in small letters.
+    /// The DNS suffixes that the host appends to short names, in lower case.
     pub dns_suffixes: Vec<String>,
-    /// Whether it sent a dynamic update to DNS.
+    /// Whether the host sent a dynamic DNS update.
     pub updates_dns: bool,
-    /// Whether it asked by LLMNR.
+    /// Whether the host sent an LLMNR query.
     pub asks_llmnr: bool,
-    /// Where its broadcasts go, unless to 255.255.255.255.
+    /// The destination of the host's broadcasts, unless it is 255.255.255.255.
     pub broadcast_address: Option<Ipv4Addr>,
-    /// Packets with registrations to WINS.
+    /// The number of registration packets sent to WINS.
     pub registrations: u64,
-    /// Packets with refreshes to WINS.
+    /// The number of refresh packets sent to WINS.
     pub refreshes: u64,
-    /// Packets with releases to WINS.
+    /// The number of release packets sent to WINS.
     pub releases: u64,
-    /// Broadcasts on port 137.
+    /// The number of broadcasts on port 137.
     pub broadcasts: u64,
 }
 
-/// A name of a host.
+/// A name that a host claimed.
 #[derive(Copy, Clone, Debug)]
 pub struct SeenName {
-    /// The address it was claimed for: another than the host's if that speaks for others or has several.
+    /// The address that the name was claimed for. It differs from the host's if the host acts for
+    /// others or is multihomed.
     pub address: Ipv4Addr,
-    /// Whether many may hold it.
+    /// Whether this is a group name.
     pub is_group: bool,
-    /// Whether the last that was seen of it is a release or a refusal.
+    /// Whether the name was last seen being released or rejected.
     pub is_given_up: bool,
-    /// A hash of file, VLAN and sender's hardware address where it was first seen.
+    /// A hash of the file, VLAN and sender's hardware address with which the name was first seen.
     pub place: u32,
 }
 
-/// From a host announcement. Its comment, which often names a person, is not kept.
+/// The contents of a host announcement. The comment is dropped because it often names a person.
 #[derive(Copy, Clone, Debug)]
 pub struct SeenAnnouncement {
-    /// Major and minor.
+    /// The major and minor version of the operating system.
     pub os_version: [u8; 2],
-    /// Its roles.
+    /// The announced server roles.
     pub server_type: ServerType,
 }
 
-/// Options of DHCP acknowledgements (RFC 2132).
+/// The options from DHCP acknowledgements (RFC 2132).
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct SeenLease {
-    /// Option 54.
+    /// The server identifier (option 54).
     pub server: Option<Ipv4Addr>,
-    /// Option 1.
+    /// The subnet mask (option 1).
     pub mask: Option<Ipv4Addr>,
-    /// Option 3.
+    /// The first router (option 3).
     pub router: Option<Ipv4Addr>,
-    /// Option 51; none if only answers to INFORM were seen.
+    /// The lease time (option 51). `None` if only replies to DHCPINFORM were seen.
     pub lasts: Option<SimDuration>,
-    /// Option 6.
+    /// The DNS servers (option 6).
     pub dns_servers: Vec<Ipv4Addr>,
-    /// Option 15, in small letters.
+    /// The domain name in lower case (option 15).
     pub domain: Option<String>,
-    /// Option 44.
+    /// The WINS servers (option 44).
     pub wins_servers: Vec<Ipv4Addr>,
-    /// Option 46.
+    /// The NetBIOS node type (option 46).
     pub node_type: Option<NodeType>,
-    /// Microsoft's option 1 in option 43 (KB313314).
+    /// Whether Microsoft's option 1 within option 43 disables NetBIOS (KB313314).
     pub netbios_off: bool,
 }
 
-/// A WINS server.
+/// The observations about a WINS server.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct SeenServer {
-    /// Packets of clients to it.
+    /// The number of packets from clients to the server.
     pub requests: u64,
-    /// Packets of it to clients.
+    /// The number of packets from the server to clients.
     pub answers: u64,
-    /// The longest lifetime it granted.
+    /// The longest name lifetime that the server granted.
     pub renewal_interval: Option<SimDuration>,
 }
 
-/// One client's interest in one name.
+/// All of one client's queries for one name.
 #[derive(Clone, Default, Debug)]
 pub struct SeenQuestion {
-    /// Look-ups: repetitions, further servers and the broadcasts behind them count as one.
+    /// The number of lookups. Retries, queries to further servers and the subsequent broadcasts
+    /// count as one lookup.
     pub times: u32,
-    /// The earliest packet.
+    /// The time of the earliest packet.
     pub first: WallTime,
-    /// The latest.
+    /// The time of the latest packet.
     pub last: WallTime,
-    /// Of WINS servers.
+    /// The results from WINS servers.
     pub wins: SeenAnswers,
-    /// By NetBIOS broadcast.
+    /// The results from NetBIOS broadcasts.
     pub broadcast: SeenAnswers,
-    /// Of DNS with a suffix, at any time of the capture. Like the next two, for 00 and 20 only.
+    /// The results from DNS with a suffix appended, at any time in the capture. Only for suffixes
+    /// `<00>` and `<20>`.
     pub dns: SeenAnswers,
-    /// By LLMNR.
+    /// The results from LLMNR. Only for suffixes `<00>` and `<20>`.
     pub llmnr: SeenAnswers,
-    /// By mDNS.
+    /// The results from mDNS. Only for suffixes `<00>` and `<20>`.
     pub mdns: SeenAnswers,
-    /// The client is a DNS server that asks WINS for others: a zone has a WINS look-up record.
+    /// Whether the client is a DNS server that queries WINS for others, because a zone has a WINS
+    /// lookup record.
     pub is_for_dns: bool,
-    /// The rule by which it means nothing.
+    /// The rule that classifies these queries as noise, if any.
     pub noise: Option<NoiseRule>,
 }
 
-/// What one way of asking came to.
+/// The results of one resolution method.
 #[derive(Clone, Default, Debug)]
 pub struct SeenAnswers {
-    /// Query packets.
+    /// The number of query packets.
     pub asked: u32,
-    /// Whether somebody said "no such name".
+    /// Whether any response was "no such name".
     pub denied: bool,
-    /// Who last gave addresses.
+    /// The host that last returned addresses.
     pub from: Option<Ipv4Addr>,
-    /// The addresses of that answer.
+    /// The addresses in the last positive answer.
     pub addresses: Box<[Ipv4Addr]>,
 }
 
-/// Why a question says nothing about dependence.
+/// The reason why a query is no evidence of a dependence on WINS.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum NoiseRule {
-    /// The search for a proxy.
+    /// Automatic discovery of a web proxy.
     Wpad,
-    /// The search for an IPv6 tunnel.
+    /// Automatic discovery of an IPv6 tunnel.
     Isatap,
-    /// Samba's tools.
+    /// Samba's tools querying their own host.
     Localhost,
-    /// Drives in a remote desktop.
+    /// Drives shared into a remote desktop session.
     Tsclient,
-    /// The fixed name of remote access.
+    /// The fixed name that the remote access service queries.
     Ras,
-    /// A web browser's test.
+    /// A web browser's probe with random names.
     RandomLetters,
-    /// A DNS name that fell through.
+    /// A DNS name that fell through to NetBIOS.
     Dotted,
-    /// 1C of a workgroup.
+    /// The `<1C>` name of a workgroup.
     WorkgroupAsDomain,
-    /// 1C of a computer.
+    /// The `<1C>` name of a computer.
     ComputerAsDomain,
     /// The search for master browsers.
     Browsing,
-    /// The asker's own name.
+    /// The client's own name.
     OwnName,
 }
 
-/// Replication in one direction.
+/// The observations about replication in one direction.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct SeenPartner {
-    /// Requests for the owner table: one a planned pull.
+    /// The number of owner-version map requests, one per scheduled pull.
     pub pulls: u64,
-    /// The time between the last two of them.
+    /// The time between the last two pulls.
     pub pull_interval: Option<SimDuration>,
-    /// When the last was.
+    /// The time of the last pull.
     pub last_pull: Option<WallTime>,
-    /// Update notifications to the one who pulls.
+    /// The number of update notifications sent to the pulling server.
     pub notifications: u64,
-    /// Records sent to it.
+    /// The number of records sent to the pulling server.
     pub records: u64,
 }
 
-/// A record out of replication.
+/// A name record seen in replication.
 #[derive(Clone, Debug)]
 pub struct SeenRecord {
-    /// Which of [`SeenTraffic::files`] holds it.
+    /// The index in [`SeenTraffic::files`] of the file that holds the record.
     pub file: usize,
-    /// Who sent it.
+    /// The server that sent the record.
     pub server: Ipv4Addr,
-    /// None for a replica whose request is not in the capture.
+    /// The record's owner. `None` for a replica whose request is not in the capture.
     pub owner: Option<Ipv4Addr>,
-    /// As it was sent.
+    /// The record as it was sent.
     pub record: ReplicaRecord,
 }
 
 impl SeenHost {
-    /// The computer's name, with suffix 00. Programs register such names too: one that is also there with 20
-    /// goes first.
+    /// Returns the computer's name, with suffix `<00>`. Programs register such names too, so a name
+    /// that also exists with `<20>` is preferred.
     pub fn computer(&self) -> Option<NetbiosName> {
         let has = |name: &NetbiosName, suffix| self.names.contains_key(&name.with_suffix(suffix));
         let own = self.names.iter().filter(|(name, seen)| !seen.is_group && is_host_name(name));
@@ -253,7 +262,7 @@ impl SeenHost {
             .or_else(|| self.dhcp_name.as_deref().map(short_name))
     }
 
-    /// Its workgroup or domain, with suffix 00.
+    /// Returns the host's workgroup or domain, with suffix `<00>`.
     pub fn workgroup(&self) -> Option<NetbiosName> {
         let groups = self.names.iter().filter(|(name, seen)| {
             seen.is_group
@@ -265,12 +274,12 @@ impl SeenHost {
 }
 
 impl SeenQuestion {
-    /// Query packets on port 137.
+    /// Returns the number of query packets on port 137.
     pub fn packets(&self) -> u64 {
         u64::from(self.wins.asked) + u64::from(self.broadcast.asked)
     }
 
-    /// Whether anybody gave an address.
+    /// Returns `true` if any resolution method returned an address.
     pub fn is_found(&self) -> bool {
         [&self.wins, &self.broadcast, &self.dns, &self.llmnr, &self.mdns]
             .iter()
@@ -279,23 +288,26 @@ impl SeenQuestion {
 }
 
 impl SeenAnswers {
-    /// Whether an address was given.
+    /// Returns `true` if an address was returned.
     pub fn is_found(&self) -> bool {
         !self.addresses.is_empty()
     }
 
-    /// Whether both have an address in common: the first of an answer is often a virtual adapter's.
+    /// Returns `true` if both results share any address. The first address alone is not enough,
+    /// because it often belongs to a virtual adapter.
     pub fn agrees_with(&self, other: &SeenAnswers) -> bool {
         self.addresses.iter().any(|address| other.addresses.contains(address))
     }
 }
 
-/// Whether DNS can stand in for a name: it can for suffixes 00 and 20 (Q133279).
+/// Returns `true` if DNS can resolve `name` in place of WINS, which holds for suffixes `<00>` and
+/// `<20>` (Q133279).
 pub fn is_host_name(name: &NetbiosName) -> bool {
     [Suffix::WORKSTATION, Suffix::SERVER].contains(&name.suffix())
 }
 
-/// The first label of a DNS name as NetBIOS has it: in capitals, cut at 15, with suffix 00.
+/// Converts the first label of a DNS name to a NetBIOS name: upper case, truncated to 15 bytes,
+/// with suffix `<00>`.
 pub fn short_name(full: &str) -> NetbiosName {
     let mut bytes = [b' '; 16];
     let label = full.bytes().take_while(|byte| *byte != b'.');

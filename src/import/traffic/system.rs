@@ -1,31 +1,32 @@
-//! Which system a host runs, as far as packets show it. All signs were seen in public captures.
+//! Fingerprints a host's operating system from its packets. All indicators were observed in public
+//! captures.
 
 use super::seen::{SeenAnnouncement, SeenHost};
 use winstorm_browser::wire::browse::ServerType;
 
-/// Printers name themselves by their maker and the end of their hardware address.
+/// The manufacturer prefixes of printer names, which continue with the end of the hardware address.
 const PRINTERS: [&[u8]; 4] = [b"BRW", b"BRN", b"OKI-", b"NPI"];
 
-/// A guess at a host's system.
+/// A guess at a host's operating system.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SeenSystem {
-    /// For people: `Windows XP`.
+    /// The display name, such as `Windows XP`.
     pub text: &'static str,
-    /// The profile of scenarios, if the sign tells a version.
+    /// The matching scenario profile, if the evidence identifies a version.
     pub profile: Option<&'static str>,
-    /// What shows it: `announcement`.
+    /// The evidence for the guess, such as `announcement`.
     pub sign: &'static str,
 }
 
 type SystemGuess = Option<(&'static str, Option<&'static str>)>;
 
 impl SeenHost {
-    /// By the strongest sign there is.
+    /// Guesses the host's operating system from the strongest available evidence.
     pub fn system(&self) -> Option<SeenSystem> {
         let is_windows =
             self.ttl == Some(300_000) || self.dhcp_vendor.as_deref() == Some("MSFT 5.0");
         let signs = [
-            // Printers announce themselves as Windows 95.
+            // Check the name first, because printers announce themselves as Windows 95.
             (
                 "name",
                 self.computer()

@@ -1,4 +1,5 @@
-//! The tables while they fill, and their bounds. A full table keeps what it has and goes on counting for it.
+//! The observation tables under construction, and their bounds. A full table keeps its existing
+//! rows and continues to update them.
 
 use super::seen::{SeenAnswers, SeenHost, SeenName, SeenQuestion, SeenServer, SeenTraffic};
 use std::collections::btree_map::Entry;
@@ -7,7 +8,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
 use winstorm_wire::{Captured, NetbiosName, is_a_host};
 
-/// What a table holds, and how many at most. `results/audit` fills the large ones at once.
+/// A table's description and its maximum number of rows. `results/audit` fills all the large tables
+/// at once.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TableBound(pub &'static str, pub usize);
 
@@ -15,20 +17,22 @@ const HOSTS: TableBound = TableBound("hosts", 30_000);
 const NAMES: TableBound = TableBound("names of hosts", 180_000);
 const SERVERS: TableBound = TableBound("WINS servers", 1_000);
 pub(super) const QUESTIONS: TableBound = TableBound("questions", 200_000);
-/// The rest is kept for questions with an answer: noise must not push dependence out.
+/// The bound for unanswered queries. The rest of the table is reserved for answered ones, so that
+/// noise cannot crowd out real dependence.
 pub(super) const OPEN_QUESTIONS: TableBound =
     TableBound("questions that wait for an answer", 140_000);
 pub(super) const DNS_QUESTIONS: TableBound = TableBound("questions to DNS", 120_000);
 pub(super) const DNS_NAMES: TableBound = TableBound("names in DNS", 30_000);
 pub(super) const PARTNERS: TableBound = TableBound("pairs of partners", 10_000);
-/// Members and scopes count, so that the bound is one of memory.
+/// The bound for replicated records. Members and scopes add to a record's weight, so that this
+/// bounds memory.
 pub(super) const RECORDS: TableBound = TableBound("replicated records", 120_000);
-/// Windows takes twelve WINS servers.
+/// The bound for a host's lists. Windows accepts twelve WINS servers.
 const LIST: TableBound = TableBound("servers or suffixes of one host", 12);
-/// As many as WINS keeps for a name.
+/// The maximum number of addresses kept per answer, as many as WINS keeps for a name.
 const ADDRESSES_MAX: usize = 25;
 
-/// The bounds that were reached.
+/// The bounds that have been reached.
 #[derive(Default, Debug)]
 pub(super) struct FullTables(pub BTreeSet<TableBound>);
 
@@ -47,7 +51,7 @@ impl FullTables {
         length < bound.1
     }
 
-    /// The row of a key, which is made if there is room.
+    /// Returns the row for `key`, creating it if the table has room.
     pub fn row<'t, K: Ord, V>(
         &mut self,
         bound: TableBound,
@@ -64,7 +68,7 @@ impl FullTables {
 }
 
 impl SeenTables {
-    /// The number of the file that is being read.
+    /// Returns the index of the file being read.
     pub fn file(&self) -> usize {
         self.seen.files.len()
     }
@@ -78,7 +82,7 @@ impl SeenTables {
         Some(self.full.row(HOSTS, &mut self.seen.hosts, address, new)?)
     }
 
-    /// Adds to a list of a host what is not in it yet.
+    /// Adds `item` to one of a host's lists unless it is already there.
     pub fn list<T: PartialEq>(
         &mut self,
         host: Ipv4Addr,
@@ -99,7 +103,7 @@ impl SeenTables {
         self.full.row(SERVERS, &mut self.seen.servers, address, SeenServer::default)
     }
 
-    /// A name of the packet's sender.
+    /// Returns the entry for a name of the packet's sender, creating it if there is room.
     pub fn name(
         &mut self,
         packet: &Captured<'_>,
@@ -114,7 +118,8 @@ impl SeenTables {
         Some(self.host(address)?.names.entry(name).or_insert(new))
     }
 
-    /// A question, whose time now reaches to this moment.
+    /// Returns the entry for a client's query, creating it if there is room, and extends its time
+    /// range to `time`.
     pub fn question(
         &mut self,
         bound: TableBound,
@@ -130,7 +135,7 @@ impl SeenTables {
 }
 
 impl SeenAnswers {
-    /// Takes an answer; one without addresses is "no such name".
+    /// Records an answer. An answer without addresses means "no such name".
     pub(super) fn answer(
         &mut self,
         from: Ipv4Addr,

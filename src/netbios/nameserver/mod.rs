@@ -1,19 +1,19 @@
-//! A host as the network sees it behind port 137: its own NetBT and, where one is installed, the WINS server.
+//! The software behind port 137 of a host: its NetBT client and, if installed, the WINS server.
 //!
-//! One object for the simulator, for `serve` and for the replay of its recordings: what thousands of seeds
-//! judge is what real clients are served by. Every input goes in with a time, everything the two machines do
-//! comes out through [`Effects`], in order.
+//! The simulator, `serve` and the replay of recordings all use the same [`NameHost`], so real
+//! clients are served by the code that the simulations test. Every input comes with a time, and all
+//! outputs of the two state machines go through [`Effects`], in order.
 //!
-//! | a datagram is | and goes to |
+//! | datagram | destination |
 //! | --- | --- |
-//! | a node status request | NetBT: it knows its names, the database does not (Q164176) |
-//! | a claim to a name NetBT holds | nobody: refused at once, a challenge would only ask this host |
-//! | an answer | both: only who asked knows its number |
-//! | a registration or refresh | the server, past the burst gate, once the processor has time for it |
-//! | another request | the server, once the processor has time for it |
+//! | a node status request | NetBT, which knows the host's names; the database does not (Q164176) |
+//! | a claim to a name that NetBT holds | neither: it is refused at once, as a challenge would only query this host |
+//! | a response | both, because only the requester knows the transaction ID |
+//! | a registration or refresh | the server, through the burst gate, once the processor has time |
+//! | any other request | the server, once the processor has time |
 //!
-//! What a host and the server beside it say to each other never reaches the network. Promised: an answer
-//! marked `after_commit` leaves after the commit that holds its record.
+//! Packets between a host and its own server never reach the network. A response marked
+//! `after_commit` is guaranteed to be sent only after the commit that contains its record.
 
 mod install;
 #[cfg(feature = "model")]
@@ -36,92 +36,100 @@ use winstorm_base::{
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::{NamePacket, PORT};
 
-/// How long changes gather in memory before a lazy commit writes them. Not documented for Jet; chosen so
-/// that a storm costs two commits a second, and a power cut loses half a second at most.
+/// How long changes accumulate in memory before a lazy commit writes them.
+///
+/// Not documented for Jet. Chosen so that a storm costs two commits per second and a power cut
+/// loses at most half a second.
 pub const LAZY_COMMIT_INTERVAL: SimDuration = SimDuration::from_millis(500);
 
-/// The source port of what a host says to its own server; no datagram from outside has it.
+/// The source port of packets from a host to its own server. No external datagram has this port.
 const INSIDE_PORT: u16 = 0;
 const NOBODY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
-/// What the two machines do to the world. Calls come in the order of what they mean.
+/// The side effects of the NetBT client and the WINS server. Methods are called in the order in
+/// which the effects occur.
 pub trait Effects {
-    /// Lists that the machines fill, empty between two inputs and kept for their memory.
+    /// Returns reusable output buffers, which are empty between inputs.
     fn scratch(&mut self) -> &mut Scratch;
-    /// A datagram of the server leaves from the name service's port.
+    /// Sends a datagram of the server from the name service port.
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]);
-    /// NetBT does something else than talk to the server beside it.
+    /// Handles a NetBT output other than a packet to the host's own server.
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>);
-    /// A stream is to be opened.
+    /// Opens a stream to `to`.
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4);
-    /// Bytes go out on a stream.
+    /// Sends bytes on a stream.
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]);
-    /// A stream is closed.
+    /// Closes a stream.
     fn stream_close(&mut self, stream: StreamId);
-    /// The database changes with the next commit. `turned` is the change of the record's state, if any.
+    /// Adds a database change to the next commit. `turned` is the record's state transition, if
+    /// any.
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>);
-    /// What takes back the change that follows, if the server was asked to tell.
+    /// Receives the operation that reverses the next change, if the server is configured to emit
+    /// undo operations.
     fn undo(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>) {}
-    /// Something worth counting or logging happened.
+    /// Reports an observation for counting or logging.
     fn observe(&mut self, observation: &Observation);
-    /// An announcement for other servers leaves from port 42. A world without multicast leaves it out.
+    /// Sends an announcement to other servers from port 42. An environment without multicast
+    /// ignores it.
     fn multicast(&mut self, _to: SocketAddrV4, _ttl: u8, _bytes: &[u8]) {}
-    /// A copy of the database is due, with everything stored so far.
+    /// Requests a backup of the database that includes everything stored so far.
     fn backup(&mut self, _reason: BackupReason) {}
-    /// The server has failed over a packet that it could not read (Q155701).
+    /// Reports that the server has crashed on a packet that it could not parse (Q155701).
     fn failed(&mut self) {}
-    /// A registration found the queue full and fell.
+    /// Reports that a registration was dropped because the queue was full.
     fn queue_full(&mut self) {}
-    /// NetBT answered a request about its own names.
+    /// Reports that NetBT answered a request about its own names.
     fn host_answered(&mut self) {}
-    /// A request claimed one of the host's own names and was refused.
+    /// Reports that a claim to one of the host's own names was refused.
     fn host_defended(&mut self) {}
 }
 
-/// How a record's state changed: before and after, `None` for no record.
+/// A record's state before and after a change. `None` means that there is no record.
 pub type Turned = (Option<RecordState>, Option<RecordState>);
 
-/// Lists that machines fill.
+/// Reusable output buffers for the two state machines.
 #[derive(Debug, Default)]
 pub struct Scratch {
     netbt: SpareOutbox<NbtOutput>,
     wins: SpareOutbox<WinsOutput>,
 }
 
-/// Answers that wait for one commit.
+/// Responses that wait for the same commit.
 #[derive(Debug, Default)]
 struct HeldAnswers {
     answers: Vec<(SocketAddrV4, usize)>,
     bytes: Vec<u8>,
 }
 
-/// Both machines behind port 137, as far as there are both.
+/// The NetBT client and the WINS server behind port 137 of one address. Either may be absent.
 #[derive(Debug, Default)]
 pub struct NameHost {
     netbt: Option<NbtClient>,
     server: Option<Box<HostedWins>>,
 }
 
-/// The WINS server and what waits beside it.
+/// A WINS server with its commit state and its pending packets.
 #[derive(Debug)]
 struct HostedWins {
     wins: WinsServer,
-    /// Where it is reached.
+    /// The server's address.
     address: Ipv4Addr,
-    /// Store operations handed over since the start, and how many are durable.
+    /// Number of store operations submitted since the start.
     handed: u64,
+    /// Number of store operations that are durable.
     durable: u64,
-    /// The commit under way makes everything up to here durable.
+    /// The number of store operations that will be durable when the commit in progress completes.
     in_flight: Option<u64>,
-    /// Answers that wait for the commit under way, and for the one after it.
+    /// The responses that wait for the commit in progress.
     waiting: HeldAnswers,
+    /// The responses that wait for the next commit.
     gathering: HeldAnswers,
-    /// Empty, kept for its memory.
+    /// An empty buffer that is kept for reuse.
     spare: HeldAnswers,
-    /// What the host and its server say to each other.
+    /// Undelivered packets between the host and its own server.
     inside: Vec<Inside>,
     gate: BurstGate,
-    /// Whether answers wait for commits at all.
+    /// Whether responses wait for commits.
     waits: bool,
     digest: Option<Digest>,
 }
@@ -132,14 +140,14 @@ enum Inside {
     ToHost(Vec<u8>),
 }
 
-/// Looking, and what is installed.
+/// Construction and inspection.
 impl NameHost {
-    /// A host with this NetBT, which has not started yet.
+    /// Creates a host with the given NetBT client, which has not started yet.
     pub fn new(netbt: Option<NbtClient>) -> NameHost {
         NameHost { netbt, server: None }
     }
 
-    /// Puts a WINS server beside NetBT, with what its database held, before its start.
+    /// Adds a WINS server that has loaded its database but has not started yet.
     pub fn install(&mut self, wins: WinsServer) {
         self.server = Some(Box::new(HostedWins {
             address: wins.core().own.address(),
@@ -157,34 +165,34 @@ impl NameHost {
         }));
     }
 
-    /// The server's process is gone, with everything that waited beside it.
+    /// Removes the server, as when its process ends, and discards its pending responses.
     pub fn remove_server(&mut self) -> Option<WinsServer> {
         self.server.take().map(|server| server.wins)
     }
 
-    /// From now on everything both machines do is folded into a digest.
+    /// Starts folding all outputs of both state machines into a digest.
     pub fn keep_digest(&mut self) {
         if let Some(server) = &mut self.server {
             server.digest.get_or_insert_default();
         }
     }
 
-    /// The digest of everything done since [`NameHost::keep_digest`].
+    /// Returns the digest of all outputs since [`NameHost::keep_digest`].
     pub fn digest(&self) -> u64 {
         self.server.as_ref().and_then(|server| server.digest).map_or(0, Digest::value)
     }
 
-    /// The host's own names.
+    /// Returns the host's NetBT client.
     pub fn netbt(&self) -> Option<&NbtClient> {
         self.netbt.as_ref()
     }
 
-    /// The name server, while it runs.
+    /// Returns the WINS server if it is running.
     pub fn wins(&self) -> Option<&WinsServer> {
         self.server.as_ref().map(|server| &server.wins)
     }
 
-    /// Whether operations were handed over that no commit has taken.
+    /// Returns whether any store operation has been submitted that is not yet part of a commit.
     #[inline]
     pub fn is_dirty(&self) -> bool {
         let dirty = |s: &HostedWins| s.handed > s.in_flight.unwrap_or(s.durable);
@@ -196,13 +204,13 @@ impl NameHost {
         self.server.as_ref().is_some_and(|server| server.in_flight.is_some())
     }
 
-    /// Answers that wait for a commit.
+    /// Returns the number of responses that wait for a commit.
     pub fn answers_waiting(&self) -> usize {
         let waiting = |s: &HostedWins| s.waiting.answers.len() + s.gathering.answers.len();
         self.server.as_deref().map_or(0, waiting)
     }
 
-    /// The earliest deadline, if any.
+    /// Returns the earliest deadline of the two state machines.
     #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
         let netbt = self.netbt.as_ref().and_then(Machine::next_deadline);
@@ -211,11 +219,12 @@ impl NameHost {
     }
 }
 
-/// Datagrams.
+/// Datagram handling.
 impl NameHost {
-    /// A datagram has come to the server's address while `waiting` registrations wait. What needs no
-    /// processor is done at once; for the rest, the kind of work that the processor must do before
-    /// [`NameHost::serve`].
+    /// Handles a datagram sent to the server's address while `waiting` registrations are queued.
+    ///
+    /// Returns `None` if the datagram needs no processor time and has been dealt with. Otherwise
+    /// returns the work that the processor must do before the caller invokes [`NameHost::serve`].
     pub fn arrives(
         &mut self,
         from: SocketAddrV4,
@@ -241,12 +250,13 @@ impl NameHost {
                     self.tell_netbt(NbtInput::Decoded { from, packet }, now, fx);
                     self.tell_wins(WinsInput::Decoded { from, packet }, now, fx);
                 } else {
-                    // Only the server minds what cannot be read.
+                    // Only the server reacts to a malformed packet.
                     self.serve(from, bytes, now, fx);
                 }
                 return None;
             }
-            // The fault of Q162696: the host's own NetBT obeys a release that only the server should read.
+            // The bug of Q162696: the host's own NetBT obeys a release that is meant only for the
+            // server.
             Addressee::Claim(CpuWork::Release, held)
                 if server.wins.core().profile.release_1d_reaches_netbt
                     && held.name.suffix() == Suffix::LOCAL_MASTER =>
@@ -267,8 +277,8 @@ impl NameHost {
         admitted.then_some(work)
     }
 
-    /// Whether a registration or refresh may wait for its turn. One that may not has been answered early, or
-    /// falls.
+    /// Passes a registration or refresh through the burst gate, which may answer it early or drop
+    /// it. Returns whether the request enters the queue.
     fn admit(
         &mut self,
         from: SocketAddrV4,
@@ -288,7 +298,7 @@ impl NameHost {
                 (queue_max, false)
             }
         };
-        // Nothing is stored for such an answer, so it has nothing to wait for.
+        // Nothing is stored for an early response, so it need not wait for a commit.
         server.waits = false;
         self.tell_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
         if let Some(server) = &mut self.server {
@@ -297,12 +307,13 @@ impl NameHost {
         enters
     }
 
-    /// The processor has time for a request that [`NameHost::arrives`] let wait.
+    /// Processes a request that [`NameHost::arrives`] deferred, now that the processor has time for
+    /// it.
     pub fn serve(&mut self, from: SocketAddrV4, bytes: &[u8], now: Now, fx: &mut impl Effects) {
         self.tell_wins(WinsInput::Datagram { from, bytes }, now, fx);
     }
 
-    /// A burst is over: registrations are looked at afresh.
+    /// Resets the burst gate after a burst has ended.
     pub fn calm_down(&mut self) {
         if let Some(server) = &mut self.server {
             server.gate = BurstGate::new();
@@ -310,9 +321,9 @@ impl NameHost {
     }
 }
 
-/// Time, and the disk.
+/// Deadlines and commits.
 impl NameHost {
-    /// Acts on what is due.
+    /// Handles the deadlines that are due.
     pub fn on_deadline(&mut self, now: Now, fx: &mut impl Effects) {
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
         if let Some(netbt) = &mut self.netbt
@@ -332,7 +343,7 @@ impl NameHost {
         self.talk_inside(now, fx);
     }
 
-    /// A commit begins: everything handed over so far goes with it, and so do the answers that wait for it.
+    /// Starts a commit of all operations submitted so far, unless a commit is already in progress.
     pub fn commit(&mut self) {
         if let Some(server) = &mut self.server
             && server.in_flight.is_none()
@@ -342,8 +353,10 @@ impl NameHost {
         }
     }
 
-    /// The commit under way is durable, and its answers leave. `next`: another one has begun already, with
-    /// everything stored before this.
+    /// Completes the commit in progress and sends the responses that waited for it.
+    ///
+    /// `next` is `true` if another commit, containing everything stored before this call, has
+    /// already started.
     pub fn made_durable(&mut self, next: bool, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
         let Some(ticket) = server.in_flight.take() else { return };
@@ -367,16 +380,16 @@ impl NameHost {
     }
 }
 
-/// The machines.
+/// Input and output of the state machines.
 impl NameHost {
-    /// Gives NetBT an input, if the host has one.
+    /// Passes an input to the NetBT client, if there is one.
     #[inline]
     pub fn tell_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         self.netbt_hears(input, now, fx);
         self.talk_inside(now, fx);
     }
 
-    /// Gives the server an input, if it runs.
+    /// Passes an input to the WINS server, if it is running.
     #[inline]
     pub fn tell_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         self.wins_hears(input, now, fx);
@@ -459,7 +472,7 @@ impl NameHost {
         fx.scratch().wins.put_back(out);
     }
 
-    /// A datagram of the server: to the host beside it, or out.
+    /// Delivers a datagram of the server, either to the host's own NetBT or to the network.
     fn deliver(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
         if *to.ip() == server.address && (to.port() == INSIDE_PORT || is_request(bytes)) {
@@ -475,7 +488,7 @@ impl NameHost {
         fx.send(to, bytes);
     }
 
-    /// Hands over what the host and its server have to say to each other, until both are silent.
+    /// Delivers packets between the host and its own server until none is left.
     #[inline]
     fn talk_inside(&mut self, now: Now, fx: &mut impl Effects) {
         while let Some(server) = &mut self.server
@@ -500,7 +513,7 @@ impl NameHost {
 }
 
 impl HostedWins {
-    /// Keeps an answer until the commit that holds everything handed over so far is durable.
+    /// Holds a response until all operations submitted so far are durable.
     fn hold(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         let taken = self.in_flight.is_some_and(|ticket| self.handed <= ticket);
         let held = if taken { &mut self.waiting } else { &mut self.gathering };
@@ -531,7 +544,7 @@ impl HostedWins {
     }
 }
 
-/// Whether a packet that was composed here is a request.
+/// Returns whether a locally composed packet is a request.
 pub fn is_request(bytes: &[u8]) -> bool {
     bytes.get(2).is_some_and(|flags| flags & 0x80 == 0)
 }

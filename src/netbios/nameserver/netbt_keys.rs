@@ -1,8 +1,8 @@
-//! NetBT's configuration in the registry (Q314053, Q120642): read at every boot. Only what was changed since
-//! the host was set up counts: the rest is as installed.
+//! NetBT's configuration in the registry (Q314053, Q120642), which is read at every boot.
 //!
-//! What the registry says before, from a file of the scenario, is part of what is installed: the scenario's
-//! loader reads it with [`set_netbt`] too, so the limits stand here alone.
+//! Only values that have changed since the host was set up are applied; the rest stay as installed.
+//! Values from a scenario's registry files are part of the installation. The scenario loader also
+//! reads them with [`set_netbt`], so their limits are defined only here.
 
 use super::NbtInstall;
 use crate::nbt::{NbtConfig, NbtProfile};
@@ -14,13 +14,16 @@ use winstorm_registry::{KeyPath, Registry};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-/// Tells of each value of NetBT's parameters which field of a client's profile it sets, and what reads it.
+/// Maps each NetBT registry value to the profile field that it sets and the function that parses
+/// it.
 macro_rules! values {
     ($( $value:ident $field:ident $read:ident; )*) => {
-        /// Sets what a value of NetBT's parameters means for a client; a node type only needs to be one.
+        /// Applies a NetBT registry value to `profile`. A node type is only validated.
         ///
         /// # Errors
-        /// What is allowed, if this is not; the client stays as it is then.
+        ///
+        /// If `number` is invalid, returns a description of the allowed values and leaves `profile`
+        /// unchanged.
         pub fn set_netbt(
             profile: &mut NbtProfile,
             name: &str,
@@ -36,7 +39,7 @@ macro_rules! values {
             Ok(())
         }
 
-        /// Leaves what a value of NetBT's parameters set to what counts without it.
+        /// Resets the field that a NetBT registry value controls to its value in `plain`.
         fn unset_netbt(profile: &mut NbtProfile, name: &str, plain: &NbtProfile) {
             match name {
                 $( Names::$value => profile.$field = plain.$field, )*
@@ -44,7 +47,7 @@ macro_rules! values {
             }
         }
 
-        /// The key of a scenario that sets the same as a value of NetBT's parameters.
+        /// Returns the scenario key that is equivalent to a NetBT registry value.
         pub fn key_of(name: &str) -> Option<&'static str> {
             match name {
                 $( Names::$value => Some(stringify!($field)), )*
@@ -91,7 +94,7 @@ fn is_on(number: u32) -> Result<bool, &'static str> {
     Ok(number != 0)
 }
 
-/// What NetBT's keys said when a host was set up.
+/// A snapshot of NetBT's registry values, such as the one taken when a host is set up.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NetBtKeys {
     numbers: Vec<(&'static str, u32)>,
@@ -108,8 +111,11 @@ impl NetBtKeys {
         NetBtKeys { numbers, servers, scope }
     }
 
-    /// How a client starts whose keys now say this: as installed, except for what was changed there since,
-    /// and for what was deleted, which is as if it had never been there.
+    /// Returns the configuration and servers with which a client starts when its registry values
+    /// are `now`.
+    ///
+    /// The result is the installed configuration with all changes since this snapshot applied. A
+    /// deleted value is treated as if it had never been set.
     pub(super) fn started(
         &self,
         now: &NetBtKeys,
@@ -124,11 +130,11 @@ impl NetBtKeys {
             unset_netbt(&mut new.profile, name, &plain.profile);
         }
         for &(name, number) in now.numbers.iter().filter(|value| !self.numbers.contains(value)) {
-            // What the client cannot use changes nothing.
+            // Invalid values are ignored.
             let _ = set_netbt(&mut new.profile, name, number);
         }
         new.node_type = match now.node_type() {
-            // By its servers, unless a key of the scenario says otherwise.
+            // The node type follows from the servers, unless a scenario key sets it.
             None => plain.node_type,
             same if same == self.node_type() => config.node_type,
             Some(number) => NodeType::from_number(number).or(config.node_type),
@@ -150,7 +156,7 @@ impl NetBtKeys {
         self.numbers.iter().find(|(known, _)| *known == name).map(|(_, number)| *number)
     }
 
-    /// What a DHCP server says counts where nobody else says anything.
+    /// Returns the node type value. The value from DHCP applies only if none is set explicitly.
     fn node_type(&self) -> Option<u32> {
         self.number(Names::NODE_TYPE).or_else(|| self.number(Names::DHCP_NODE_TYPE))
     }
@@ -167,8 +173,8 @@ mod tests {
         NetBtKeys { numbers: numbers.to_vec(), servers: servers.to_vec(), scope: None }
     }
 
-    /// A client whose registry says 10 s for servers, node type P and the second server, and whose scenario
-    /// says 5 broadcasts and this node type.
+    /// Returns an installation whose registry sets a 10 s server timeout, node type P and the
+    /// second server, and whose scenario sets 5 broadcasts and `node_type`.
     fn installed(node_type: Option<NodeType>) -> NbtInstall {
         let plain = NbtProfile { broadcast_tries: 5, ..NbtProfile::nt40(6) };
         let profile = NbtProfile { server_timeout: SimDuration::from_secs(10), ..plain.clone() };
@@ -191,7 +197,7 @@ mod tests {
         assert!(Arc::ptr_eq(&config, &install.config) && Arc::ptr_eq(&servers, &install.servers));
         let (config, servers) = was.started(&keys(&[], &[]), &install);
         assert_eq!((&config, &servers), (&install.plain.0, &install.plain.1));
-        // What is still there counts, and so does what a key of the scenario says.
+        // Remaining values still apply, and so do scenario keys.
         let (config, servers) = was.started(&keys(&was.numbers[..1], &SERVERS), &installed(None));
         assert_eq!(config.profile, install.config.profile);
         assert_eq!((config.node_type, &servers[..]), (None, &SERVERS[..]));

@@ -1,14 +1,16 @@
-//! Which of the two machines behind one port a request is for: the name server, or the host whose own
-//! names it has.
+//! Decides whether a request on the shared port is for the name server or for the host's own NetBT.
 //!
-//! Queries are the server's, also those about the host's names, which it has registered like any client: so a
-//! group is answered as a group, and every answer says that a server gave it. A registration or refresh of
-//! such a name by somebody else is refused at once with ACT_ERR, as the host itself would refuse it, with its
-//! own address: the server would ask the holder, and the holder is this host. Releases are refused too,
-//! wherever they come from: the host holds its names for as long as it serves.
+//! All queries go to the server, including those for the host's names, which the host has
+//! registered like any client. A group is thus answered as a group, and every response is marked as
+//! coming from a server.
 //!
-//! Only the first question is looked at, in its usual place, and nothing is decoded for the thousands of
-//! requests about other names.
+//! Another host's registration or refresh of such a name is refused immediately with ACT_ERR and
+//! this host's address, as the host itself would refuse it; the server would only challenge this
+//! host. Releases are refused too, whatever their source, because the host holds its names for as
+//! long as it serves.
+//!
+//! Only the first question is inspected, at its usual offset, so the many requests for other names
+//! are not decoded.
 
 use crate::nbt::{NameState, NameUse, NbtClient, OwnedName};
 use std::net::Ipv4Addr;
@@ -19,26 +21,27 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{ScopeId, Suffix};
 
-/// Where the type of a question without scope stands: behind the header and the name with its root label.
+/// The offset of the type of a question without a scope: after the header and the name with its
+/// root label.
 const TYPE_AT: usize = 12 + 34;
-/// Bytes of a claim without scope, as RFC 1002 4.2.2 draws it.
+/// The length in bytes of a registration request without a scope (RFC 1002 4.2.2).
 const CLAIM_LEN: usize = 68;
 
-/// For whom a datagram is.
+/// The recipient of a datagram.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Addressee {
     /// The name server.
     Server(CpuWork),
-    /// The host's own NetBT: node status.
+    /// The host's own NetBT, for a node status request.
     Host,
-    /// Whoever has asked.
+    /// Both state machines, because either may have sent the request that this response answers.
     Answer,
     /// A claim to, or a release of, a name the host holds.
     Claim(CpuWork, OwnedName),
 }
 
 impl Addressee {
-    /// Whose business a datagram is on a host with this NetBT.
+    /// Determines the recipient of a datagram on a host with the given NetBT client.
     pub(super) fn of(bytes: &[u8], host: Option<&NbtClient>) -> Addressee {
         let Some((_, flags)) = peek(bytes) else { return Addressee::Server(CpuWork::Query) };
         let work = match flags.opcode() {
@@ -84,23 +87,25 @@ fn is_in(scope: &ScopeId, bytes: &[u8]) -> bool {
     }
 }
 
-/// The refusal of a claim to a name the host holds; `None` when it may go to the server: another member of a
-/// group, or the host's own address.
+/// Builds the negative response to a claim or release of a name that the host holds.
+///
+/// Returns `None` if the request may go to the server, for example because it is from another
+/// member of a group or registers the host's own address.
 pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Vec<u8>> {
     // Every subnet has a master browser of its own.
     if held.name.suffix() == Suffix::LOCAL_MASTER {
         return None;
     }
     let is_group = held.kind == NameUse::Group;
-    // Every host of the domain sends these: only the server decodes them.
+    // Every host in the domain sends these, so leave the decoding to the server.
     if is_group && bytes.len() == CLAIM_LEN && peek_is_of_member(bytes) {
         return None;
     }
     let packet = NamePacket::decode(bytes).ok()?;
     let (name, scope) = packet.name()?;
     let claim = packet.additional.as_ref()?.entries().next()?;
-    // The host never speaks to its own server through the port, so that a release from its address comes from
-    // some program beside it: clients would no longer find a server that is still there.
+    // The host never contacts its own server through the port, so a release from its address comes
+    // from a local program. Obeying it would hide a running server from its clients.
     let is_release = packet.flags.opcode() == Opcode::Release;
     if (claim.address == own && !is_release) || (is_group && claim.flags.is_group()) {
         return None;

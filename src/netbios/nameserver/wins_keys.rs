@@ -1,8 +1,9 @@
-//! The WINS service's configuration in the registry (Q135922): completed when a host is set up, read at every
-//! start of the service. Only what was changed there since counts: the rest is as installed.
+//! The WINS service's configuration in the registry (Q135922), which is filled in when a host is
+//! set up and read at every start of the service.
 //!
-//! What the registry says before, from a file of the scenario, is part of what is installed: the scenario's
-//! loader reads it with [`take_over`] too.
+//! Only values that have changed since setup are applied; the rest stay as installed. Values from a
+//! scenario's registry files are part of the installation, and the scenario loader also reads them
+//! with [`take_over`].
 
 use crate::wins::{
     BackupSettings, MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push,
@@ -17,7 +18,7 @@ use winstorm_registry::services::wins::{
 use winstorm_registry::services::{ParameterMistake, TimeOfDay};
 use winstorm_registry::{Registry, RegistryError};
 
-/// A consistency check whose key has no interval (Q154410).
+/// The consistency check interval in seconds that applies when the key specifies none (Q154410).
 const CHECK_INTERVAL: u32 = 86_400;
 
 fn seconds(time: SimDuration) -> Option<u32> {
@@ -28,7 +29,7 @@ fn time(seconds: u32) -> SimDuration {
     SimDuration::from_secs(seconds.into())
 }
 
-/// What setup writes into the registry of a host with this configuration.
+/// Returns the values that setup writes to the registry of a host with this configuration.
 pub(super) fn settings_of(config: &WinsConfig) -> WinsSettings {
     let profile = &config.profile;
     let mut settings = WinsSettings::default();
@@ -64,7 +65,8 @@ pub(super) fn settings_of(config: &WinsConfig) -> WinsSettings {
     settings
 }
 
-/// The same with every value that has a meaning for the server, whether setup writes it or not.
+/// Returns every registry value that the server uses for this configuration, including those that
+/// setup does not write.
 fn all_settings_of(config: &WinsConfig) -> WinsSettings {
     let (profile, written) = (&config.profile, settings_of(config));
     let addresses = |list: &[Ipv4Addr]| list.iter().map(ToString::to_string).collect();
@@ -103,15 +105,16 @@ fn all_settings_of(config: &WinsConfig) -> WinsSettings {
     }
 }
 
-/// Setup writes its values into a registry. What stands there already stays, except where the configuration
-/// says otherwise: that is newer.
+/// Writes setup's values to a registry. Existing values are kept unless the configuration, which is
+/// newer, differs.
 ///
 /// # Errors
-/// The registry has no room for it.
+///
+/// Returns an error if the registry has no room for the values.
 pub(super) fn complete(registry: &mut Registry, config: &WinsConfig) -> Result<(), RegistryError> {
     let (written, all) = (settings_of(config), all_settings_of(config));
     let there = WinsSettings::read(registry);
-    // What no service can use stays as it is: it does no harm, and it is what the file says.
+    // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
     let value_of = |mistake: ParameterMistake| {
         let value = registry.get(&mistake.path, &mistake.name)?.clone();
         Some((mistake.path, mistake.name, value))
@@ -143,7 +146,7 @@ pub(super) fn complete(registry: &mut Registry, config: &WinsConfig) -> Result<(
     unusable.into_iter().try_for_each(|(path, name, value)| registry.set(&path, &name, value))
 }
 
-/// Takes over what the registry says now, where that is not what was installed.
+/// Applies to `config` the registry values in `now` that differ from what was installed.
 pub fn take_over(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
     parameters(config, &installed.parameters, &now.parameters);
@@ -153,7 +156,7 @@ pub fn take_over(config: &mut WinsConfig, now: &WinsSettings) {
     }
 }
 
-/// What the registry says, if that is something else than was installed.
+/// Returns the current registry value if it differs from the installed one.
 fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
     is.clone().filter(|_| is != was)
 }
@@ -198,7 +201,7 @@ fn parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters
     if let Some(start) = changed(&was.version_start, &is.version_start) {
         profile.version_start = start.into();
     }
-    // A path is all that backups need, and nothing goes on without one (Q167806).
+    // A backup path is both necessary and sufficient to enable backups (Q167806).
     match (&is.backup_path, profile.backup) {
         (Some(path), None) if !path.is_empty() => profile.backup = Some(BackupSettings::default()),
         _ => {}
@@ -248,7 +251,8 @@ fn rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
     }
 }
 
-/// The partners that the registry names. What it has no value for is as installed, or else as usual.
+/// Returns the partners listed in the registry. Missing values fall back to the installed partner,
+/// and then to the defaults.
 fn partners(settings: &WinsSettings, installed: &[Partner]) -> Vec<Partner> {
     let mut all: Vec<Ipv4Addr> =
         settings.pull_from.keys().chain(settings.push_to.keys()).copied().collect();
@@ -350,7 +354,8 @@ mod tests {
         let mut again = read.clone();
         take_over(&mut again, &WinsSettings::read(&registry).is);
         assert_eq!(again, read);
-        // The registry alone makes the same of a new service, and what is deleted there is as usual again.
+        // A new service gets the same configuration from the registry alone, and deleted values
+        // revert to their defaults.
         let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
         take_over(&mut anew, &WinsSettings::read(&registry).is);
         assert_eq!(anew, read);

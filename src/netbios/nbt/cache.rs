@@ -1,30 +1,30 @@
-//! The cache of remote names: answers of the last ten minutes (Q236901).
+//! The remote name cache, which keeps answers for ten minutes (Q236901).
 //!
-//! Entries leave when another comes and they have expired or room is needed, or when the cache is purged, so
-//! the cache has no deadline of its own. No negative answers are kept.
+//! Entries are removed only when the cache is purged or when an insertion finds them expired or
+//! needs room, so the cache has no deadline of its own. Negative answers are not cached.
 
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 
-/// Addresses an answer can hold: what WINS keeps for a name.
+/// Maximum number of addresses in an answer, which is as many as WINS stores for a name.
 pub const ADDRESSES_MAX: usize = 25;
 
-/// A remembered answer.
+/// A cached answer to a name query.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct CacheEntry {
     pub name: NetbiosName,
     pub expires: SimTime,
     pub group: bool,
-    /// The subnet gave it.
+    /// Whether the answer came from a broadcast query.
     pub by_broadcast: bool,
     pub first: Ipv4Addr,
-    /// The addresses behind the first; most names have one.
+    /// The addresses after the first. Empty for most names.
     pub more: Box<[Ipv4Addr]>,
 }
 
 impl CacheEntry {
-    /// A unique name at one address, without end.
+    /// Creates an entry for a unique name with one address and no expiry.
     pub fn new(name: NetbiosName, first: Ipv4Addr) -> CacheEntry {
         CacheEntry {
             name,
@@ -37,20 +37,21 @@ impl CacheEntry {
     }
 }
 
-/// Remembered answers in order of their names.
+/// Cached answers, sorted by name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Cache {
     entries: Vec<CacheEntry>,
 }
 
 impl Cache {
-    /// The entry for `name`, unless it has expired.
+    /// Returns the entry for `name`, unless it has expired.
     pub fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&CacheEntry> {
         let index = self.entries.binary_search_by(|entry| entry.name.cmp(name)).ok()?;
         Some(&self.entries[index]).filter(|entry| now < entry.expires)
     }
 
-    /// Remembers an answer, in place of the one that would expire first if `capacity` are there.
+    /// Inserts an answer. If the cache already has `capacity` entries, evicts the one that would
+    /// expire first.
     pub fn put(&mut self, entry: CacheEntry, capacity: u16, now: SimTime) {
         self.entries.retain(|held| now < held.expires);
         match self.entries.binary_search_by(|held| held.name.cmp(&entry.name)) {
@@ -68,22 +69,22 @@ impl Cache {
         }
     }
 
-    /// Forgets one name.
+    /// Removes the entry for `name`.
     pub fn forget(&mut self, name: &NetbiosName) {
         self.entries.retain(|entry| entry.name != *name);
     }
 
-    /// Forgets everything, and gives the memory back.
+    /// Removes all entries and frees their memory.
     pub fn purge(&mut self) {
         self.entries = Vec::new();
     }
 
-    /// Expired ones included.
+    /// Returns all entries, including expired ones.
     pub fn entries(&self) -> &[CacheEntry] {
         &self.entries
     }
 
-    /// Heap memory in bytes.
+    /// Returns the heap memory used, in bytes.
     pub fn heap_bytes(&self) -> usize {
         let more = |entry: &CacheEntry| size_of_val(&*entry.more);
         self.entries.capacity() * size_of::<CacheEntry>()

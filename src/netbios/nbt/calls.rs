@@ -1,4 +1,5 @@
-//! Calls of another service of the host ([`NameCall`]): its claims, and what it is told of them.
+//! Handles the calls ([`NameCall`]) that another service on the host makes to the client, and
+//! reports the outcome of that service's name claims.
 
 use super::client::NbtClient;
 use super::errands::{CallerClaim, StatusPurpose};
@@ -12,7 +13,7 @@ use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::{NetbiosName, Suffix};
 
 impl NbtClient {
-    /// Takes a call.
+    /// Handles a call from another service.
     pub(super) fn call(&mut self, call: NameCall, now: SimTime, out: &mut Outbox<NbtOutput>) {
         match call {
             NameCall::Claim { name, group, adapter } => {
@@ -64,7 +65,7 @@ impl NbtClient {
         if let Some(index) = self.find_on(&name, adapter)
             && self.names[index].state == NameState::Conflict
         {
-            // Whoever had it may have gone since.
+            // The previous owner may have gone since the conflict, so try again.
             self.set_state(index, NameState::Registering, out);
             self.plan_claim(index, now);
         }
@@ -82,7 +83,8 @@ impl NbtClient {
         self.tell_if_held(index, out);
     }
 
-    /// Whether there was such a claim.
+    /// Removes the calling service's claim to `name` on `adapter`. Returns whether the claim
+    /// existed.
     fn forget_claim(&mut self, name: NetbiosName, adapter: u8) -> bool {
         let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
         self.errands
@@ -90,7 +92,7 @@ impl NbtClient {
             .is_some_and(|errands| errands.claims.extract_if(.., is_it).count() > 0)
     }
 
-    /// Answers the claims that wait for this name, if it is held.
+    /// Notifies the claims waiting for the name at `index`, if the name is held.
     pub(super) fn tell_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
         let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
         for claim in &mut errands.claims {
@@ -102,7 +104,8 @@ impl NbtClient {
         }
     }
 
-    /// Ends the claims to a name that is in conflict. If nobody else uses it, it leaves the table.
+    /// Refuses the claims to a name that is in conflict, and removes the name from the table if it
+    /// has no other users.
     pub(super) fn tell_refused(&mut self, index: usize, by: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
         let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
         let is_lost =
@@ -119,7 +122,7 @@ impl NbtClient {
         }
     }
 
-    /// Tells how the client is set up, if somebody wants to know.
+    /// Reports the client's settings if a service has asked for them.
     pub(super) fn tell_settings(&self, out: &mut Outbox<NbtOutput>) {
         if self.errands.as_ref().is_some_and(|errands| errands.wants_settings) {
             let (scope, node_type) = (self.config.scope.clone(), self.node_type());
@@ -128,7 +131,8 @@ impl NbtClient {
     }
 }
 
-/// On which adapters a name counts that is wanted for one: each subnet has a 1D name of its own.
+/// Returns the adapters to which a name requested on `adapter` applies: all of them, except that
+/// each subnet has its own `<1D>` name.
 fn reach(name: &NetbiosName, adapter: u8) -> u8 {
     if name.suffix() == Suffix::LOCAL_MASTER { adapter } else { ALL_ADAPTERS }
 }

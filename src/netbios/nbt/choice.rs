@@ -1,34 +1,36 @@
-//! Which of a name's addresses a program connects to (Q161425), and how old versions miss the near one
-//! (Q139985).
+//! Selects which of a name's addresses a program connects to (Q161425), including the bug by which
+//! old versions miss the nearest one (Q139985).
 
 use super::profile::NbtProfile;
 use std::net::Ipv4Addr;
 
-/// A subnet as its hosts know it.
+/// A subnet to which the host is attached.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct OwnSubnet {
-    /// Its number, such as 10.1.0.0.
+    /// The network address, such as 10.1.0.0.
     pub network: Ipv4Addr,
-    /// Its mask.
+    /// The subnet mask.
     pub mask: Ipv4Addr,
 }
 
 impl OwnSubnet {
-    /// Whether a version takes an address for one of this subnet. The faulty test of Q139985 leaves the mask
-    /// out: whatever has all bits of the subnet's number passes, so 10.3.0.9 seems to be on 10.1.0.0. The
-    /// article speaks of a bitwise AND and no more; that the number is compared with is our reading.
+    /// Returns whether the version in `profile` considers `address` to be on this subnet.
+    ///
+    /// The faulty test of Q139985 ignores the mask: any address with all bits of the network
+    /// address set passes, so 10.3.0.9 appears to be on 10.1.0.0. The article mentions only a
+    /// bitwise AND; the comparison with the network address is our interpretation.
     fn seems_to_have(self, address: Ipv4Addr, profile: &NbtProfile) -> bool {
         let mask = if profile.ands_subnets { self.network } else { self.mask };
         address & mask == self.network
     }
 }
 
-/// The address that is used of those that a look-up found; `None` if it found none.
+/// Selects one of the addresses that a lookup found, or returns `None` if `found` is empty.
 ///
-/// Nearest are those on the subnet of the calling adapter, the first of `own`, then those on any other of the
-/// host's subnets, then the rest. Of the nearest, old versions take any, which `draw` decides; later ones
-/// go through all addresses in this order, to the first that `answers` a ping, and use the first of them if
-/// none does.
+/// Addresses on the calling adapter's subnet (the first of `own`) are nearest, then those on the
+/// host's other subnets, then the rest. Old versions pick one of the nearest at random, using
+/// `draw`. Later versions try all addresses in that order and use the first that `answers` a ping,
+/// or the first of all if none does.
 pub fn choose_address(
     profile: &NbtProfile,
     found: &[Ipv4Addr],

@@ -1,4 +1,4 @@
-//! The client itself: its parts, its inputs, its deadlines.
+//! The NetBT client's state, input handling and deadlines.
 
 use super::cache::Cache;
 use super::errands::Errands;
@@ -15,10 +15,11 @@ use winstorm_base::{Machine, Now, Outbox, SimTime};
 use winstorm_wire::name_service::{NamePacket, NodeType, PORT};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Names a host holds at most (NetBIOS numbers them in one byte, 0 and 255 excepted).
+/// Maximum number of names that a host can hold. NetBIOS numbers names in one byte, excluding 0 and
+/// 255.
 pub const NAMES_MAX: usize = 254;
 
-/// A NetBT client. Power loss is dropping it.
+/// A NetBT client state machine. To simulate a power loss, drop it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NbtClient {
     pub(super) config: Arc<NbtConfig>,
@@ -26,27 +27,29 @@ pub struct NbtClient {
     pub(super) names: Vec<LocalName>,
     pub(super) queries: Vec<Query>,
     pub(super) cache: Cache,
-    /// Most hosts have none.
+    /// Rarely needed state, boxed because most hosts have none.
     pub(super) errands: Option<Box<Errands>>,
-    /// Addresses behind the first, on a multihomed host.
+    /// The addresses after the first on a multihomed host.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
-    /// Answers that belonged to no outstanding request.
+    /// Number of responses that matched no outstanding request.
     pub(super) stray: u32,
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
-    /// The earliest timer, as [`NbtClient::act`] found it last.
+    /// The earliest timer, as last computed by [`NbtClient::act`].
     next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
     life: NbtLife,
-    /// Some server has granted a time to live since the start.
+    /// Whether any server has granted a time to live since startup.
     pub(super) granted: bool,
-    /// The Server service has stopped once, and its name is not registered again (Q139932).
+    /// Whether the Server service has stopped once, after which its name is not registered again
+    /// (Q139932).
     server_name_lost: bool,
-    /// Servers are told of the first address only, since an `nbtstat -RR` (Q304559).
+    /// Whether only the first address is registered with servers, as a result of `nbtstat -RR`
+    /// (Q304559).
     pub(super) adapters_forgotten: bool,
-    /// The address of the adapter is not known here.
+    /// Whether the adapter's hardware address is unknown.
     pub(super) adapter_unknown: bool,
 }
 
@@ -58,7 +61,7 @@ enum NbtLife {
     Stopped,
 }
 
-/// What is due next.
+/// The timer that expires next, with the index of its name, query or status request.
 enum NbtDue {
     Name(usize),
     Query(usize),
@@ -67,9 +70,11 @@ enum NbtDue {
 }
 
 impl NbtClient {
-    /// A client that has not started. `addresses` are the host's, the first one in use for everything a
-    /// host with one adapter does; `servers` the configured name servers in order; `first_id` the first
-    /// transaction id, which any two hosts should have different.
+    /// Creates a client that has not started yet.
+    ///
+    /// `addresses` are the host's addresses; the first is used for everything that a single-adapter
+    /// host does. `servers` are the configured name servers in order. `first_id` is the first
+    /// transaction ID, which should differ between hosts.
     pub fn new(
         config: Arc<NbtConfig>,
         identity: &Identity,
@@ -83,8 +88,9 @@ impl NbtClient {
         NbtClient { names, ..NbtClient::without_names(config, addresses, servers, first_id) }
     }
 
-    /// The client of a further address of a host, such as one that moves with a cluster's group: it claims
-    /// no names at its start. It is set up as the host's own is now.
+    /// Creates a client for an additional address of the host, such as one that moves with a
+    /// cluster group. The new client shares this client's current configuration and claims no names
+    /// at startup.
     pub fn for_address(&self, address: Ipv4Addr, first_id: u16) -> NbtClient {
         let (config, servers) = (Arc::clone(&self.config), Arc::clone(&self.servers));
         NbtClient::without_names(config, &[address], servers, first_id)
@@ -119,12 +125,13 @@ impl NbtClient {
         }
     }
 
-    /// A client on a real machine: its node status shows no adapter address, as Samba's does not.
+    /// Configures the client for a real host: like Samba's, its node status responses show no
+    /// hardware address.
     pub fn with_unknown_adapter(self) -> NbtClient {
         NbtClient { adapter_unknown: true, ..self }
     }
 
-    /// The local names with their states.
+    /// Returns the local names with their states.
     pub fn owned_names(&self) -> impl Iterator<Item = OwnedName> + '_ {
         self.names.iter().map(|held| OwnedName {
             name: held.name,
@@ -133,46 +140,48 @@ impl NbtClient {
         })
     }
 
-    /// Whether it holds a name on this adapter, or else on any.
+    /// Returns whether the client holds `name` on `adapter`, or on any adapter if `adapter` is
+    /// `None`.
     pub fn holds_on(&self, name: &NetbiosName, adapter: Option<u8>) -> bool {
         let adapter = adapter.unwrap_or(ALL_ADAPTERS);
         self.names.iter().any(|held| held.name == *name && held.is_on(adapter) && held.is_held())
     }
 
-    /// Whether a broadcast about `name` can mean anything to this client. For all others it is exact:
-    /// handling the broadcast would leave the client as it was and put nothing out.
+    /// Returns whether a broadcast about `name` can affect this client. If not, handling the
+    /// broadcast is guaranteed to change nothing and produce no output.
     pub fn wants_broadcast_for(&self, name: &NetbiosName) -> bool {
         self.is_up() && self.node_type() != NodeType::P && self.find(name).is_some()
     }
 
-    /// The server in use, if any is configured.
+    /// Returns the server in use, or `None` if none is configured.
     pub fn current_server(&self) -> Option<Ipv4Addr> {
         self.server_list().get(usize::from(self.choice.current)).copied()
     }
 
-    /// The address in use.
+    /// Returns the client's first address.
     pub fn address(&self) -> Ipv4Addr {
         self.address
     }
 
-    /// What is set up.
     pub fn config(&self) -> &Arc<NbtConfig> {
         &self.config
     }
 
-    /// The node type in force: as configured, or else H with at least one server and B without
-    /// (MS-NBTE 3.1.3).
+    /// Returns the effective node type: the configured one, or else H-node if there is a server and
+    /// B-node if there is none (MS-NBTE 3.1.3).
     pub fn node_type(&self) -> NodeType {
         let default = if self.servers.is_empty() { NodeType::B } else { NodeType::H };
         self.config.node_type.unwrap_or(default)
     }
 
-    /// The remote names in its cache, expired ones included: each with its first address and its end.
+    /// Returns `(name, first address, expiry time)` for each cached remote name, including expired
+    /// ones.
     pub fn cached(&self) -> impl ExactSizeIterator<Item = (NetbiosName, Ipv4Addr, SimTime)> + '_ {
         self.cache.entries().iter().map(|entry| (entry.name, entry.first, entry.expires))
     }
 
-    /// Memory in bytes, heap included, what it shares with other hosts excluded.
+    /// Returns the memory used in bytes, including the heap but excluding data shared with other
+    /// hosts.
     pub fn memory_bytes(&self) -> usize {
         size_of::<NbtClient>()
             + self.names.capacity() * size_of::<LocalName>()
@@ -190,7 +199,7 @@ impl NbtClient {
         self.life == NbtLife::Running
     }
 
-    /// The servers the version uses at all.
+    /// Returns the configured servers, truncated to the number that this version supports.
     pub fn server_list(&self) -> &[Ipv4Addr] {
         &self.servers[..self.server_count().into()]
     }
@@ -199,12 +208,12 @@ impl NbtClient {
         self.servers.len().min(self.config.profile.servers_max.into()) as u8
     }
 
-    /// Whether the node asks servers at all, and may do so now.
+    /// Returns whether the node uses name servers and may contact them now.
     pub(super) fn can_ask(&self, now: SimTime) -> bool {
         self.will_ask() && (self.config.profile.daemon.is_some() || !self.choice.pauses(now))
     }
 
-    /// Whether the node will ask servers, now or later.
+    /// Returns whether the node uses name servers, even if it is currently pausing.
     pub(super) fn will_ask(&self) -> bool {
         self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
     }
@@ -213,25 +222,26 @@ impl NbtClient {
         self.names.iter().position(|held| held.name == *name)
     }
 
-    /// The name as one adapter has it.
+    /// Returns the index of `name` on `adapter` in the name table.
     pub(super) fn find_on(&self, name: &NetbiosName, adapter: u8) -> Option<usize> {
         self.names.iter().position(|held| held.name == *name && held.is_on(adapter))
     }
 
-    /// The adapter on the subnet of a neighbour: no other address of the host begins with as many of its
-    /// bits.
+    /// Returns the adapter on a neighbour's subnet, which is the one whose address shares the
+    /// longest prefix with `neighbour`.
     pub(super) fn adapter_near(&self, neighbour: Ipv4Addr) -> u8 {
         let apart = |&position: &usize| self.address_at(position).to_bits() ^ neighbour.to_bits();
         (0..=self.more_addresses.len()).min_by_key(apart).unwrap_or(0) as u8
     }
 
-    /// How many bits of an address are left behind those that it shares with the nearest adapter.
+    /// Returns the number of bits in `address` after the prefix that it shares with the nearest
+    /// adapter.
     pub(super) fn bits_apart(&self, address: Ipv4Addr) -> u32 {
         let own = self.address_at(self.adapter_near(address).into());
         Ipv4Addr::BITS - (own.to_bits() ^ address.to_bits()).leading_zeros()
     }
 
-    /// By which procedure a name is looked up.
+    /// Returns the node type whose procedure is used to look up `name`.
     pub(super) fn resolves_as(&self, name: &NetbiosName) -> NodeType {
         let stays_local = self.config.profile.master_names_by_broadcast
             && (name.suffix() == Suffix::LOCAL_MASTER || *name == NetbiosName::MSBROWSE);
@@ -241,8 +251,8 @@ impl NbtClient {
         }
     }
 
-    /// By which procedure a name is claimed and released. WINS says yes to every 1D name (Q140064), so only
-    /// the subnet can refuse one.
+    /// Returns the node type whose procedure is used to claim and release the name at `index`. WINS
+    /// accepts every `<1D>` name (Q140064), so only the subnet can refuse one.
     pub(super) fn claims_as(&self, index: usize) -> NodeType {
         let name = &self.names[index].name;
         let asks_subnet = match name.suffix() {
@@ -257,7 +267,7 @@ impl NbtClient {
         }
     }
 
-    /// The first address of a local name, and those behind it.
+    /// Returns the first address of a local name and its remaining addresses.
     pub(super) fn addresses_of(&self, index: usize) -> (Ipv4Addr, &[Ipv4Addr]) {
         match self.names[index].only_adapter() {
             Some(adapter) => (self.address_at(adapter.into()), &[]),
@@ -285,7 +295,8 @@ impl NbtClient {
         self.reply(SocketAddrV4::new(to, PORT), out, write);
     }
 
-    /// Whoever asks is answered where it asked from: programs beside NetBT use ports of their own.
+    /// Sends a datagram to a specific port. Replies go to the requester's source port, because
+    /// programs other than NetBT use ports of their own.
     pub(super) fn reply(
         &self,
         to: SocketAddrV4,
@@ -302,7 +313,7 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
         write: impl Fn(Ipv4Addr, &mut Vec<u8>),
     ) {
-        // Every adapter speaks on its own subnet, and for its own address.
+        // Each adapter broadcasts on its own subnet, with its own address.
         let speaks =
             |&position: &usize| adapter == ALL_ADAPTERS || position == usize::from(adapter);
         for position in (0..=self.more_addresses.len()).filter(speaks) {
@@ -312,7 +323,7 @@ impl NbtClient {
         }
     }
 
-    /// The address of an adapter, the first one being number 0.
+    /// Returns the address of the adapter at `position`, counted from 0.
     pub(super) fn address_at(&self, position: usize) -> Ipv4Addr {
         let more = position.checked_sub(1).and_then(|i| self.more_addresses.get(i));
         more.copied().unwrap_or(self.address)
@@ -332,7 +343,7 @@ impl NbtClient {
         }
     }
 
-    /// Puts another server in use, if it is not already.
+    /// Switches to `server`, unless it is already in use.
     pub(super) fn use_server(&mut self, server: u8, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.choice.down_until = SimTime::ZERO;
         let from = self.choice.current;
@@ -381,7 +392,7 @@ impl NbtClient {
         self.release_where(now, out, |_| true);
     }
 
-    /// Begins the release of all names that `applies` to.
+    /// Begins releasing every name for which `applies` returns `true`.
     fn release_where(
         &mut self,
         now: SimTime,
@@ -450,7 +461,7 @@ impl NbtClient {
         }
     }
 
-    /// All names are claimed again, with whom that is done now.
+    /// Claims all names again under the current address, servers and configuration.
     fn claim_anew(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if !self.is_up() {
             return;
@@ -521,7 +532,8 @@ impl NbtClient {
         }
     }
 
-    /// The earliest thing to do. Of several at one time: names in their order, queries, the probe.
+    /// Returns the earliest timer. Ties go to names in table order, then queries, then status
+    /// requests, then the probe.
     fn first_due(&self) -> Option<(SimTime, NbtDue)> {
         if !self.is_up() {
             return None;
@@ -545,7 +557,8 @@ impl NbtClient {
         (first.0 != SimTime::MAX).then_some(first)
     }
 
-    /// Does everything that is due. Every step uses up a try, or moves or removes the deadline it served.
+    /// Handles every expired timer. The loop ends because each step uses up a try, or moves or
+    /// removes its deadline.
     fn act(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {
@@ -566,13 +579,14 @@ impl NbtClient {
         }
     }
 
-    /// The wait of a name for its phase ended.
+    /// Handles the expiry of the timer of the name at `index`.
     fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
         let tries = held.patience().tries(&self.config.profile);
         match held.phase {
             NamePhase::Idle => self.begin_due(index, now, out),
-            // Windows broadcasts a release once, not three times as RFC 1002 5.1.1.4 has it (captured).
+            // Captures show that Windows broadcasts a release once, not three times as in RFC 1002
+            // 5.1.1.4.
             NamePhase::ReleaseBroadcast => self.released(index, now, out),
             NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
             _ if held.tries < tries => self.send_request(index, now, out),
@@ -583,7 +597,7 @@ impl NbtClient {
         }
     }
 
-    /// Begins what an idle name waits for.
+    /// Starts the claim or refresh that an idle name was waiting for.
     fn begin_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
         match held.state {
@@ -600,7 +614,7 @@ impl NbtClient {
         }
     }
 
-    /// Sets the retry wait of a name that no server has accepted.
+    /// Schedules a retry for a name that no server has accepted.
     pub(super) fn retry_later(&mut self, index: usize, now: SimTime) {
         let wait = self.config.profile.retry_wait(self.granted);
         let asks = self.will_ask() && self.claims_as(index) != NodeType::B;

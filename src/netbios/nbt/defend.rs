@@ -1,13 +1,13 @@
-//! Holding names against others: claims refused, queries answered, demands obeyed (MS-NBTE 3.1.5.1,
-//! RFC 1002 5.1.1.5, Q120752).
+//! Defends local names: refuses claims by other hosts, answers queries and obeys demands (MS-NBTE
+//! 3.1.5.1, RFC 1002 5.1.1.5, Q120752).
 //!
-//! | local name | claim by another | broadcast query | unicast query |
+//! | local name | claim by another host | broadcast query | unicast query |
 //! |---|---|---|---|
-//! | registered, unique | refused | yes | yes |
-//! | registered, group | unique claims refused | yes | yes |
-//! | in conflict | silence | silence | no |
-//! | being claimed or released, or unknown | silence | silence | no |
-//! | registered, begins with `*` | silence | yes | yes |
+//! | registered, unique | refused | positive | positive |
+//! | registered, group | unique claims refused | positive | positive |
+//! | in conflict | ignored | ignored | negative |
+//! | being claimed or released, or unknown | ignored | ignored | negative |
+//! | registered, begins with `*` | ignored | positive | positive |
 
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase};
@@ -22,11 +22,11 @@ use winstorm_wire::name_service::{
     Rcode, TYPE_NB, TYPE_NBSTAT, compose,
 };
 
-/// Somebody demanded that a name be given up (Q120752).
+/// The event log ID for a demand from another host to release a name (Q120752).
 const EVENT_DEMAND: u16 = 4320;
 
 impl NbtClient {
-    /// Takes a request.
+    /// Handles a name service request from another host.
     pub(super) fn receive_request(
         &mut self,
         packet: &NamePacket<'_>,
@@ -50,7 +50,8 @@ impl NbtClient {
             }
             Opcode::Release => {
                 let entry = packet.additional.as_ref().and_then(|record| record.entries().next());
-                // Members of a group come and go, and a rival that tells the subnet gives up its own claim.
+                // A group release, or a broadcast release for another address, only withdraws the
+                // sender's own claim.
                 let is_of_another = entry.is_some_and(|entry| {
                     entry.flags.is_group() || broadcast && !self.has_address(entry.address)
                 });
@@ -65,14 +66,14 @@ impl NbtClient {
         }
     }
 
-    /// The name, if it is held on the side of this neighbour.
+    /// Returns the index of `name` if it is held on the adapter nearest to `from`.
     fn held_for(&self, name: &NetbiosName, from: SocketAddrV4) -> Option<usize> {
         self.find_on(name, self.adapter_near(*from.ip()))
             .filter(|&index| self.names[index].is_held())
     }
 
-    /// Answers a query from the local table. A unicast query is always answered: it may be a server's
-    /// challenge, or a neighbour's.
+    /// Answers a query from the local name table. A unicast query is always answered, because it
+    /// may be a challenge from a server or a neighbour.
     fn answer_query(
         &mut self,
         packet: &NamePacket<'_>,
@@ -128,8 +129,8 @@ impl NbtClient {
         });
     }
 
-    /// Takes an unsolicited registration answer: a conflict demand (RFC 1002 4.2.8). False if it is none,
-    /// or not for this host.
+    /// Handles an unsolicited registration response as a name conflict demand (RFC 1002 4.2.8).
+    /// Returns `false` if the packet is not a conflict demand or is not about a local name.
     pub(super) fn receive_demand(
         &mut self,
         packet: &NamePacket<'_>,
@@ -174,7 +175,7 @@ impl NbtClient {
         });
     }
 
-    /// The local names as a node status shows them.
+    /// Returns the local names as listed in a node status response.
     pub(super) fn status_names(&self) -> Vec<NodeStatusName> {
         let node_type = self.node_type();
         let status = |held: &LocalName| NodeStatusName {
@@ -189,8 +190,8 @@ impl NbtClient {
         self.names.iter().filter(shown).map(status).collect()
     }
 
-    /// The hardware address shown in node status answers: that of the simulated adapter, which is made of the
-    /// address, or zeros.
+    /// Returns the hardware address for node status responses: the simulated adapter's, derived
+    /// from the IP address, or zeros if it is unknown.
     fn unit_id(&self) -> [u8; 6] {
         match self.address.octets() {
             _ if self.adapter_unknown => [0; 6],

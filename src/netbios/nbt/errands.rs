@@ -1,4 +1,5 @@
-//! What only some clients have in hand: the calls of another service, and included LMHOSTS files.
+//! State that only some clients need: calls from another service, and reads of included LMHOSTS
+//! files.
 
 use super::lmhosts::table::FileServer;
 use std::net::Ipv4Addr;
@@ -6,55 +7,56 @@ use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::FoundDomainMaster;
 
-/// What is claimed and waited for.
+/// The claims and requests that are in progress for another service or for LMHOSTS.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Errands {
     pub claims: Vec<CallerClaim>,
     pub statuses: Vec<StatusRequest>,
-    /// The domain masters that have answered so far, each with the number of its list.
+    /// The domain masters that have answered so far, each with the request number of its list.
     pub masters: Vec<(u32, FoundDomainMaster)>,
     pub wants_settings: bool,
-    /// The servers that were tried for lines with `#PRE`, and whether they answered.
+    /// The servers that were tried for `#PRE` lines, and whether each answered.
     pub preloaded_from: Vec<(FileServer, bool)>,
 }
 
-/// A name that the service wants on one adapter. It counts as one user of the local name.
+/// A name that the calling service has claimed on one adapter. The claim counts as one user of the
+/// local name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct CallerClaim {
     pub name: NetbiosName,
     pub adapter: u8,
-    /// It has been told that the name is held.
+    /// Whether the service has been notified that the name is held.
     pub told: bool,
 }
 
-/// One reading of the LMHOSTS file.
+/// The progress of one pass through the LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct FileReading {
-    /// The transaction id of the query that waits for it; none for the lines with `#PRE`.
+    /// The transaction ID of the waiting query, or `None` when preloading `#PRE` lines.
     pub query: Option<u16>,
-    /// The servers of included files so far, and whether they answered.
+    /// The servers of included files that have been tried so far, and whether each answered.
     pub tried: Vec<(FileServer, bool)>,
 }
 
 impl FileReading {
-    /// Whether a server answered, if it has been tried.
+    /// Returns whether `server` answered, or `None` if it has not been tried.
     pub fn reaches(&self, server: FileServer) -> Option<bool> {
         self.tried.iter().find(|(tried, _)| *tried == server).map(|&(_, answered)| answered)
     }
 }
 
-/// Why a host is asked for its names.
+/// The reason for a node status request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum StatusPurpose {
-    /// The call with this number wants them.
+    /// A service asked for the names in the call with this request number.
     Call(u32),
-    /// It is to be in the list of domain masters with this number.
+    /// The host is a candidate for the domain master list with this request number.
     DomainList(u32),
-    /// It has a file that is included.
+    /// The host serves a file that LMHOSTS includes.
     File(FileReading),
 }
 
-/// A node status request on its way.
+/// An outstanding node status request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct StatusRequest {
     pub purpose: StatusPurpose,
@@ -66,12 +68,12 @@ pub(super) struct StatusRequest {
 }
 
 impl Errands {
-    /// When a node status request is due next, and which.
+    /// Returns the deadline and index of the node status request that is due next.
     pub fn first_status(&self) -> Option<(SimTime, usize)> {
         self.statuses.iter().map(|status| status.timer).zip(0..).min()
     }
 
-    /// Memory in bytes.
+    /// Returns the memory used, in bytes.
     pub fn memory_bytes(&self) -> usize {
         size_of::<Errands>()
             + size_of_val(&*self.claims)

@@ -1,47 +1,48 @@
-//! Who a host is on the net, and the names it therefore claims at start-up.
+//! A host's identity on the network, and the names that it claims at startup as a result.
 
 use super::NameUse;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
-/// What a host is in its domain or workgroup.
+/// A host's role in its domain or workgroup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Role {
-    /// Workstation service only, nothing shared: computer 00 and 03, domain 00.
+    /// A host that runs only the Workstation service and shares nothing: computer `<00>` and
+    /// `<03>`, domain `<00>`.
     Minimal,
     /// NT Workstation: five names before a user logs on.
     #[default]
     Workstation,
-    /// Member server: names as a workstation.
+    /// A member server, which has the same names as a workstation.
     Server,
-    /// Backup domain controller: adds domain 1C.
+    /// A backup domain controller, which adds domain `<1C>`.
     BackupController,
-    /// Primary domain controller: adds domain 1B and 1C.
+    /// A primary domain controller, which adds domain `<1B>` and `<1C>`.
     PrimaryController,
 }
 
 /// A service with names of its own (Q163409).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NamedService {
-    /// Internet Information Server: the group `INet~Services` 1C and `IS~computer` 00.
+    /// Internet Information Server: the group `INet~Services<1C>` and `IS~computer<00>`.
     Iis,
-    /// Remote access server: 06.
+    /// Remote access server: suffix `<06>`.
     RasServer,
-    /// Remote access client: 21.
+    /// Remote access client: suffix `<21>`.
     RasClient,
-    /// Network DDE: 1F.
+    /// Network DDE: suffix `<1F>`.
     NetDde,
-    /// Exchange 5: 22, 23, 24, 6A and 87.
+    /// Exchange 5: suffixes `<22>`, `<23>`, `<24>`, `<6A>` and `<87>`.
     Exchange,
-    /// The agents of Systems Management Server: 43 to 46.
+    /// The Systems Management Server agents: suffixes `<43>` to `<46>`.
     Sms,
-    /// The agent of Network Monitor: BE, filled up with `+`.
+    /// The Network Monitor agent: suffix `<BE>`, with the name padded with `+`.
     MonitorAgent,
-    /// Network Monitor: BF, filled up with `+`.
+    /// Network Monitor: suffix `<BF>`, with the name padded with `+`.
     Monitor,
 }
 
 impl NamedService {
-    /// Its names on this computer.
+    /// Returns the names that the service registers on `computer`.
     pub fn names(self, computer: NetbiosName) -> Vec<(NetbiosName, NameUse)> {
         let (prefix, filler, suffixes): (&[u8], u8, &[u8]) = match self {
             NamedService::Iis => (b"IS~", b' ', &[0x00]),
@@ -66,24 +67,23 @@ impl NamedService {
 /// A name a host claims at start-up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StartupName {
-    /// The name.
     pub name: NetbiosName,
-    /// Unique or group.
+    /// Whether the name is unique or a group.
     pub kind: NameUse,
-    /// Which service, counted from 0 in order of their starts, claims it.
+    /// The position of the claiming service in the start order, counted from 0.
     pub service: u8,
-    /// Whether it belongs to the user and leaves at log-off.
+    /// Whether the name belongs to the user and is released at logoff.
     pub user: bool,
 }
 
 impl StartupName {
-    /// A name that a service claims when the host runs already.
+    /// Creates a name that a service claims after the host has started.
     pub(super) fn later(name: NetbiosName, kind: NameUse) -> StartupName {
         StartupName { name, kind, service: 0, user: false }
     }
 }
 
-/// Who a host is.
+/// A host's computer name, domain, role and other properties that determine its NetBIOS names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Identity {
     /// The computer's name; its suffix does not matter.
@@ -92,22 +92,23 @@ pub struct Identity {
     pub domain: NetbiosName,
     /// A user who is logged on at start-up; the suffix does not matter.
     pub user: Option<NetbiosName>,
-    /// The role.
     pub role: Role,
-    /// Whether it claims the names of its subnet's local master browser: domain 1D and
-    /// `\x01\x02__MSBROWSE__\x02` 01.
+    /// Whether the host claims the names of its subnet's local master browser: domain `<1D>` and
+    /// `\x01\x02__MSBROWSE__\x02<01>`.
     pub local_master: bool,
-    /// The suffixes of its computer name, if they take the place of a member's usual names.
+    /// Suffixes of the computer name to claim instead of a member's usual names, or `None` for the
+    /// usual names.
     pub suffixes: Option<Vec<Suffix>>,
     /// Names of further services, each started as a service of its own.
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
 impl Identity {
-    /// A host without user and further names.
+    /// Creates an identity with no user and no extra names.
     ///
     /// # Errors
-    /// When `computer` or `domain` is no NetBIOS name.
+    ///
+    /// Returns an error if `computer` or `domain` is not a valid NetBIOS name.
     pub fn new(computer: &str, domain: &str, role: Role) -> Result<Identity, NameError> {
         Ok(Identity {
             computer: NetbiosName::new(computer, Suffix::WORKSTATION)?,
@@ -120,8 +121,9 @@ impl Identity {
         })
     }
 
-    /// The names claimed at start-up, in order of the services' starts (Q139608, Q137423): workstation,
-    /// messenger, server, browser, Netlogon, local master, further services, the user.
+    /// Returns the names claimed at startup, in the order in which their services start (Q139608,
+    /// Q137423): workstation, messenger, server, browser, Netlogon, local master, extra services,
+    /// and the user.
     pub fn startup_names(&self) -> Vec<StartupName> {
         use NameUse::{Group, Unique};
         let mut names: Vec<StartupName> = Vec::with_capacity(8 + self.extra.len());

@@ -1,15 +1,27 @@
-//! The NetBT client: claims, defends, refreshes, releases and resolves NetBIOS names over UDP port 137.
+//! The NetBT client, which registers, defends, refreshes, releases and resolves NetBIOS names over
+//! UDP port 137.
 //!
-//! Specification: RFC 1001 15 and RFC 1002 4.2, 5.1; MS-NBTE; the Knowledge Base articles named beside the
-//! lines they govern. States: a name is being registered, registered, in conflict or released; a query is
-//! at a server, waiting, broadcast or in LMHOSTS; the client uses its configured primary or another server.
-//! Deadlines: one timer a name, one a query, one a node status request, one for the way back to the primary.
+//! Sources: RFC 1001 15, RFC 1002 4.2 and 5.1, MS-NBTE, and the Knowledge Base articles cited next
+//! to the code they govern.
 //!
-//! Promised: every look-up is answered exactly once, every answer belongs to a request that is
-//! outstanding at the server that gives it, an idle client has at most one deadline and a fixed size,
-//! and a broadcast for a name the client does not hold leaves it as it was.
-//! Not done: HOSTS and DNS steps, servers and conflicts per adapter (but for 1D names), the challenge a
-//! client makes itself (RFC 1002 4.2.7: such an answer counts as a grant), redirects.
+//! # States and deadlines
+//!
+//! A name is registering, registered, in conflict or released. A query is at a server, waiting,
+//! broadcast or in LMHOSTS. The client uses either its configured primary server or another one.
+//! There is one timer for each name, query and node status request, and one for the return to the
+//! primary.
+//!
+//! # Guarantees
+//!
+//! - Every lookup is answered exactly once.
+//! - Every accepted response matches a request that is outstanding at the responding server.
+//! - An idle client has at most one deadline and a fixed size.
+//! - A broadcast for a name that the client does not hold leaves it unchanged.
+//!
+//! # Not implemented
+//!
+//! HOSTS and DNS steps, per-adapter servers and conflicts (except for `<1D>` names), redirects, and
+//! the end-node challenge (RFC 1002 4.2.7), whose response is treated as a grant.
 
 mod cache;
 mod calls;

@@ -1,4 +1,4 @@
-//! The table of local names: what each is, how it stands, and what is being done about it.
+//! The local name table: each name's kind, state and operation in progress.
 
 use super::identity::StartupName;
 use super::patience::Patience;
@@ -6,37 +6,37 @@ use super::types::{NameState, NameUse, NbtOutput, Registrar};
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 
-/// What is being done about a name. Every phase but `Idle` has a request outstanding.
+/// The operation in progress for a name. Every phase except `Idle` has an outstanding request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum NamePhase {
-    /// Nothing; the timer says when the next thing begins.
+    /// No operation is in progress. The timer marks the start of the next one.
     Idle,
-    /// A registration request is at a server.
+    /// A registration request has been sent to a server.
     Claim,
     /// A registration request has been broadcast.
     ClaimBroadcast,
     /// The overwrite demand that ends a broadcast claim has been sent.
     Overwrite,
-    /// A refresh request is at a server.
+    /// A refresh request has been sent to a server.
     Refresh,
-    /// A refresh request is at the configured primary while another server is in use.
+    /// A refresh request has been sent to the configured primary while another server is in use.
     Probe,
-    /// A release request is at a server.
+    /// A release request has been sent to a server.
     Release,
     /// A release demand has been broadcast.
     ReleaseBroadcast,
 }
 
-/// Why a name is being released.
+/// The action to take once a name has been released.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum AfterRelease {
-    /// It goes.
+    /// Remove the name from the table.
     Remove,
-    /// It is claimed again (`nbtstat -RR`).
+    /// Claim the name again (`nbtstat -RR`).
     ClaimAgain,
 }
 
-/// A local name.
+/// An entry in the local name table.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct LocalName {
     pub name: NetbiosName,
@@ -48,40 +48,41 @@ pub(super) struct LocalName {
     pub timer: SimTime,
     /// When a server last granted the name.
     pub granted_at: SimTime,
-    /// Seconds granted; `TTL_FOREVER` without end.
+    /// The granted time to live in seconds, or `TTL_FOREVER` if it never expires.
     pub ttl: u32,
     /// Transaction id of the outstanding request.
     pub id: u16,
-    /// The server that has the request.
+    /// Index of the server to which the request was sent.
     pub server: u8,
-    /// Servers that had it before.
+    /// Number of servers that were tried before the current one.
     pub turns: u8,
     /// Times the request was sent to this server, or broadcast.
     pub tries: u8,
     /// The adapter that has the name, or `ALL_ADAPTERS`.
     pub adapter: u8,
-    /// Which of the host's addresses the request is about.
+    /// Index of the host address that the request refers to.
     pub address: u8,
-    /// Services that use the name.
+    /// Number of services that use the name.
     pub users: u8,
-    /// Place in the order of the services' starts.
+    /// The position of the name's service in the start order.
     pub service: u8,
-    /// Leaves at log-off.
+    /// Whether the name belongs to the user and is released at logoff.
     pub of_user: bool,
-    /// The last refresh found no server: the timer is a retry.
+    /// Whether the last refresh reached no server, in which case the timer is for a retry.
     pub failed: bool,
-    /// The next thing is a claim even though the name is registered: the servers have changed.
+    /// Whether the next operation is a claim although the name is registered, because the servers
+    /// have changed.
     pub claim_again: bool,
 }
 
-/// A time to live without end.
+/// The time to live of a name that never expires.
 pub(super) const TTL_FOREVER: u32 = u32::MAX;
 
-/// Stands for an adapter where a name, or a query, is the whole host's.
+/// The adapter index of a name or query that applies to the whole host.
 pub(super) const ALL_ADAPTERS: u8 = u8::MAX;
 
 impl LocalName {
-    /// A name nobody has claimed yet.
+    /// Creates an entry whose claim has not started yet.
     pub fn new(startup: StartupName) -> LocalName {
         LocalName {
             name: startup.name,
@@ -121,12 +122,12 @@ impl LocalName {
         matches!(self.state, NameState::Registered { by: Registrar::Wins(_) })
     }
 
-    /// Whether only the subnet knows of it.
+    /// Returns whether the name is registered by broadcast only.
     pub fn is_by_broadcast(&self) -> bool {
         self.state == NameState::Registered { by: Registrar::Broadcast }
     }
 
-    /// Whether the outstanding request is at a server.
+    /// Returns whether the outstanding request was sent to a server.
     pub fn asks_server(&self) -> bool {
         matches!(
             self.phase,
@@ -134,7 +135,7 @@ impl LocalName {
         )
     }
 
-    /// How its request is waited for.
+    /// Returns the retry policy for the outstanding request.
     pub fn patience(&self) -> Patience {
         match self.phase {
             _ if !self.asks_server() => Patience::Broadcast,
@@ -144,28 +145,27 @@ impl LocalName {
         }
     }
 
-    /// Whether the subnet is being asked for it.
+    /// Returns whether a broadcast claim for the name is in progress.
     pub fn is_claimed_by_broadcast(&self) -> bool {
         matches!(self.phase, NamePhase::ClaimBroadcast | NamePhase::Overwrite)
     }
 
-    /// Whether this adapter has it.
+    /// Returns whether the name applies to `adapter`.
     pub fn is_on(&self, adapter: u8) -> bool {
         self.adapter == adapter || self.adapter == ALL_ADAPTERS || adapter == ALL_ADAPTERS
     }
 
-    /// The adapter that has it, unless all do.
+    /// Returns the name's adapter, or `None` if the name is on all adapters.
     pub fn only_adapter(&self) -> Option<u8> {
         (self.adapter != ALL_ADAPTERS).then_some(self.adapter)
     }
 
-    /// The output that tells its state.
+    /// Returns the output that reports the name's current state.
     pub fn state_output(&self) -> NbtOutput {
         let LocalName { name, kind, state, .. } = *self;
         NbtOutput::NameState { name, kind, state, adapter: self.only_adapter() }
     }
 
-    /// Whether it is a group.
     pub fn is_group(&self) -> bool {
         self.kind == NameUse::Group
     }

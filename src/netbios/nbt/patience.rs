@@ -1,47 +1,50 @@
-//! How often a request is sent, and how long its answer is waited for.
+//! Retry counts and timeouts for each kind of request.
 
 use super::profile::NbtProfile;
 use super::servers::at_least;
 use winstorm_base::SimDuration;
 
-/// Names are kept by a daemon, while programs ask the servers by themselves, as with Samba. The daemon's own
-/// queries go to one server only, and only programs pause when all servers were silent.
+/// Retry settings for an implementation such as Samba, in which a daemon holds the names and
+/// programs query the servers directly.
+///
+/// The daemon's own queries go to one server only, and only programs pause after all servers have
+/// failed to respond.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NameDaemon {
-    /// Refreshes that the server in use is sent.
+    /// Number of refresh requests sent to the server in use.
     pub refresh_tries: u8,
-    /// Claims or refreshes that each further server is sent.
+    /// Number of claims or refresh requests sent to each fallback server.
     pub passed_on_tries: u8,
-    /// The wait after the last of either is longer by this.
+    /// Extra time added to the wait after the last claim or refresh request.
     pub lingers: SimDuration,
-    /// Queries that a program sends to one server.
+    /// Number of queries that a program sends to one server.
     pub program_tries: u8,
-    /// Its wait after each.
+    /// Time that a program waits after each query to a server.
     pub program_timeout: SimDuration,
-    /// Its wait after the one broadcast that it sends.
+    /// Time that a program waits after its single broadcast query.
     pub program_broadcast: SimDuration,
 }
 
-/// The kinds of request that some version has another patience with.
+/// The classes of request for which some version uses different retry counts or timeouts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Patience {
     Broadcast,
     /// A claim or release at the server in use.
     Change,
-    /// A refresh there.
+    /// A refresh at the server in use.
     Refresh,
-    /// Either of them at a further server.
+    /// A claim, release or refresh at a fallback server.
     PassedOn,
-    /// A query of a user's program at a server.
+    /// A query that a user program sends to a server.
     ProgramQuery,
-    /// The same on the subnet.
+    /// A query that a user program broadcasts.
     ProgramBroadcast,
-    /// Any other question to one host.
+    /// Any other unicast query.
     ServiceQuery,
 }
 
 impl Patience {
-    /// How often the request is sent.
+    /// Returns how many times the request is sent.
     pub fn tries(self, profile: &NbtProfile) -> u8 {
         match (self, profile.daemon) {
             (Patience::ProgramBroadcast, Some(_)) => 1,
@@ -53,7 +56,7 @@ impl Patience {
         }
     }
 
-    /// How long an answer is waited for after it was sent so many times.
+    /// Returns how long to wait for a response after the request has been sent `sent` times.
     pub fn wait_after(self, sent: u8, profile: &NbtProfile) -> SimDuration {
         if self == Patience::Broadcast && profile.broadcasts_in_pairs && sent.is_multiple_of(2) {
             return SimDuration::ZERO;

@@ -1,12 +1,13 @@
-//! Mistakes that only a scenario can plant, for rules to find. No version has them.
+//! Bugs that a scenario can inject into a NetBT client to test the invariants. No real version has
+//! them.
 
-/// A mistake of a NetBT client.
+/// A bug that can be injected into a NetBT client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NbtMistake {
-    /// It says nothing when a neighbour claims one of its names.
+    /// The client stays silent when a neighbour claims one of its names.
     NoDefence,
-    /// When the server in use is silent on a claim or refresh, it asks no other.
+    /// The client tries no other server when the one in use does not answer a claim or refresh.
     NoSecondary,
-    /// It takes any answer of a server to a claim for a yes.
+    /// The client treats every response to a claim as positive.
     IgnoresRefusal,
 }

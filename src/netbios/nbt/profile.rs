@@ -1,34 +1,36 @@
-//! What differs between versions of NetBT, as values: timers, tries, limits, switches.
+//! The differences between NetBT versions, expressed as timeouts, retry counts, limits and
+//! switches.
 //!
-//! Every field can be set on its own; the functions give the documented defaults. Numbers without an
-//! article are named as chosen in the field's comment.
+//! Every field can be set individually; the constructors supply the documented defaults. A value
+//! that has no published source is marked as chosen in the field's comment.
 
 use super::patience::NameDaemon;
 use super::planted::NbtMistake;
 use winstorm_base::SimDuration;
 
-/// How a client finds back to its configured primary server after it has moved to another one.
+/// The policy by which a client returns to its configured primary server after switching to another
+/// one.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ReturnRule {
-    /// It stays until the server in use fails.
+    /// The client stays with the server in use until that server fails.
     Never,
-    /// The primary counts as dead for this long; then it is in use again, unasked.
+    /// The primary is considered dead for this long, and is then used again without being probed.
     After(SimDuration),
-    /// The configured primary is asked every `interval`, `tries` times; then not before a refresh is
-    /// due (Q247559).
+    /// The primary is probed every `interval`, up to `tries` times, and after that not until a
+    /// refresh is due (Q247559).
     Probe {
         /// Time between two probes.
         interval: SimDuration,
         /// Probes before the client waits for its next refresh.
         tries: u8,
     },
-    /// A refresh asks one server only: the configured primary, when silent every `interval` for `tries`
-    /// times in all, then the next server as often, and so on until the time to live ends
+    /// Each refresh goes to a single server. A silent primary is tried every `interval`, `tries`
+    /// times in all, then the next server equally often, and so on until the time to live expires
     /// (Windows 2000 Resource Kit).
     Cycle {
         /// Time between two attempts.
         interval: SimDuration,
-        /// Attempts at one server before the next one's turn.
+        /// Number of attempts at one server before moving to the next.
         tries: u8,
     },
 }
@@ -36,149 +38,161 @@ pub enum ReturnRule {
 /// The behaviour of one version of NetBT.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NbtProfile {
-    /// The version, as scenario files write it.
+    /// The version's name in scenario files.
     pub label: &'static str,
-    /// Mistakes that a scenario has planted.
+    /// The bugs that the scenario has injected.
     pub planted: Vec<NbtMistake>,
-    /// Wait for an answer of a name server (NameSrvQueryTimeout).
+    /// Time to wait for a response from a name server (NameSrvQueryTimeout).
     pub server_timeout: SimDuration,
-    /// Requests sent to one server before it counts as silent (NameSrvQueryCount).
+    /// Number of requests sent to a server before it is considered unresponsive
+    /// (NameSrvQueryCount).
     pub server_tries: u8,
-    /// Where requests differ from these two figures by who makes them.
+    /// Overrides of `server_timeout` and `server_tries` for versions in which they depend on the
+    /// requester.
     pub daemon: Option<NameDaemon>,
-    /// An H-node claims its names on the subnet too, and holds them without a server (measured on nmbd 4.17).
+    /// Whether an H-node also claims its names by broadcast, and holds them without a server
+    /// (measured on nmbd 4.17).
     pub claims_on_subnet_too: bool,
-    /// Wait after a broadcast (BcastQueryTimeout).
+    /// Time to wait after a broadcast (BcastQueryTimeout).
     pub broadcast_timeout: SimDuration,
-    /// Broadcasts of one request (BcastNameQueryCount).
+    /// Number of times a request is broadcast (BcastNameQueryCount).
     pub broadcast_tries: u8,
-    /// No wait follows every second broadcast: 0, 2, 2 and 4 s (measured on nmbd 4.17).
+    /// Whether every second broadcast is followed by no wait, giving broadcasts at 0, 2, 2 and 4 s
+    /// (measured on nmbd 4.17).
     pub broadcasts_in_pairs: bool,
-    /// A broadcast request is heard on two sockets, and answered twice (measured on nmbd 4.17).
+    /// Whether a broadcast request is received on two sockets and therefore answered twice
+    /// (measured on nmbd 4.17).
     pub answers_twice: bool,
-    /// No server is told of, or asked for, the names of a local master browser (measured on nmbd 4.17).
+    /// Whether local master browser names are registered and resolved by broadcast only (measured
+    /// on nmbd 4.17).
     pub master_names_by_broadcast: bool,
-    /// Whether shutting down releases names on the subnet too; nmbd tells its server only.
+    /// Whether shutting down also releases names by broadcast. nmbd notifies only its server.
     pub broadcasts_at_shutdown: bool,
-    /// Seconds of life that broadcast claims ask for, as captured.
+    /// The time to live in seconds that broadcast claims request, as captured.
     pub broadcast_ttl: u32,
-    /// Seconds of life in its answers and its claims at a server, as captured. WINS grants its own renewal
-    /// interval instead (Q176505).
+    /// The time to live in seconds in query responses and in claims at a server, as captured. WINS
+    /// grants its own renewal interval instead (Q176505).
     pub name_ttl: u32,
-    /// Zeros behind a node status answer: XP leaves room for three more names (captured).
+    /// Number of zero bytes after a node status response. XP leaves room for three more names
+    /// (captured).
     pub status_padding: u8,
-    /// Domain controllers that were found by broadcast get a datagram by broadcast alone (Q233517, until 4.0
-    /// SP6).
+    /// Whether a datagram to domain controllers that were found by broadcast is only broadcast
+    /// (Q233517, until 4.0 SP6).
     pub trusts_broadcast_answers: bool,
-    /// A datagram to a group goes to the first member that answered (Q136458, TCP/IP-32 3.11b).
+    /// Whether a datagram to a group goes only to the first member that answered (Q136458,
+    /// TCP/IP-32 3.11b).
     pub sends_to_one_member: bool,
-    /// Life of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
+    /// Lifetime of a cached answer (CacheTimeout; NT 4.0 adds 60 s, Q236901).
     pub cache_life: SimDuration,
-    /// Names the cache holds at most; the one that would expire first makes room. Chosen: a client
-    /// talks to fewer hosts than this within ten minutes.
+    /// Maximum number of cached names. When the cache is full, the entry that would expire first is
+    /// evicted. Chosen: a client contacts fewer hosts than this within ten minutes.
     pub cache_capacity: u16,
-    /// Refresh timeout until a server has granted one (InitialRefreshT.O.); a name that no server has
-    /// accepted is tried again after an eighth of it (Q154409).
+    /// The refresh timeout used until a server has granted one (InitialRefreshT.O.). A name that no
+    /// server has accepted is retried after an eighth of this time (Q154409).
     pub initial_refresh: SimDuration,
-    /// The refresh sweep: names due within it go together, and what failed is tried again after it
-    /// (Q164308).
+    /// The refresh sweep interval. Names due within this interval are refreshed together, and
+    /// failed refreshes are retried after it (Q164308).
     pub sweep: SimDuration,
-    /// Refresh after this long whatever the server has granted; `None` refreshes at half the time to live.
-    /// Windows for Workgroups does so every 16 minutes (Q153713).
+    /// A fixed refresh interval that ignores the granted time to live, or `None` to refresh at half
+    /// the time to live. Windows for Workgroups refreshes every 16 minutes (Q153713).
     pub refresh_every: Option<SimDuration>,
-    /// A refresh comes after this long at the latest (measured on nmbd 4.17).
+    /// Upper bound on the refresh interval, or `None` for no bound (measured on nmbd 4.17).
     pub refresh_max: Option<SimDuration>,
-    /// While any name has failed, all of them are refreshed at each sweep (Q164308). The article names no
-    /// service pack; SP3 is taken, as for its neighbour.
+    /// Whether all names are refreshed at every sweep while any name has failed (Q164308). The
+    /// article names no service pack; SP3 is assumed, as in Q164309.
     pub failure_refreshes_all: bool,
-    /// A normal refresh goes to the other server, which thereby becomes the one in use (Q164309, until
-    /// 4.0 SP3).
+    /// Whether a normal refresh goes to the other server, which then becomes the server in use
+    /// (Q164309, until 4.0 SP3).
     pub swaps_at_refresh: bool,
-    /// The Server service, started again, does not register the computer's 20 name (Q139932, 3.51).
+    /// Whether a restarted Server service fails to register the computer's `<20>` name (Q139932,
+    /// 3.51).
     pub forgets_server_name: bool,
     /// The smallest time to live accepted from a server (MS-NBTE 3.1.4.1).
     pub ttl_min: SimDuration,
-    /// No server is asked for this long after all were silent (WinsDownTimeout).
+    /// Time during which no server is contacted after all have failed to respond (WinsDownTimeout).
     pub wins_down: SimDuration,
-    /// The longest wait a WACK can ask for. Chosen: far above what servers ask, so that a bad packet
-    /// cannot stop a name for ever.
+    /// The longest wait that a WACK can request. Chosen: far above what servers request, but finite
+    /// so that a bad packet cannot stall a name forever.
     pub wack_max: SimDuration,
-    /// Between the starts of two services at boot. Not established; chosen as 1 s.
+    /// Time between the starts of two services at boot. Not established; chosen as 1 s.
     pub service_spacing: SimDuration,
-    /// Whether three unanswered broadcast claims are followed by one overwrite demand. RFC 1001 15.2.1
-    /// says so, and every captured Windows does it; the name is held one more wait later.
+    /// Whether three unanswered broadcast claims are followed by one overwrite demand. RFC 1001
+    /// 15.2.1 specifies this, and every captured Windows version does it. The name is held after
+    /// one further wait.
     pub overwrite_demand: bool,
-    /// Whether a name held by broadcast only is claimed by broadcast again each time the servers are
-    /// found silent again.
+    /// Whether a name held only by broadcast is claimed by broadcast again each time the servers
+    /// fail to respond.
     pub repeats_broadcast_claim: bool,
-    /// Whether a server's "no such name" sends the query on to the next server (Q137780, Q222840).
+    /// Whether a negative response sends the query on to the next server (Q137780, Q222840).
     pub asks_next_on_negative: bool,
-    /// Wait after a server's "no such name" before the query goes on (Q219357, Q222840).
+    /// Time to wait after a negative response before the query continues (Q219357, Q222840).
     pub negative_wait: SimDuration,
-    /// Servers of the list that are used at all (Q870623).
+    /// Maximum number of configured servers that are used (Q870623).
     pub servers_max: u8,
-    /// The way back to the configured primary.
+    /// The policy for returning to the configured primary.
     pub return_rule: ReturnRule,
-    /// Whether all names are refreshed at the configured primary once a probe has found it, instead of
-    /// each at its time. Not established; chosen.
+    /// Whether all names are refreshed at the configured primary as soon as a probe succeeds,
+    /// instead of each when it is due. Not established; chosen.
     pub refreshes_all_on_return: bool,
     /// Whether names not refreshed within their time to live are claimed afresh (Windows 2000).
     pub reclaims_after_ttl: bool,
-    /// Whether shutting down releases suffixes 00, 03 and 1C as well (Q140419).
+    /// Whether shutting down also releases the suffixes `<00>`, `<03>` and `<1C>` (Q140419).
     pub releases_all_at_shutdown: bool,
-    /// How often `nbtstat -RR` is accepted, `None` where it does not exist (Q188598).
+    /// Minimum time between two uses of `nbtstat -RR`, or `None` if the version lacks that option
+    /// (Q188598).
     pub release_refresh: Option<SimDuration>,
-    /// Refresh with opcode 9 instead of 8 (RefreshOpCode).
+    /// Whether refreshes use opcode 9 instead of 8 (RefreshOpCode).
     pub refresh_opcode_9: bool,
     /// Whether an address change sends releases for the old address before the names are claimed again
     /// (MS-NBTE 3.1.7).
     pub releases_on_address_change: bool,
-    /// Ignore release and conflict demands that come from anyone but a configured server
+    /// Whether release and conflict demands are ignored unless they come from a configured server
     /// (NoNameReleaseOnDemand, Q269239).
     pub ignores_foreign_demands: bool,
-    /// A client with one server that has been silent in a claim never asks it again (Q155501,
-    /// "sometimes": the world draws, then sets this).
+    /// Whether a client with a single server stops using it for good once it fails to answer a
+    /// claim. Q155501 says that this happens "sometimes", so the simulator sets the flag at random.
     pub single_server_stays_b: bool,
-    /// Of a name's several addresses the first that answers a ping is used, instead of any of the nearest
-    /// (Q161425, from 4.0 SP2).
+    /// Whether the client uses the first of a name's addresses that answers a ping, instead of any
+    /// of the nearest (Q161425, from 4.0 SP2).
     pub pings_addresses: bool,
-    /// Whether one of several addresses is near is asked of the bits of the subnet's number instead of its
-    /// mask (Q139985, Q141514): Windows 95, and NT until 3.51 SP4.
+    /// Whether the test for a nearby address masks with the network address instead of the subnet
+    /// mask (Q139985, Q141514). Windows 95 does this, as does NT until 3.51 SP4.
     pub ands_subnets: bool,
     /// Whether LMHOSTS is read (EnableLMHOSTS).
     pub uses_lmhosts: bool,
-    /// Reading LMHOSTS ends after twice this (LmhostsTimeout).
+    /// The LmhostsTimeout value. Reading LMHOSTS is abandoned after twice this time.
     pub lmhosts_timeout: SimDuration,
-    /// Lines with #PRE that are loaded (Q126263).
+    /// Maximum number of `#PRE` lines that are loaded (Q126263).
     pub preloads_max: u32,
-    /// Lines with #DOM that count for one domain (Q130273).
+    /// Maximum number of `#DOM` lines that count for one domain (Q130273).
     pub domain_lines_max: u8,
-    /// All files of a #BEGIN_ALTERNATE block are read (Q247682).
+    /// Whether all files of a `#BEGIN_ALTERNATE` block are read (Q247682).
     pub reads_all_alternates: bool,
-    /// Lines with #MH make one answer (Q249866).
+    /// Whether `#MH` lines are combined into one answer (Q249866).
     pub joins_multihomed_lines: bool,
-    /// At the start no file of a server can be included (Q120896).
+    /// Whether preloading happens before the network is up, so that no remote file can be included
+    /// (Q120896).
     pub preloads_before_network: bool,
-    /// Whether it answers for WINS to B-nodes (EnableProxy).
+    /// Whether the client acts as a WINS proxy for B-nodes (EnableProxy).
     pub proxy: bool,
-    /// A proxy refuses names that WINS has (EnableProxyRegCheck).
+    /// Whether a proxy refuses claims to names that are registered in WINS (EnableProxyRegCheck).
     pub proxy_checks_claims: bool,
-    /// The dialog turns a typed scope into capitals (Q163112).
+    /// Whether the configuration dialog converts a manually entered scope to upper case (Q163112).
     pub capitalizes_scope: bool,
-    /// With servers of its own it ignores option 46 (Q142042).
+    /// Whether a client with manually configured servers ignores DHCP option 46 (Q142042).
     pub typed_servers_make_h: bool,
-    /// An M-node swaps its servers for each unanswered name (Q151472).
+    /// Whether an M-node swaps its servers for each unanswered name (Q151472).
     pub swaps_for_each_name: bool,
-    /// Names with several addresses are not refreshed (Q150144).
+    /// Whether names with several addresses are never refreshed (Q150144).
     pub skips_multihomed_refresh: bool,
-    /// Shutting down releases the first address only (Q184832).
+    /// Whether shutting down releases only the first address (Q184832).
     pub releases_first_adapter: bool,
-    /// nbtstat -RR registers the first address only (Q304559).
+    /// Whether `nbtstat -RR` registers only the first address (Q304559).
     pub reregisters_first_adapter: bool,
 }
 
 impl NbtProfile {
-    /// Windows NT 3.5.
+    /// Returns the profile of Windows NT 3.5.
     pub fn nt35() -> NbtProfile {
         NbtProfile {
             label: "nt35",
@@ -195,7 +209,7 @@ impl NbtProfile {
         }
     }
 
-    /// Windows NT 3.51 before its service packs.
+    /// Returns the profile of Windows NT 3.51 without service packs.
     pub fn nt351() -> NbtProfile {
         NbtProfile {
             label: "nt351",
@@ -216,12 +230,12 @@ impl NbtProfile {
         .without_negative_wait()
     }
 
-    /// Windows NT 4.0 with this service pack (0 for none).
+    /// Returns the profile of Windows NT 4.0 with the given service pack (0 for none).
     ///
-    /// Service pack 3 brings the second server after a negative answer (Q222840), refreshes that stay with
-    /// their server (Q164309) and, as chosen here, the release of all names at shutdown (Q140419 names no
-    /// pack) and retries of failed names alone (Q164308); 4 brings `nbtstat -RR`; 5 drops the
-    /// wait of 1500 ms after each negative answer (Q219357).
+    /// SP3 queries the second server after a negative response (Q222840) and keeps refreshes at
+    /// their server (Q164309). We also attribute to SP3 the release of all names at shutdown
+    /// (Q140419 names no service pack) and retrying only the failed names (Q164308). SP4 adds
+    /// `nbtstat -RR`. SP5 removes the 1500 ms wait after each negative response (Q219357).
     pub fn nt40(service_pack: u8) -> NbtProfile {
         NbtProfile {
             label: "nt40",
@@ -292,7 +306,7 @@ impl NbtProfile {
         }
     }
 
-    /// Windows 95.
+    /// Returns the profile of Windows 95.
     pub fn w95() -> NbtProfile {
         NbtProfile {
             label: "w95",
@@ -308,7 +322,7 @@ impl NbtProfile {
         }
     }
 
-    /// Windows for Workgroups 3.11 with TCP/IP-32 3.11b.
+    /// Returns the profile of Windows for Workgroups 3.11 with TCP/IP-32 3.11b.
     pub fn wfw() -> NbtProfile {
         NbtProfile {
             label: "wfw",
@@ -322,17 +336,19 @@ impl NbtProfile {
         }
     }
 
-    /// Windows 98.
+    /// Returns the profile of Windows 98.
     pub fn w98() -> NbtProfile {
         NbtProfile { label: "w98", servers_max: 12, ands_subnets: false, ..NbtProfile::w95() }
     }
 
-    /// Windows XP: as Windows 2000.
+    /// Returns the profile of Windows XP, which differs from Windows 2000 only in its node status
+    /// padding.
     pub fn xp() -> NbtProfile {
         NbtProfile { label: "xp", status_padding: 54, ..NbtProfile::w2k() }
     }
 
-    /// Samba 4.17 as measured: nmbd, and smbclient for the look-ups of programs (`docs/netbt.md`).
+    /// Returns the profile of Samba 4.17, as measured on nmbd and, for lookups by programs, on
+    /// smbclient (`docs/netbt.md`).
     pub fn samba() -> NbtProfile {
         let (dead_time, round) = (SimDuration::from_mins(10), SimDuration::from_mins(20));
         NbtProfile {
@@ -370,7 +386,7 @@ impl NbtProfile {
         }
     }
 
-    /// Windows 2000.
+    /// Returns the profile of Windows 2000.
     pub fn w2k() -> NbtProfile {
         NbtProfile {
             label: "w2k",
@@ -386,13 +402,15 @@ impl NbtProfile {
         }
     }
 
-    /// Windows Server 2003: as Windows 2000.
+    /// Returns the profile of Windows Server 2003, which behaves like Windows 2000.
     pub fn w2k3() -> NbtProfile {
         NbtProfile { label: "w2k3", ..NbtProfile::w2k() }
     }
 
-    /// The profile with this label: `nt35`, `nt351`, `nt40` (service pack 6), `nt40-spN`, `w95`, `w2k`,
-    /// `w2k3`, `wfw`, `w98`, `xp`, `samba`.
+    /// Returns the profile with the given label, or `None` if the label is unknown.
+    ///
+    /// The labels are `nt35`, `nt351`, `nt40` (service pack 6), `nt40-spN`, `w95`, `w2k`, `w2k3`,
+    /// `wfw`, `w98`, `xp` and `samba`.
     pub fn named(label: &str) -> Option<NbtProfile> {
         Some(match label {
             "nt35" => NbtProfile::nt35(),
@@ -412,8 +430,8 @@ impl NbtProfile {
         })
     }
 
-    /// How long a name that no server has accepted waits for its next try: an eighth of the initial
-    /// refresh timeout until some server has granted a time to live, the sweep afterwards.
+    /// Returns the retry delay for a name that no server has accepted: the sweep interval if some
+    /// server has `granted` a time to live, and otherwise an eighth of the initial refresh timeout.
     pub fn retry_wait(&self, granted: bool) -> SimDuration {
         if granted { self.sweep } else { self.initial_refresh / 8 }
     }

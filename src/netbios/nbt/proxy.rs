@@ -1,8 +1,8 @@
-//! The proxy agent: a WINS client that answers the broadcasts of B-nodes for hosts beyond the router
-//! (Q121004).
+//! The WINS proxy agent: a WINS client that answers the broadcasts of B-nodes on behalf of hosts
+//! beyond the router (Q121004).
 //!
-//! It answers from its cache alone. What is not there it asks its server for, in time for the B-node's next
-//! try. It registers nobody: B-nodes stay unknown to WINS.
+//! The proxy answers only from its cache. On a cache miss it queries its server, in time for the
+//! B-node's next try. It does not register names for B-nodes, which remain unknown to WINS.
 
 use super::choice::OwnSubnet;
 use super::client::NbtClient;
@@ -16,11 +16,12 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// No more is asked for others while so many look-ups are on their way: the host needs room for its own.
+/// Number of outstanding lookups at which the proxy stops starting new ones, to leave room for the
+/// host's own.
 const PROXY_QUERIES_MAX: usize = super::resolve::QUERIES_MAX / 2;
 
 impl NbtClient {
-    /// Takes a broadcast about any name.
+    /// Handles a broadcast about any name in the proxy agent.
     pub(super) fn overhear(
         &mut self,
         from: SocketAddrV4,
@@ -81,7 +82,8 @@ impl NbtClient {
         }
     }
 
-    /// What the cache says of a name. If that is nothing, the server is asked.
+    /// Returns the cached entries for `name`. On a cache miss, starts a server query and returns an
+    /// empty list.
     fn known_to_proxy(
         &mut self,
         name: NetbiosName,

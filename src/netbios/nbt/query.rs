@@ -1,4 +1,4 @@
-//! A look-up on its way: who waits for it, and where it stands.
+//! The state of an outstanding lookup and its requester.
 
 use super::name_table::ALL_ADAPTERS;
 use super::patience::Patience;
@@ -6,52 +6,53 @@ use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupPart;
 
-/// Who waits for a look-up, with the number that its answer bears.
+/// The requester of a lookup, with the request number that its answer carries.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum QueryOwner {
-    /// A program of the user's.
+    /// A user program.
     Program(u32),
-    /// The same, through the host's resolver.
+    /// A user program that goes through the host's resolver.
     Resolver(u32, LookupPart),
-    /// The service that makes calls.
+    /// Another service on the host.
     Service(u32),
-    /// The same, for the list of domain masters.
+    /// Another service on the host, which is building the list of domain masters.
     DomainList(u32),
-    /// The proxy agent, which only wants it in the cache.
+    /// The proxy agent, which only needs the answer to be cached.
     Proxy,
 }
 
-/// Where a query stands.
+/// The current step of a query.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum QueryPhase {
-    /// A request is at a server.
+    /// A request has been sent to a server.
     Ask,
-    /// A server said no; the query waits before it goes on (Q219357).
+    /// A server responded negatively, and the query waits before continuing (Q219357).
     Wait,
     /// A request has been broadcast.
     Broadcast,
     /// The LMHOSTS file is being read.
     File,
-    /// Another query for the same name is on its way; its answer serves.
+    /// The query waits for the answer to another outstanding query for the same name.
     Follow,
 }
 
-/// A look-up on its way.
+/// An outstanding lookup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Query {
     pub asker: QueryOwner,
-    /// The adapter that broadcasts it, or `ALL_ADAPTERS`.
+    /// The adapter that broadcasts the query, or `ALL_ADAPTERS`.
     pub adapter: u8,
     pub name: NetbiosName,
     pub phase: QueryPhase,
-    /// The server in use was silent in this query.
+    /// Whether the server in use failed to respond to this query.
     pub current_failed: bool,
-    /// Some server has answered this query, if only with no.
+    /// Whether any server has responded to this query, even negatively.
     pub heard: bool,
-    /// A server has been asked.
+    /// Whether the query has been sent to a server.
     pub asked: bool,
     pub id: u16,
     pub server: u8,
+    /// Number of servers that were tried before the current one.
     pub turns: u8,
     pub tries: u8,
     pub timer: SimTime,
@@ -59,7 +60,7 @@ pub(super) struct Query {
 }
 
 impl Query {
-    /// One that nobody has been asked about yet.
+    /// Creates a query that has not been sent yet.
     pub fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
         Query {
             asker,
@@ -78,7 +79,7 @@ impl Query {
         }
     }
 
-    /// How its request is waited for.
+    /// Returns the retry policy for the query's current request.
     pub fn patience(&self) -> Patience {
         match self.phase {
             QueryPhase::Broadcast if self.is_of_program() => Patience::ProgramBroadcast,
@@ -88,12 +89,12 @@ impl Query {
         }
     }
 
-    /// Whether a program of the user's waits for it.
+    /// Returns whether a user program requested the query.
     pub fn is_of_program(&self) -> bool {
         matches!(self.asker, QueryOwner::Program(_) | QueryOwner::Resolver(..))
     }
 
-    /// Whether one answer serves both.
+    /// Returns whether one answer satisfies both queries.
     pub fn goes_with(&self, other: &Query) -> bool {
         self.name == other.name
             && self.adapter == other.adapter
@@ -101,7 +102,7 @@ impl Query {
             && self.part() == other.part()
     }
 
-    /// Who is asked.
+    /// Returns the sources that the query may consult.
     pub fn part(&self) -> LookupPart {
         match self.asker {
             QueryOwner::Resolver(_, part) => part,
@@ -110,7 +111,7 @@ impl Query {
         }
     }
 
-    /// Whether nobody but servers is asked, not even LMHOSTS.
+    /// Returns whether the query consults only servers, and not even LMHOSTS.
     pub fn is_for_servers(&self) -> bool {
         matches!(self.asker, QueryOwner::Proxy | QueryOwner::DomainList(_))
     }

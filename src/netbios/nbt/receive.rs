@@ -1,7 +1,7 @@
-//! Datagrams: which request an answer belongs to, and what is no answer at all.
+//! Dispatches incoming datagrams and matches responses to outstanding requests.
 //!
-//! An answer counts only if its transaction id, its name and its sender are those of an outstanding
-//! request. Everything else is forgotten.
+//! A response is accepted only if its transaction ID, name and sender match an outstanding request.
+//! All other responses are discarded.
 
 use super::client::NbtClient;
 use super::name_table::NamePhase;
@@ -14,7 +14,7 @@ use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NB};
 
 impl NbtClient {
-    /// Takes a datagram.
+    /// Handles an incoming datagram.
     pub(super) fn receive(
         &mut self,
         source: SocketAddrV4,
@@ -27,10 +27,11 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
-        // What comes from another port of the host is some program's beside it, and is answered.
+        // A request from another port of this host comes from a local program and is answered
+        // normally.
         if self.has_address(from) && source.port() == PORT {
-            // Its own broadcast comes back to it and means nothing. The answer of a name server on the same
-            // host does.
+            // Ignore the client's own broadcasts, but accept responses from a name server on the
+            // same host.
             if !broadcast
                 && packet.flags.is_response()
                 && let Some((&name, scope)) = packet.name()
@@ -41,7 +42,8 @@ impl NbtClient {
             return;
         }
         let Some((&name, scope)) = packet.name() else {
-            // Also a broadcast: nobody could tell whom it concerns.
+            // A packet without a name is dropped, even a broadcast, because it concerns no
+            // identifiable host.
             return;
         };
         if *scope != self.config.scope || (broadcast && !self.wants_broadcast_for(&name)) {
@@ -65,7 +67,7 @@ impl NbtClient {
         }
     }
 
-    /// Gives an answer to the request it belongs to; false if there is none.
+    /// Delivers a response to its outstanding request. Returns `false` if there is no such request.
     fn receive_answer(
         &mut self,
         packet: &NamePacket<'_>,
@@ -119,7 +121,8 @@ impl NbtClient {
         true
     }
 
-    /// The name whose outstanding request has this id and may be answered by `from`.
+    /// Returns the index of the name whose outstanding request has this `id` and may be answered by
+    /// `from`.
     fn outstanding_name(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         let index = self.names.iter().position(|held| held.id == id && held.name == *name)?;
         let held = &self.names[index];
@@ -131,7 +134,8 @@ impl NbtClient {
         may_answer.then_some(index)
     }
 
-    /// The query whose outstanding request has this id and may be answered by `from`.
+    /// Returns the index of the query whose outstanding request has this `id` and may be answered
+    /// by `from`.
     fn outstanding_query(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         self.queries.iter().position(|query| {
             let may_answer = match query.phase {
@@ -158,7 +162,7 @@ impl NbtClient {
                 self.query_positive(index, record, from, now, out);
             }
             (Rcode::Ok, _) => return false,
-            // On the subnet only a holder of the name answers, and always with yes.
+            // Only the owner of a name answers a broadcast query, and always positively.
             _ if !by_server => return false,
             _ => self.query_negative(index, now, out),
         }

@@ -1,8 +1,9 @@
-//! Keeping names: the refresh sweep, and the probes of the configured primary (Q164308, Q247559).
+//! Name refresh: the refresh sweep and the probes of the configured primary (Q164308, Q247559).
 //!
-//! The smallest time to live granted to any name rules all of them; half of it after a name's last grant
-//! the name is due. The first due name takes along all that would be due within an eighth of the time to
-//! live or within the sweep, so an idle client wakes once a round.
+//! The smallest time to live granted to any name applies to all names, and a name is due half that
+//! time after its last grant. When one name is due, so are all that would be due within an eighth
+//! of the time to live or within the sweep interval, whichever is shorter. An idle client therefore
+//! wakes once per round.
 
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
@@ -12,7 +13,7 @@ use super::types::{NameState, NbtOutput};
 use winstorm_base::{Outbox, SimDuration, SimTime};
 
 impl NbtClient {
-    /// The smallest time to live any name has, `None` if none ends.
+    /// Returns the smallest time to live of any name, or `None` if no name expires.
     fn lowest_ttl(&self) -> Option<SimDuration> {
         let granted = self.names.iter().filter(|held| held.is_at_server());
         let lowest = granted.map(|held| held.ttl).min()?;
@@ -32,12 +33,12 @@ impl NbtClient {
         }
     }
 
-    /// From a grant to the refresh; `None` if there is none.
+    /// Returns the time from a grant to the next refresh, or `None` if names are never refreshed.
     fn refresh_wait(&self) -> Option<SimDuration> {
         let profile = &self.config.profile;
         let usual = profile.refresh_every.or_else(|| self.lowest_ttl().map(|ttl| ttl / 2));
         let usual = usual.into_iter().chain(profile.refresh_max).min();
-        // Q164308: one name that failed puts all of them into the retry.
+        // Q164308: a single failed name causes all names to be refreshed at every sweep.
         let failed = |held: &LocalName| held.state == NameState::Conflict || held.is_by_broadcast();
         match profile.failure_refreshes_all && self.names.iter().any(failed) {
             true => Some(usual.map_or(profile.sweep, |usual| usual.min(profile.sweep))),
@@ -45,7 +46,8 @@ impl NbtClient {
         }
     }
 
-    /// The server the refresh of a name begins with. Q164309: the next one, when nothing was wrong.
+    /// Returns the server at which a refresh starts. With the bug of Q164309, this is the next
+    /// server unless the last refresh `failed`.
     fn refresh_server(&self, failed: bool) -> u8 {
         let count = self.server_count().max(1);
         let server = self.choice.refresh_start(self.config.profile.return_rule, count);
@@ -55,7 +57,7 @@ impl NbtClient {
         }
     }
 
-    /// Puts one name back to waiting for its refresh.
+    /// Returns a name to the idle phase and schedules its next refresh.
     pub(super) fn set_refresh_timer(&mut self, index: usize) {
         self.names[index].phase = NamePhase::Idle;
         self.names[index].address = 0;
@@ -93,8 +95,10 @@ impl NbtClient {
         }
     }
 
-    /// No server took the refresh: again after the sweep. The name stays registered; Windows 2000 gives
-    /// it up at the end of its time to live and claims it afresh.
+    /// Handles a refresh that no server accepted by scheduling a retry.
+    ///
+    /// The name stays registered, except that Windows 2000 gives it up when its time to live
+    /// expires and claims it again.
     pub(super) fn refresh_failed(
         &mut self,
         index: usize,
@@ -131,7 +135,7 @@ impl NbtClient {
             && now >= held.granted_at + SimDuration::from_secs(u64::from(held.ttl))
     }
 
-    /// Time to see whether the configured primary is back: refreshes one name there.
+    /// Checks whether the configured primary is back by refreshing one name there.
     pub(super) fn probe_due(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if let ReturnRule::After(_) = self.config.profile.return_rule {
             return self.use_server(0, now, out);

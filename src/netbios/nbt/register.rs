@@ -1,7 +1,9 @@
-//! Claiming names: at servers, by broadcast, and what the answers mean (RFC 1001 15.2, Q155501).
+//! Name registration at servers and by broadcast, and the handling of responses (RFC 1001 15.2,
+//! Q155501).
 //!
-//! A server gets three requests, then the next one; silence of all sends H nodes to the subnet. A claim
-//! that nobody refuses by broadcast is held, and goes to the servers again later.
+//! Each server is sent three requests before the next one is tried. If none responds, an H-node
+//! falls back to broadcast. A broadcast claim that no host refuses succeeds, and is retried at the
+//! servers later.
 
 use super::client::NbtClient;
 use super::name_table::{NamePhase, TTL_FOREVER};
@@ -14,11 +16,11 @@ use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, Rcode, compose};
 
-/// Duplicate name seen while claiming it (Q120752).
+/// The event log ID for a duplicate name detected during a claim (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
 
 impl NbtClient {
-    /// Makes a claim the next thing for this name, at once.
+    /// Schedules an immediate claim for the name at `index`.
     pub(super) fn plan_claim(&mut self, index: usize, now: SimTime) {
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
@@ -44,7 +46,8 @@ impl NbtClient {
         }
     }
 
-    /// Claims again, with the first one that is due, all names that only the subnet knows about.
+    /// Claims again, in one batch, all names that are registered only by broadcast and are due or
+    /// nearly due.
     pub(super) fn claim_group(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let until = now + self.config.profile.retry_wait(self.granted) / 2;
         for index in 0..self.names.len() {
@@ -55,7 +58,7 @@ impl NbtClient {
         }
     }
 
-    /// An H node found no server for a claim: the subnet decides.
+    /// Falls back to broadcast after an H-node has reached no server for a claim.
     fn claim_unheard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
@@ -79,7 +82,7 @@ impl NbtClient {
         self.turn_to(index, server, now, out);
     }
 
-    /// Sends the request anew: in another phase, to another server, or about another address.
+    /// Starts a new transaction for the name, after a change of phase, server or address.
     pub(super) fn turn_to(
         &mut self,
         index: usize,
@@ -95,7 +98,7 @@ impl NbtClient {
         self.send_request(index, now, out);
     }
 
-    /// Sends the request of the name's phase, once more or for the first time.
+    /// Sends or resends the request for the name's current phase.
     pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
@@ -142,7 +145,7 @@ impl NbtClient {
         self.turn_to(index, self.names[index].server, now, out);
     }
 
-    /// What a packet about this name says.
+    /// Returns the contents of a request packet for the name at `index`.
     pub(super) fn claim_of(&self, index: usize, address: Ipv4Addr, broadcast: bool) -> Claim<'_> {
         let (held, profile) = (&self.names[index], &self.config.profile);
         Claim {
@@ -156,7 +159,7 @@ impl NbtClient {
         }
     }
 
-    /// The server that has the name's request stayed silent, or could not serve it.
+    /// Handles a server that did not respond to the name's request or could not process it.
     pub(super) fn server_failed(
         &mut self,
         index: usize,
@@ -176,7 +179,7 @@ impl NbtClient {
                 held.turns += 1;
                 let mut next = (held.server + 1) % count;
                 if swaps {
-                    // Another name may have swapped them a moment ago: then this one swaps them back.
+                    // If another name has just swapped the servers, this swaps them back.
                     next = (self.choice.current + 1) % count;
                     self.use_server(next, now, out);
                 }
@@ -201,7 +204,8 @@ impl NbtClient {
         }
     }
 
-    /// All requests of a broadcast claim went unanswered.
+    /// Handles a broadcast claim to which no host objected, sending the overwrite demand if the
+    /// version has one.
     pub(super) fn claim_unopposed(
         &mut self,
         index: usize,
@@ -215,7 +219,7 @@ impl NbtClient {
         self.send_request(index, now, out);
     }
 
-    /// Nobody refused the broadcast claim.
+    /// Completes a successful broadcast claim.
     pub(super) fn claimed_by_broadcast(
         &mut self,
         index: usize,
@@ -231,7 +235,7 @@ impl NbtClient {
         }
     }
 
-    /// A server said yes to a claim, refresh or probe.
+    /// Handles a positive response to a claim, refresh or probe.
     pub(super) fn was_granted(
         &mut self,
         index: usize,
@@ -242,13 +246,13 @@ impl NbtClient {
         let more = if self.adapters_forgotten { 0 } else { self.addresses_of(index).1.len() };
         let held = &mut self.names[index];
         let (server, phase) = (held.server, held.phase);
-        // RFC 1002 4.2.5: a time to live of zero is without end.
+        // RFC 1002 4.2.5: a time to live of zero means infinite.
         let ttl_min = self.config.profile.ttl_min.secs().min(u64::from(u32::MAX)) as u32;
         held.ttl = if ttl == 0 { TTL_FOREVER } else { ttl.max(ttl_min) };
         held.granted_at = now;
         if usize::from(held.address) < more {
-            // The name is held from the first address on: the server asks there whether the next one is of
-            // the same host.
+            // The name must count as held after its first address, because the server queries that
+            // address to check that the next one belongs to the same host.
             held.address += 1;
             let by = Registrar::Wins(self.server_list()[usize::from(server)]);
             self.set_state(index, NameState::Registered { by }, out);
@@ -267,7 +271,7 @@ impl NbtClient {
         self.set_refresh_timers();
     }
 
-    /// A server that answered a registration or refresh becomes the server in use (Q247559).
+    /// Makes a server that answered a registration or refresh the server in use (Q247559).
     fn answered_registration(
         &mut self,
         phase: NamePhase,
@@ -279,7 +283,7 @@ impl NbtClient {
         if server == self.choice.current {
             self.choice.down_until = SimTime::ZERO;
             if phase == NamePhase::Refresh && self.choice.standing == ServerStanding::Hold {
-                // The primary was asked first and stayed silent: another hour of probes.
+                // The primary was tried first and did not respond, so probe it for another hour.
                 self.choice.begin_grace(rule, now);
             }
             return;
@@ -297,7 +301,7 @@ impl NbtClient {
         }
     }
 
-    /// A server, or in a broadcast claim another host, said no.
+    /// Handles a negative response from a server or, during a broadcast claim, from another host.
     pub(super) fn was_refused(
         &mut self,
         index: usize,
@@ -324,7 +328,8 @@ impl NbtClient {
         }
     }
 
-    /// The name is in conflict from now on: not used, not defended, not tried again by itself.
+    /// Marks the name as in conflict, after which it is not used, defended or retried
+    /// automatically.
     pub(super) fn lose_name(
         &mut self,
         index: usize,
@@ -343,15 +348,15 @@ impl NbtClient {
         self.set_refresh_timers();
     }
 
-    /// A server asked for patience: the retry timer stops, nothing is sent again before its end
-    /// (RFC 1001 15.1.5.2).
+    /// Returns how long to suspend retries after a WACK that requests `seconds` (RFC 1001
+    /// 15.1.5.2).
     pub(super) fn wack_wait(&self, seconds: u32) -> SimDuration {
         let asked = SimDuration::from_secs(u64::from(seconds));
         asked.max(self.config.profile.server_timeout).min(self.config.profile.wack_max)
     }
 }
 
-/// A release asks for no time to live.
+/// Writes a release request, which has a time to live of zero.
 pub(super) fn release(claim: &Claim<'_>, buffer: &mut Vec<u8>) {
     compose::release(&Claim { ttl: 0, ..*claim }, buffer);
 }

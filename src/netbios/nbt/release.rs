@@ -1,6 +1,7 @@
-//! Giving names up (RFC 1001 15.4, MS-NBTE 3.1.7, Q140419).
+//! Name release (RFC 1001 15.4, MS-NBTE 3.1.7, Q140419).
 //!
-//! Silence counts as success. H nodes turn to the subnet only when the server refused or kept silent.
+//! An unanswered release counts as successful. An H-node broadcasts the release only if the server
+//! refused it or did not respond.
 
 use super::client::NbtClient;
 use super::name_table::{AfterRelease, NamePhase};
@@ -10,7 +11,8 @@ use winstorm_base::{Outbox, SimTime};
 use winstorm_wire::name_service::NodeType;
 
 impl NbtClient {
-    /// Begins the release of a name. A name nobody may know of goes at once.
+    /// Begins the release of a name. A name that no other host can know about is released
+    /// immediately.
     pub(super) fn begin_release(
         &mut self,
         index: usize,
@@ -35,7 +37,7 @@ impl NbtClient {
         }
     }
 
-    /// Begins a release by the procedure of the node type, from the start.
+    /// Starts the release procedure of the node type from the beginning.
     pub(super) fn restart_release(
         &mut self,
         index: usize,
@@ -54,7 +56,8 @@ impl NbtClient {
             }
             NodeType::P => self.released(index, now, out),
             NodeType::M if can_ask => {
-                // Both ways: one demand on the subnet, then the request at the server.
+                // An M-node does both: it broadcasts one demand, then sends the request to the
+                // server.
                 let adapter = self.names[index].adapter;
                 self.broadcast(adapter, out, |from, to| {
                     release(&self.claim_of(index, from, true), to)
@@ -67,13 +70,13 @@ impl NbtClient {
         }
     }
 
-    /// By which procedure a name is released now.
+    /// Returns the node type whose procedure is currently used to release the name.
     fn releases_as(&self, index: usize) -> NodeType {
         let tells_subnet = self.is_running() || self.config.profile.broadcasts_at_shutdown;
         if tells_subnet { self.claims_as(index) } else { NodeType::P }
     }
 
-    /// The server took a release (`accepted`), or refused it or kept silent.
+    /// Continues a release after the server has `accepted` it, or has refused or ignored it.
     pub(super) fn release_answered(
         &mut self,
         index: usize,
@@ -101,7 +104,7 @@ impl NbtClient {
         }
     }
 
-    /// The name is given up: it goes, or is claimed again.
+    /// Completes a release by removing the name or claiming it again.
     pub(super) fn released(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         match self.names[index].after_release {
             AfterRelease::Remove => {
@@ -117,8 +120,8 @@ impl NbtClient {
         }
     }
 
-    /// Tells the servers, once and without waiting, that the address in use will not answer for its
-    /// names any more.
+    /// Releases the current address of every registered name at its server, with one request each
+    /// and without waiting for responses.
     pub(super) fn release_old_address(&mut self, out: &mut Outbox<NbtOutput>) {
         for index in 0..self.names.len() {
             let held = &self.names[index];

@@ -1,5 +1,5 @@
-//! Looking names up: local names, cache, servers and subnet in the order of the node type, then LMHOSTS
-//! (MS-NBTE 3.1.4.2, Q137780, Q222840).
+//! Name resolution: local names, the cache, servers and broadcast in the order given by the node
+//! type, and then LMHOSTS (MS-NBTE 3.1.4.2, Q137780, Q222840).
 
 use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
@@ -12,11 +12,12 @@ use winstorm_wire::name_calls::{LookupPart, NameReply};
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Look-ups outstanding at most. Chosen: programs of one host wait for far fewer at a time.
+/// Maximum number of outstanding lookups. Chosen: the programs of one host wait for far fewer at a
+/// time.
 pub const QUERIES_MAX: usize = 256;
 
 impl NbtClient {
-    /// Begins a look-up, and ends it at once where no packet is needed.
+    /// Starts a lookup, and completes it immediately if no packet is needed.
     pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let nobody = (Resolution::NotFound, Answered::Nobody);
         let known = if self.is_running() { self.known(&query, now, out) } else { Some(nobody) };
@@ -34,7 +35,7 @@ impl NbtClient {
         }
     }
 
-    /// What the host knows by itself.
+    /// Resolves a query from the local names, the preloaded LMHOSTS entries or the cache.
     fn known(
         &mut self,
         Query { name, adapter, .. }: &Query,
@@ -62,7 +63,7 @@ impl NbtClient {
         }
     }
 
-    /// Sends a query on its way from the beginning.
+    /// Starts a query at the first step of its resolution procedure.
     fn start_query(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         match self.procedure_of(index) {
             NodeType::B | NodeType::M => self.ask(index, None, now, out),
@@ -81,7 +82,7 @@ impl NbtClient {
         }
     }
 
-    /// Begins a request at a server, or else on the subnet.
+    /// Starts a request to `server`, or a broadcast if `server` is `None`.
     fn ask(&mut self, index: usize, server: Option<u8>, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let id = self.new_id();
         let query = &mut self.queries[index];
@@ -105,7 +106,7 @@ impl NbtClient {
         }
     }
 
-    /// The wait of a query ended.
+    /// Handles the expiry of a query's timer.
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
         let tries = query.patience().tries(&self.config.profile);
@@ -125,14 +126,15 @@ impl NbtClient {
         }
     }
 
-    /// A server stayed silent through all tries.
+    /// Handles a server that answered none of a query's tries.
     fn query_unanswered(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let count = self.server_count();
         let query = &mut self.queries[index];
         if query.server == self.choice.current {
             query.current_failed = true;
             if self.choice.current != 0 && count > 1 {
-                // Q247559: the server in use stops answering queries, so the roles go back at once.
+                // Q247559: when the fallback server stops answering queries, switch back to the
+                // primary immediately.
                 let down_until = self.choice.down_until;
                 self.use_server(0, now, out);
                 self.choice.down_until = down_until;
@@ -141,7 +143,7 @@ impl NbtClient {
         self.query_next(index, now, out);
     }
 
-    /// Goes on to the next server, or past the servers.
+    /// Moves a query to the next server, or past the servers if none is left.
     fn query_next(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let count = self.server_count();
         let query = &mut self.queries[index];
@@ -178,7 +180,7 @@ impl NbtClient {
         self.finish(index, Resolution::NotFound, source, now, out);
     }
 
-    /// Ends a query with an answer, which is kept.
+    /// Completes a query with a positive answer and caches the answer.
     pub(super) fn finish_with(
         &mut self,
         index: usize,
@@ -192,7 +194,7 @@ impl NbtClient {
         self.finish(index, resolution, source, now, out);
     }
 
-    /// Ends all queries for the name of this one.
+    /// Completes the query at `index` and all queries that share its answer.
     pub(super) fn finish(
         &mut self,
         index: usize,
@@ -211,7 +213,7 @@ impl NbtClient {
         }
     }
 
-    /// Tells whoever waits for a look-up what it came to.
+    /// Delivers the result of a lookup to its requester.
     pub(super) fn answer(
         &mut self,
         query: &Query,
@@ -229,7 +231,8 @@ impl NbtClient {
                 let mut addresses = Vec::from_iter(resolution.addresses(out));
                 let group = matches!(resolution, Resolution::Found { group: true, .. });
                 if !group {
-                    // Services take the first: of a multihomed host, a card on their own subnet (Q161425).
+                    // Services use the first address, so put a multihomed host's nearest adapter
+                    // first (Q161425).
                     addresses.sort_by_key(|&address| self.bits_apart(address));
                 }
                 let by_broadcast = match source {
@@ -255,7 +258,7 @@ impl NbtClient {
         }
     }
 
-    /// Puts an answer into the cache, unless the next one may well be another: masters change at every
+    /// Caches an answer, except for master browser names, whose owners can change at every
     /// election.
     pub(super) fn remember(&mut self, entry: CacheEntry, now: SimTime) {
         let name = entry.name;
@@ -266,9 +269,10 @@ impl NbtClient {
         }
     }
 
-    /// The servers have changed: queries begin again.
+    /// Restarts all outstanding queries after the servers have changed.
     pub(super) fn restart_queries(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        // By name, because a query that nobody can be asked about ends at once and takes others along.
+        // Find each query again instead of keeping its index: a query with no source to consult
+        // completes immediately and removes its followers.
         let leads = self.queries.iter().filter(|query| query.phase != QueryPhase::Follow);
         for lead in Vec::from_iter(leads.copied()) {
             let Some(index) = self.queries.iter().position(|query| query.goes_with(&lead)) else {
@@ -280,7 +284,7 @@ impl NbtClient {
         }
     }
 
-    /// A query's server said yes, or in a broadcast some host did.
+    /// Handles a positive response from a server or, for a broadcast query, from any host.
     pub(super) fn query_positive(
         &mut self,
         index: usize,
@@ -308,7 +312,7 @@ impl NbtClient {
         self.finish_with(index, entry, source, now, out);
     }
 
-    /// A query's server said no.
+    /// Handles a server's negative response to a query.
     pub(super) fn query_negative(
         &mut self,
         index: usize,
@@ -330,7 +334,8 @@ impl NbtClient {
         }
     }
 
-    /// A server answered a query. It becomes the server in use if that one was silent.
+    /// Records that a server answered a query, and switches to that server if the one in use did
+    /// not respond.
     fn query_heard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &mut self.queries[index];
         query.heard = true;

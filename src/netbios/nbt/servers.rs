@@ -1,42 +1,43 @@
-//! Which server is in use, and the way back to the configured primary.
+//! Tracks which server is in use and when to return to the configured primary.
 //!
-//! States: at the configured primary; at another server, probing the primary; at another server, waiting
-//! for the next refresh (Q247559, Q155501). Promised: the choice changes only when a server answers,
-//! when the server in use falls silent on a query, or by [`ReturnRule::After`].
+//! The client is either at the configured primary, at another server while probing the primary, or
+//! at another server until the next refresh (Q247559, Q155501). The server in use changes only when
+//! a server responds, when the server in use does not answer a query, or through
+//! [`ReturnRule::After`].
 
 use super::profile::ReturnRule;
 use winstorm_base::{SimDuration, SimTime};
 
-/// Where the client stands with its servers.
+/// The client's progress in returning to its configured primary.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum ServerStanding {
-    /// The configured primary is in use, or there is nothing to go back to.
+    /// The configured primary is in use, or the version does not probe it.
     Primary,
-    /// Another server is in use; the primary is probed this many times more.
+    /// Another server is in use, and this many probes of the primary remain.
     Grace(u8),
     /// Another server is in use; the primary is asked at the next refresh.
     Hold,
 }
 
-/// The choice among the configured servers. Servers are numbers: positions in the configured list.
+/// The selection of a name server. Servers are identified by their index in the configured list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct ServerChoice {
     /// The server in use.
     pub current: u8,
-    /// The way back.
+    /// The progress of the return to the primary.
     pub standing: ServerStanding,
-    /// No server is ever asked again (Q155501).
+    /// Whether the client has permanently stopped using servers (Q155501).
     pub given_up: bool,
     /// Refresh attempts since the last answer, for [`ReturnRule::Cycle`].
     pub attempts: u8,
-    /// When the primary is probed next, or taken back unasked.
+    /// When the primary is next probed, or used again without a probe.
     pub probe_at: SimTime,
     /// No server is asked before this time.
     pub down_until: SimTime,
 }
 
 impl ServerChoice {
-    /// At the configured primary.
+    /// Creates a selection that uses the configured primary.
     pub fn new() -> ServerChoice {
         ServerChoice {
             current: 0,
@@ -48,23 +49,24 @@ impl ServerChoice {
         }
     }
 
-    /// Whether all servers were silent too short a time ago.
+    /// Returns whether server requests are suspended because all servers recently failed to
+    /// respond.
     pub fn pauses(&self, now: SimTime) -> bool {
         now < self.down_until
     }
 
-    /// Every server has been silent.
+    /// Suspends server requests for `wins_down` after all servers have failed to respond.
     pub fn all_silent(&mut self, now: SimTime, wins_down: SimDuration) {
         self.down_until = now + wins_down;
     }
 
-    /// Puts another server in use.
+    /// Makes `server` the server in use.
     pub fn switch_to(&mut self, server: u8, rule: ReturnRule, now: SimTime) {
         self.current = server;
         self.begin_grace(if server == 0 { ReturnRule::Never } else { rule }, now);
     }
 
-    /// Begins a row of probes, if the version probes at all.
+    /// Starts a series of probes of the primary, if the version probes at all.
     pub fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
         match rule {
             ReturnRule::Probe { interval, tries } if tries > 0 => {
@@ -80,7 +82,8 @@ impl ServerChoice {
         }
     }
 
-    /// A probe is being sent: reckons it off and sets the next one. The last one is followed by waiting.
+    /// Counts a probe and schedules the next one. After the last probe, the client waits for the
+    /// next refresh.
     pub fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
         match (self.standing, rule) {
             (ServerStanding::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
@@ -91,7 +94,7 @@ impl ServerChoice {
         }
     }
 
-    /// The server a refresh starts with, of `count`.
+    /// Returns the index of the server, out of `count`, at which a refresh starts.
     pub fn refresh_start(&self, rule: ReturnRule, count: u8) -> u8 {
         match rule {
             ReturnRule::Cycle { tries, .. } => {
@@ -108,7 +111,8 @@ impl ServerChoice {
     }
 }
 
-/// The shortest wait of any kind: parameters of zero must not make a deadline come again and again.
+/// Raises `wait` to at least 1 ms, so that a parameter of zero cannot make a deadline fire
+/// endlessly.
 pub(super) fn at_least(wait: SimDuration) -> SimDuration {
     wait.max(SimDuration::from_millis(1))
 }

@@ -1,5 +1,8 @@
-//! Asking other hosts for their names (RFC 1002 4.2.17), and the list of domain masters that is made so: the
-//! server says where they are, and each of them who it is (Q120151).
+//! Node status requests to other hosts (RFC 1002 4.2.17), and the list of domain masters that is
+//! built from them.
+//!
+//! The name server supplies the addresses of the domain masters, and each master's node status
+//! supplies its names (Q120151).
 
 use super::client::NbtClient;
 use super::errands::{StatusPurpose, StatusRequest};
@@ -13,7 +16,8 @@ use winstorm_wire::name_service::{NamePacket, NodeStatusName, TYPE_NBSTAT, compo
 use winstorm_wire::{NetbiosName, Suffix};
 
 impl NbtClient {
-    /// Makes a request due at once; false if the client is not running or full.
+    /// Queues a node status request to be sent immediately. Returns `false` if the client is not
+    /// running or the queue is full.
     pub(super) fn ask_status(
         &mut self,
         purpose: StatusPurpose,
@@ -30,7 +34,7 @@ impl NbtClient {
         fits
     }
 
-    /// Asks each of these hosts which domain it is the master of.
+    /// Asks each host in `masters` which domain it is the master of.
     pub(super) fn ask_domain_masters(
         &mut self,
         request: u32,
@@ -44,9 +48,9 @@ impl NbtClient {
         self.tell_list_if_whole(request, out);
     }
 
-    /// A request is to be sent, or has been waited for long enough.
+    /// Sends or resends the node status request at `index`, or abandons it after the last try.
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let Some(errands) = &mut self.errands else { return };
+        let errands = self.errands.as_mut().expect("a node status request is outstanding");
         let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
         if status.tries >= Patience::ServiceQuery.tries(profile) {
             return self.end_status(index, Vec::new(), now, out);
@@ -62,8 +66,10 @@ impl NbtClient {
         });
     }
 
-    /// Gives an answer to the request it belongs to; false if there is none. A multihomed host may answer
-    /// from another address than it was asked at.
+    /// Delivers a node status response to its request. Returns `false` if there is no such request.
+    ///
+    /// The sender is not checked, because a multihomed host may respond from another of its
+    /// addresses.
     pub(super) fn receive_status(
         &mut self,
         packet: &NamePacket<'_>,
@@ -82,7 +88,7 @@ impl NbtClient {
         true
     }
 
-    /// Nothing is waited for any more.
+    /// Abandons all outstanding node status requests.
     pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         while self.errands.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
             self.end_status(0, Vec::new(), now, out);
@@ -96,7 +102,7 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let Some(errands) = &mut self.errands else { return };
+        let errands = self.errands.as_mut().expect("a node status request is outstanding");
         let StatusRequest { purpose, name, address, .. } = errands.statuses.remove(index);
         let request = match purpose {
             StatusPurpose::Call(request) => {

@@ -1,4 +1,4 @@
-//! What goes into the client and what comes out of it.
+//! The configuration, inputs and outputs of the NetBT client.
 
 use super::choice::OwnSubnet;
 use super::lmhosts::Lmhosts;
@@ -13,31 +13,32 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// Whether a name belongs to one host or to many.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameUse {
-    /// One holder.
+    /// The name has a single owner.
     Unique,
-    /// Any number of members.
+    /// The name has any number of members.
     Group,
 }
 
-/// What many hosts of one scenario share.
+/// NetBT client settings, which many hosts of a scenario can share.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NbtConfig {
-    /// The version.
+    /// The behaviour of the NetBT version.
     pub profile: NbtProfile,
-    /// B, P, M or H; `None` is the default: H with at least one server, else B (MS-NBTE 3.1.3).
+    /// The configured node type. `None` selects H-node if there is a server and B-node otherwise
+    /// (MS-NBTE 3.1.3).
     pub node_type: Option<NodeType>,
-    /// The NetBIOS scope; names in other scopes do not exist.
+    /// The NetBIOS scope. Names in other scopes are invisible.
     pub scope: ScopeId,
-    /// Whether the node type was set at the host, and goes before that of a lease (option 46).
+    /// Whether the node type was set on the host and takes precedence over DHCP option 46.
     pub keeps_node_type: bool,
-    /// The same for the scope (option 47).
+    /// Whether the scope was set on the host and takes precedence over DHCP option 47.
     pub keeps_scope: bool,
-    /// Its LMHOSTS file.
+    /// The host's LMHOSTS file, if any.
     pub lmhosts: Option<Arc<Lmhosts>>,
 }
 
 impl NbtConfig {
-    /// A version with nothing else set up but, perhaps, its node type.
+    /// Creates a configuration with no scope and no LMHOSTS file.
     pub fn new(profile: NbtProfile, node_type: Option<NodeType>) -> NbtConfig {
         NbtConfig {
             profile,
@@ -50,60 +51,56 @@ impl NbtConfig {
     }
 }
 
-/// What can happen to the client.
+/// An input to the NetBT client.
 #[derive(Clone, Debug)]
 pub enum NbtInput<'a> {
-    /// The host starts: claim the start-up names.
+    /// The host boots, and the client claims its startup names.
     Boot,
-    /// The host shuts down in order: release what the version releases, then say `Stopped`.
+    /// The host shuts down gracefully. The client releases the names that its version releases,
+    /// then outputs `Stopped`.
     ShutDown,
-    /// Something arrived on UDP port 137.
+    /// A datagram arrived on UDP port 137.
     Datagram {
-        /// Who sent it.
+        /// The sender.
         from: SocketAddrV4,
-        /// Whether it came by broadcast.
+        /// Whether the datagram was broadcast.
         broadcast: bool,
         /// The payload.
         bytes: &'a [u8],
     },
-    /// The same, not by broadcast, which the host has decoded because its name server reads it too.
+    /// A unicast datagram that the host has already decoded, because its name server reads it too.
     Decoded {
-        /// Who sent it.
+        /// The sender.
         from: SocketAddrV4,
-        /// What it says.
+        /// The decoded packet.
         packet: &'a NamePacket<'a>,
     },
-    /// A broadcast to port 137 about whichever name, for the proxy agent.
+    /// A broadcast to port 137 about any name, for the proxy agent.
     Overheard {
-        /// Who sent it.
+        /// The sender.
         from: SocketAddrV4,
-        /// Where.
+        /// The subnet on which the broadcast was received.
         subnet: OwnSubnet,
         /// The payload.
         bytes: &'a [u8],
     },
     /// A program looks a name up.
     Resolve {
-        /// Comes back in the answer.
+        /// An identifier that is returned with the answer.
         request: u32,
-        /// The name.
         name: NetbiosName,
     },
-    /// A service claims a name. Claiming one again only counts.
+    /// A service claims a name. Claiming a name again only increments its use count.
     AddName {
-        /// The name.
         name: NetbiosName,
-        /// Unique or group.
+        /// Whether the name is unique or a group.
         kind: NameUse,
     },
-    /// A service gives a name up; the last of its users releases it.
-    RemoveName {
-        /// The name.
-        name: NetbiosName,
-    },
-    /// The service that lives on names, the browser, asks something; [`NbtOutput::Reply`] answers.
+    /// A service stops using a name. The name is released when its last user stops.
+    RemoveName { name: NetbiosName },
+    /// A call from the browser service, which [`NbtOutput::Reply`] answers.
     Call(NameCall),
-    /// A user logs on: claims the user's name with suffix 03.
+    /// A user logs on, and the client claims the user's `<03>` name.
     LogOn {
         /// The user; the suffix does not matter.
         user: NetbiosName,
@@ -112,74 +109,74 @@ pub enum NbtInput<'a> {
     LogOff,
     /// The interface has a new address (DHCP, roaming).
     AddressChanged {
-        /// The address.
+        /// The new address.
         address: Ipv4Addr,
-        /// The name servers from now on, in order.
+        /// The new name servers, in order.
         servers: &'a [Ipv4Addr],
     },
     /// The configured name servers change.
     SetServers {
-        /// The name servers from now on, in order.
+        /// The new name servers, in order.
         servers: &'a [Ipv4Addr],
     },
-    /// Names are resolved and registered in another way from now on.
+    /// The client's configuration changes.
     Configure {
-        /// What is set up now.
+        /// The new configuration.
         config: Arc<NbtConfig>,
     },
-    /// Forget cached answers.
+    /// Clears the name cache.
     Purge,
-    /// `nbtstat -R`: the same, and load the lines with `#PRE` anew.
+    /// `nbtstat -R`: clears the name cache and reloads the `#PRE` lines.
     Reload,
-    /// `nbtstat -RR`: release every name and register it again with the configured primary.
+    /// `nbtstat -RR`: releases every name and registers it again with the configured primary.
     ReleaseRefresh,
 }
 
-/// With whom a name is registered.
+/// The authority with which a name is registered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Registrar {
-    /// This server.
+    /// The WINS server with this address.
     Wins(Ipv4Addr),
-    /// Nobody objected to the broadcast.
+    /// The subnet, where no host objected to the broadcast claim.
     Broadcast,
 }
 
 /// The state of a local name, as `nbtstat -n` shows it (Q120752).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NameState {
-    /// Claimed, not yet granted.
+    /// The name has been claimed but not yet granted.
     Registering,
-    /// Held.
+    /// The name is held.
     Registered {
-        /// Who granted it.
+        /// The authority that granted the name.
         by: Registrar,
     },
-    /// Refused or taken away: neither used nor defended.
+    /// The name was refused or taken away, and is neither used nor defended.
     Conflict,
-    /// Given up, and gone from the table.
+    /// The name was released and removed from the table.
     Released,
 }
 
-/// Who answered a look-up, or who was asked last.
+/// The source that answered a lookup, or that was consulted last.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Answered {
     /// The table of local names.
     Local,
     /// The cache of remote names.
     Cache,
-    /// This server.
+    /// The WINS server with this address.
     Wins(Ipv4Addr),
-    /// The subnet.
+    /// A broadcast on the subnet.
     Broadcast,
     /// The LMHOSTS file.
     Lmhosts,
-    /// Nobody could be asked: no server was usable and the node does not broadcast, or the client was
-    /// not running or full.
+    /// No source could be consulted: no server was usable and the node does not broadcast, or the
+    /// client was not running or had too many lookups outstanding.
     Nobody,
 }
 
 impl Answered {
-    /// The same among all ways to find a name.
+    /// Converts the source to the protocol-independent `LookupWay`.
     pub fn way(self, resolution: Resolution) -> LookupWay {
         match self {
             _ if resolution == Resolution::NotFound => LookupWay::DnsNotAsked,
@@ -193,26 +190,27 @@ impl Answered {
     }
 }
 
-/// What a look-up came to.
+/// The result of a lookup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Resolution {
     /// The name exists.
     Found {
-        /// The first address of the answer; 255.255.255.255 for a group known only as such.
+        /// The first address of the answer, or 255.255.255.255 for a group whose members are not
+        /// listed.
         first: Ipv4Addr,
-        /// How many addresses `addresses` names.
+        /// Number of addresses in `addresses`.
         count: u8,
         /// All addresses, four bytes each in network order, in the order of the answer.
         addresses: ByteRange,
-        /// Whether it is a group.
+        /// Whether the name is a group name.
         group: bool,
     },
-    /// Nobody knows it.
+    /// The name was not found.
     NotFound,
 }
 
 impl Resolution {
-    /// The addresses found, which stand in the outbox that it came in.
+    /// Returns the addresses found. `out` must be the outbox that delivered this resolution.
     pub fn addresses(self, out: &Outbox<NbtOutput>) -> impl Iterator<Item = Ipv4Addr> {
         let bytes = match self {
             Resolution::Found { addresses, .. } => out.bytes(addresses),
@@ -222,22 +220,22 @@ impl Resolution {
     }
 }
 
-/// What the client asks of the world, or tells it.
+/// An output of the NetBT client: a packet to send or an event to report.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NbtOutput {
     /// Send a datagram from UDP port 137.
     Send {
-        /// To whom.
+        /// The destination.
         to: SocketAddrV4,
         /// The payload.
         bytes: ByteRange,
     },
-    /// The same from one adapter of several, whichever way is the shortest: a server releases the address
-    /// that a release comes from.
+    /// Send a datagram from a specific adapter, regardless of the shortest route. A server releases
+    /// the address from which a release request comes.
     SendFrom {
         /// The address of the adapter.
         from: Ipv4Addr,
-        /// To whom.
+        /// The destination.
         to: SocketAddrV4,
         /// The payload.
         bytes: ByteRange,
@@ -249,47 +247,46 @@ pub enum NbtOutput {
         /// The payload.
         bytes: ByteRange,
     },
-    /// A look-up ended.
+    /// A lookup completed.
     Resolved {
-        /// As it was asked.
+        /// The identifier given with the request.
         request: u32,
-        /// The name.
+        /// The name that was looked up.
         name: NetbiosName,
         /// The outcome.
         resolution: Resolution,
-        /// Who answered, or was asked last.
+        /// The source that answered, or that was consulted last.
         source: Answered,
-        /// When the look-up began.
+        /// When the lookup started.
         started: SimTime,
     },
     /// A local name changed its state.
     NameState {
-        /// The name.
         name: NetbiosName,
-        /// Unique or group.
+        /// Whether the name is unique or a group.
         kind: NameUse,
-        /// The state from now on.
+        /// The new state.
         state: NameState,
-        /// The adapter that has it, unless all do.
+        /// The name's adapter, or `None` if the name is on all adapters.
         adapter: Option<u8>,
     },
-    /// What came of an [`NbtInput::Call`].
+    /// The reply to an [`NbtInput::Call`].
     Reply(Box<NameReply>),
-    /// Another server is in use.
+    /// The client switched to another server.
     ServerSwitched {
-        /// The server until now.
+        /// The previous server.
         from: Ipv4Addr,
-        /// The server from now on.
+        /// The new server.
         to: Ipv4Addr,
     },
-    /// An entry in the host's event log (Q120752): 4319, a duplicate name was seen while claiming it;
-    /// 4320, somebody demanded that the name be given up.
+    /// An entry for the host's event log (Q120752).
     Event {
-        /// 4319 or 4320.
+        /// 4319 for a duplicate name detected during a claim, or 4320 for a demand to release the
+        /// name.
         id: u16,
-        /// The name.
+        /// The affected name.
         name: NetbiosName,
-        /// Who caused it.
+        /// The address of the host that caused the event.
         from: Ipv4Addr,
     },
     /// The shutdown is complete: nothing more will be sent.
@@ -305,10 +302,8 @@ impl From<NameReply> for NbtOutput {
 /// A local name and its state.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct OwnedName {
-    /// The name.
     pub name: NetbiosName,
-    /// Unique or group.
+    /// Whether the name is unique or a group.
     pub kind: NameUse,
-    /// Its state.
     pub state: NameState,
 }

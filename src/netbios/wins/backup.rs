@@ -1,14 +1,14 @@
-//! When a backup is made (Q160471, Q191846, Q167806). The world copies the files.
+//! Schedules backups (Q160471, Q191846, Q167806). The caller copies the files.
 //!
-//! It needs a path and logging (Q155040); the next one counts from the end of the last, so that its time of
-//! day drifts as in Windows.
+//! A backup requires a path and logging (Q155040). The interval counts from the end of the previous
+//! backup, so the time of day drifts, as on Windows.
 
 use super::core::{Core, Ctx};
 use super::events::WinsEvent;
 use super::io::{BackupReason, WinsOutput};
 use winstorm_base::{Now, SimTime};
 
-/// The backups of a server.
+/// The backup schedule of a server.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Backups {
     next: Option<SimTime>,
@@ -16,13 +16,14 @@ pub(super) struct Backups {
 }
 
 impl Backups {
-    /// The service starts: the first backup comes a whole period later.
+    /// Schedules the first backup one full period after the service starts.
     pub(super) fn start(&mut self, core: &Core, now: Now) {
         *self = Backups::default();
         self.schedule(core, now);
     }
 
-    /// The service stops, perhaps with a last backup.
+    /// Cancels the schedule when the service stops, and requests a final backup if `at_stop` and
+    /// the profile call for one.
     pub(super) fn stop(&mut self, at_stop: bool, ctx: &mut Ctx<'_>) {
         *self = Backups::default();
         if at_stop && ctx.core.profile.backup.is_some_and(|backup| backup.at_stop) {
@@ -38,7 +39,7 @@ impl Backups {
         self.next = settings.map(|backup| now.time + backup.every);
     }
 
-    /// Begins a backup, unless one is under way or something it needs is missing.
+    /// Begins a backup, unless one is in progress or a prerequisite is missing.
     pub(super) fn begin(&mut self, reason: BackupReason, ctx: &mut Ctx<'_>) {
         if self.under_way {
             return;
@@ -52,7 +53,7 @@ impl Backups {
         ctx.out.push(WinsOutput::Backup(reason));
     }
 
-    /// The world has copied the files, or could not.
+    /// Handles the end of a backup. `ok` is whether the files were copied.
     pub(super) fn done(&mut self, ok: bool, ctx: &mut Ctx<'_>) {
         if !std::mem::take(&mut self.under_way) {
             return;
@@ -63,12 +64,12 @@ impl Backups {
         self.schedule(ctx.core, ctx.now);
     }
 
-    /// When the next one is due.
+    /// Returns when the next backup is due.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         self.next
     }
 
-    /// Begins the one that is due.
+    /// Begins the periodic backup if it is due.
     pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         if self.next.is_some_and(|at| at <= ctx.now.time) {
             self.begin(BackupReason::Periodic, ctx);

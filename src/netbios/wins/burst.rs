@@ -1,47 +1,52 @@
-//! Burst handling (Q154410, Q184693): what happens to a registration that finds many others waiting.
+//! Burst handling (Q154410, Q184693): the treatment of a registration that arrives while many
+//! others are queued.
 //!
-//! The queue belongs to the world. Before it queues a registration or refresh it asks the gate, which counts
-//! what is answered early, because the ladder of short TTLs climbs with every request past the threshold,
-//! whether or not it stays queued. Burst mode ends when the queue is below the threshold again.
+//! The caller owns the queue and consults the gate before queuing a registration or refresh. The
+//! gate counts early responses, because the ladder of short TTLs advances with every request past
+//! the threshold, whether or not it stays queued. Burst mode ends when the queue falls below the
+//! threshold.
 
 use super::profile::WinsProfile;
 
-/// What to do with a registration or refresh that has just come.
+/// The gate's decision on a newly arrived registration or refresh.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Admission {
-    /// Queue it.
+    /// Queue the request.
     Queue,
-    /// Give it to the server at once as an overflow with this number.
+    /// Pass the request to the server immediately as an overflow.
     Early {
-        /// For [`super::WinsInput::Overflow`]: requests before it, early answers counted.
+        /// The number of requests ahead of this one, including those answered early, for
+        /// [`super::WinsInput::Overflow`].
         queued: u32,
-        /// Queue it as well: it is entered when its turn comes, and its second answer finds nobody
-        /// waiting.
+        /// Whether to queue the request as well. It is then stored in its turn, and the client
+        /// ignores the second response.
         keep: bool,
     },
-    /// Let it fall.
+    /// Drop the request.
     Drop,
 }
 
-/// Counts the requests past the threshold.
+/// The admission control of burst mode, which counts the requests past the threshold.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct BurstGate {
     early: u32,
 }
 
 impl BurstGate {
-    /// A gate in a quiet time.
+    /// Creates a gate that is not in burst mode.
     pub const fn new() -> BurstGate {
         BurstGate { early: 0 }
     }
 
-    /// A registration or refresh came while `waiting` others wait.
+    /// Decides what to do with a registration or refresh that arrives while `waiting` others are
+    /// queued.
     pub fn admit(&mut self, profile: &WinsProfile, waiting: u32) -> Admission {
         let limit = profile.registration_queue_max;
         if !profile.burst_handling {
             return if waiting >= limit { Admission::Drop } else { Admission::Queue };
         }
-        // Before 4.0 SP4 there is no ladder: only what the queue cannot hold is answered.
+        // Before 4.0 SP4 there is no ladder: only requests that overflow the queue are answered
+        // early.
         let threshold =
             if profile.burst_answers_in_full { limit } else { profile.burst_queue_size.min(limit) };
         if waiting < threshold {
@@ -59,7 +64,8 @@ impl BurstGate {
     }
 }
 
-/// The TTL of an early answer to a request that finds `queued` before it, seconds; `None`: no early answer.
+/// Returns the TTL in seconds of the early response to a request with `queued` others ahead of it,
+/// or `None` if it gets no early response.
 pub(super) fn early_ttl(profile: &WinsProfile, queued: u32) -> Option<u32> {
     if !profile.burst_handling {
         return None;
@@ -92,7 +98,7 @@ mod tests {
         let profile = nt40(6);
         let mut gate = BurstGate::new();
         assert_eq!(gate.admit(&profile, 499), Admission::Queue);
-        // The queue stays at 500: what is answered early is not queued.
+        // The queue stays at 500, because requests answered early are not queued.
         let mut ttls = Vec::new();
         for n in 1..=24_500 {
             let Admission::Early { queued, keep: false } = gate.admit(&profile, 500) else {
@@ -133,7 +139,7 @@ mod tests {
             assert_eq!(gate.admit(&profile, 24_999), Admission::Queue);
             assert_eq!(gate.admit(&profile, 25_000), Admission::Drop);
         }
-        // The hotfix before SP4: a full success, not stored.
+        // With the hotfix before SP4, the response is a full success but nothing is stored.
         let early = WinsProfile { burst_handling: true, ..nt40(3) };
         assert_eq!(gate.admit(&early, 24_999), Admission::Queue);
         let Admission::Early { queued, keep: false } = gate.admit(&early, 25_000) else {

@@ -1,11 +1,13 @@
-//! Challenges: asking the holder of a name whether it still holds it (RFC 1002 5.1.4.1, Q173519).
+//! Challenges, which ask the holder of a name whether it still uses the name (RFC 1002 5.1.4.1,
+//! Q173519).
 //!
-//! Each stored address is asked in turn with unicast name queries until one answers. An answer, or
-//! silence from all, ends the challenge; the stored record is then read again, because it may have
-//! changed meanwhile. The same table keeps release demands, whose answer does not matter.
+//! Each stored address is queried in turn by unicast until one responds. A response, or silence
+//! from all addresses, ends the challenge. The stored record is then read again, because it may
+//! have changed in the meantime. The same table tracks release demands, whose responses do not
+//! matter.
 //!
-//! Promised: at most `challenges_max` challenges at a time; a request already waiting is not taken
-//! twice. A replica's challenge that finds no room waits until there is some.
+//! At most `challenges_max` challenges run at a time, and a request that is already waiting is not
+//! accepted twice. A challenge for a replica waits until there is room.
 
 use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
@@ -20,17 +22,19 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Release demands under way; further ones are not sent, their effect is a courtesy.
+/// Maximum number of outstanding release demands. Further demands are not sent, as they are only a
+/// courtesy.
 const DEMANDS_MAX: usize = 256;
-/// Tries of a release demand, half a second apart as observed on W2K3.
+/// Number of times a release demand is sent. The tries are half a second apart, as observed on
+/// W2K3.
 const DEMAND_TRIES: u8 = 3;
 const DEMAND_INTERVAL: SimDuration = SimDuration::from_millis(500);
-/// Doublings of the challenge interval stop here, so that it cannot overflow.
+/// Maximum number of times the challenge interval doubles, to prevent overflow.
 const DOUBLINGS_MAX: u32 = 16;
 
 impl WinsServer {
-    /// Tells the client to wait and begins to ask the holder; drops the request when too many
-    /// challenges are under way.
+    /// Sends the client a WACK and starts challenging the holder. Drops the request if too many
+    /// challenges are in progress.
     pub(super) fn challenge_for(
         &mut self,
         request: NameRequest,
@@ -45,7 +49,7 @@ impl WinsServer {
         let mut addresses: Vec<Ipv4Addr> = stored
             .map(|stored| stored.live_members(own, now.wall).map(|m| m.address).collect())
             .unwrap_or_default();
-        // Who asks nobody has nothing to wait for.
+        // No WACK is needed if there is no address to challenge.
         if addresses.iter().any(|&address| is_a_host(address)) {
             self.core.answer_wack(&request, addresses.len(), out);
         }
@@ -54,7 +58,8 @@ impl WinsServer {
         self.begin(Cause::Request(request), name, scope, addresses, now, out);
     }
 
-    /// Begins what replication asked for, as far as there is room.
+    /// Starts the challenges and release demands that replication has requested, as far as there is
+    /// room.
     pub(super) fn begin_wanted(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         if self.core.challenges_wanted.is_empty() && self.core.demands_wanted.is_empty() {
             return;
@@ -91,8 +96,8 @@ impl WinsServer {
         if !matches!(cause, Cause::Demand(_)) {
             self.core.observe(Observation::ChallengeBegan { name }, out);
         }
-        // Clients register 0.0.0.0, too. Nobody can answer there, and a machine that sends to it may well
-        // ask itself and defend the name for ever.
+        // Clients also register 0.0.0.0. No host can answer there, and a packet sent to it may loop
+        // back to the sender, which would then defend the name forever.
         addresses.retain(|&address| is_a_host(address));
         let empty = addresses.is_empty();
         let exchange =
@@ -105,7 +110,7 @@ impl WinsServer {
         }
     }
 
-    /// Sends the next query to the current address and sets the wait.
+    /// Sends the next query or demand to the current address and sets its deadline.
     fn ask(&mut self, id: u16, now: Now, out: &mut Outbox<WinsOutput>) {
         let profile = &self.core.profile;
         let Some(exchange) = self.challenges.by_id.get_mut(&id) else { return };
@@ -134,7 +139,8 @@ impl WinsServer {
         self.challenges.by_deadline.insert((exchange.deadline, id));
     }
 
-    /// Waits that have ended: the next try, the next address, or the verdict.
+    /// Handles expired deadlines by retrying, moving to the next address or concluding the
+    /// challenge.
     pub(super) fn challenge_deadlines(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         while let Some(&(at, id)) = self.challenges.by_deadline.first()
             && at <= now.time
@@ -155,7 +161,7 @@ impl WinsServer {
         }
     }
 
-    /// A response came in: perhaps the answer to a challenge or a release demand.
+    /// Handles a response, which may belong to a challenge or a release demand.
     pub(super) fn response(
         &mut self,
         packet: &NamePacket<'_>,
@@ -174,7 +180,8 @@ impl WinsServer {
             }
             return;
         }
-        // Name and opcode must match the transaction; the source may be another adapter's.
+        // The name and opcode must match the transaction. The source is not checked, because it may
+        // be another adapter.
         let answer = packet.answer.as_ref();
         let named = answer.and_then(|answer| answer.name.as_ref());
         let matches = named == Some(&(exchange.name, exchange.scope.clone()));
@@ -192,7 +199,7 @@ impl WinsServer {
         self.conclude(id, outcome, now, out);
     }
 
-    /// An answer that matches nothing is logged and falls.
+    /// Logs and discards a response that matches no transaction.
     fn stray_answer(
         &self,
         packet: &NamePacket<'_>,
@@ -203,7 +210,8 @@ impl WinsServer {
         self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
     }
 
-    /// Ends a challenge: the record is read again, then the outcome goes to whoever asked.
+    /// Ends a challenge: checks whether the record has changed, then passes the outcome to the
+    /// requester.
     fn conclude(
         &mut self,
         id: u16,

@@ -1,9 +1,10 @@
-//! What registration and replication share: the name table, the version counter, the profile, and the
-//! one way a record is changed.
+//! The state that registration and replication share: the name table, the version counter and the
+//! profile.
 //!
-//! Every change of a record goes through [`Core::put`] or [`Core::delete`], so that the table, the store
-//! and whoever watches agree. What one half needs from the other (a challenge for a replica, a
-//! verification for the scavenger) is left in a list and picked up when the current input is done.
+//! Every change to a record goes through [`Core::put`] or [`Core::delete`], which keeps the table,
+//! the store and the observers consistent. When one part needs work from another, such as a
+//! challenge for a replica or a verification for the scavenger, it adds the work to a list that is
+//! processed after the current input.
 
 use super::counters::Counters;
 use super::events::WinsEvent;
@@ -24,35 +25,37 @@ pub struct Core {
     pub own: Owner,
     /// Timers, limits and switches.
     pub profile: WinsProfile,
-    /// Every record known.
+    /// All known records.
     pub names: NameTable,
     /// When the service started.
     pub started: SimTime,
-    /// Nothing is answered before the first pull (`InitTimePause`, Q193887). Replication clears it.
+    /// Whether the server answers nothing until its first pull (`InitTimePause`, Q193887).
+    /// Replication clears the flag.
     pub paused: bool,
-    /// Own changes since replication last looked.
+    /// Changes to owned records since replication last checked.
     pub changes: OwnChanges,
-    /// Challenges that replication asks for, to be begun after the current input.
+    /// Challenges requested by replication, to be started after the current input.
     pub challenges_wanted: Vec<ReplicaChallenge>,
     /// Release demands to be sent after the current input.
     pub demands_wanted: Vec<ReleaseDemand>,
-    /// Owners whose active replicas passed their stamp, for replication to verify (MS-WINSRA 3.2.5.3).
+    /// Owners whose active replicas have passed their timestamp and must be verified by replication
+    /// (MS-WINSRA 3.2.5.3).
     pub verifications_wanted: Vec<Owner>,
-    /// What happened since the start.
+    /// Statistics since the service started.
     pub counters: Counters,
     /// Whether each change of a record comes with a [`WinsOutput::Undo`].
     pub(super) tells_undo: bool,
     versions: VersionCounter,
     store_ops: u64,
-    /// Replicas that came and are neither stored nor refused: a holder is being asked, or they wait for a
-    /// version.
+    /// Received replicas that are neither stored nor rejected yet, because they wait for a
+    /// challenge or for a version.
     undecided: BTreeSet<(Owner, VersionId)>,
-    /// How far pulls came of owners with such replicas: stored once they are decided, so that whoever
-    /// restarts before pulls them again.
+    /// The pulled maximum version of each owner with undecided replicas. It is stored only once
+    /// they are decided, so that a server that restarts earlier pulls them again.
     held_back: BTreeMap<Owner, VersionId>,
 }
 
-/// What every part of the server is handed while it acts.
+/// The context that each part of the server receives while handling an input.
 pub(super) struct Ctx<'a> {
     pub core: &'a mut Core,
     pub now: Now,
@@ -69,58 +72,58 @@ impl Ctx<'_> {
     }
 }
 
-/// What replication's triggers count (MS-WINSRA 3.3.5.1).
+/// The changes to owned records that replication triggers count (MS-WINSRA 3.3.5.1).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct OwnChanges {
-    /// Version ids given to locally owned records.
+    /// Number of version IDs assigned to owned records.
     pub increments: u32,
-    /// Owned names that changed their address.
+    /// Number of owned names whose address changed.
     pub address_changes: u32,
-    /// Own active 1C records that met a foreign tombstone (Q216585): push with propagate.
+    /// Number of owned active `<1C>` records that clashed with another owner's tombstone (Q216585),
+    /// which calls for a push with propagation.
     pub urgent: u32,
 }
 
-/// A replica that wants the name of an own active record: the holder has to be asked
-/// (MS-WINSRA figures 4 to 8).
+/// A replica that conflicts with an owned active record, whose holder must be challenged (MS-WINSRA
+/// figures 4 to 8).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaChallenge {
-    /// The record that came in.
+    /// The received replica.
     pub incoming: NameRecord,
-    /// The stored record's addresses to ask, in order.
+    /// The stored record's addresses to challenge, in order.
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// How a challenge ended.
+/// The outcome of a challenge.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ChallengeOutcome {
-    /// Nobody answered, or a holder answered that it does not hold the name.
+    /// No address responded, or a holder responded that it does not hold the name.
     Free,
     /// A holder answered that it holds the name.
     Held {
-        /// Which of the stored addresses answered.
+        /// The address that responded.
         by: Ipv4Addr,
-        /// The addresses in its answer.
+        /// The addresses in the response.
         addresses: Vec<Ipv4Addr>,
     },
-    /// The stored record changed its version or owner meanwhile: nothing may be written.
+    /// The stored record's version or owner changed during the challenge, so nothing may be
+    /// written.
     Changed,
 }
 
-/// A demand that a holder give its name up.
+/// A demand that a holder release its name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReleaseDemand {
-    /// The name.
     pub name: NetbiosName,
-    /// Its scope.
     pub scope: ScopeId,
-    /// Whether the name is a group's.
+    /// Whether the name is a group name.
     pub group: bool,
-    /// Who shall give it up.
+    /// The address of the holder.
     pub address: Ipv4Addr,
 }
 
 impl Core {
-    /// An empty server.
+    /// Creates the state of a server with no records.
     pub fn new(address: Ipv4Addr, profile: WinsProfile) -> Core {
         Core {
             own: Owner(address),
@@ -141,7 +144,7 @@ impl Core {
         }
     }
 
-    /// Stores a record in the table and the database, and tells of its change of state.
+    /// Stores a record in the table and the database, and reports any change of state.
     pub fn put(&mut self, record: NameRecord, out: &mut Outbox<WinsOutput>) {
         let bytes = out.write(|buf| record.encode(buf));
         let (name, kind, state) = (record.name, record.kind, record.state);
@@ -169,7 +172,7 @@ impl Core {
         }
     }
 
-    /// Deletes a record from the table and the database. Returns what was there.
+    /// Deletes a record from the table and the database. Returns the deleted record.
     pub fn delete(
         &mut self,
         name: &NetbiosName,
@@ -192,8 +195,10 @@ impl Core {
         }
     }
 
-    /// The next own version for this name. `None` when the reserve is not durable yet: drop the request,
-    /// the client repeats it.
+    /// Assigns the next own version ID to `name`.
+    ///
+    /// Returns `None` if the reserve is not durable yet. The caller should drop the request, and
+    /// the client will retry.
     pub fn assign_version(
         &mut self,
         name: NetbiosName,
@@ -208,26 +213,29 @@ impl Core {
         Some(version)
     }
 
-    /// How many own versions can be assigned before the next reserve is durable.
+    /// Returns how many version IDs can be assigned before the next reserve must be durable.
     pub fn versions_available(&self) -> u64 {
         self.versions.available()
     }
 
-    /// Our own maximum as announced to partners: the counter, which never falls.
+    /// Returns this server's maximum version as announced to partners. It is the version counter,
+    /// which never decreases.
     pub fn own_maximum(&self) -> VersionId {
         self.versions.last()
     }
 
-    /// The owner-version map as announced: every owner known, ourselves included.
+    /// Returns the owner-version map as announced to partners: every known owner, including this
+    /// server.
     pub fn owner_versions(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
         let own = std::iter::once((self.own, self.own_maximum()));
         own.chain(self.names.owners().filter(|&(owner, _)| owner != self.own))
     }
 
-    /// Notes that another owner has versions up to this one, in the table and the database.
+    /// Records in the table and the database that another owner has versions up to `version`.
     pub fn note_maximum(&mut self, owner: Owner, version: VersionId, out: &mut Outbox<WinsOutput>) {
         if owner != self.own {
-            // Also when a record has raised it already: what is stored tells a restart how far pulls came.
+            // Store the maximum even if a record has already raised it in memory: after a restart,
+            // the stored value shows how far pulls had got.
             self.names.raise_maximum(owner, version);
             let version = self.names.maximum(owner);
             let open = self.first_undecided(owner);
@@ -245,30 +253,32 @@ impl Core {
         self.undecided.range(all).next().map(|&(_, version)| version)
     }
 
-    /// A replica that came waits for a decision.
+    /// Marks a received replica as undecided.
     pub fn wait_for_decision(&mut self, replica: &NameRecord) {
         if replica.version > VersionId::ZERO {
             self.undecided.insert((replica.owner, replica.version));
         }
     }
 
-    /// The replica is about to be decided, or to wait again: [`Core::settle_maximum`] follows.
+    /// Clears a replica's undecided mark just before it is decided or deferred again. Call
+    /// [`Core::settle_maximum`] afterwards.
     pub fn decide(&mut self, replica: &NameRecord) {
         self.undecided.remove(&(replica.owner, replica.version));
     }
 
-    /// Stores how far pulls of this owner came, if that waited for decisions and all are made.
+    /// Stores the held-back maximum version of `owner` once all of its replicas are decided.
     pub fn settle_maximum(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
         if self.first_undecided(owner).is_none()
             && let Some(version) = self.held_back.remove(&owner)
             && version <= self.names.maximum(owner)
-        // else the owner was deleted meanwhile
+        // A lower maximum means that the owner was deleted in the meantime.
         {
             self.store(StoreOp::OwnerMaximum { owner, version }, out);
         }
     }
 
-    /// Drops an owner of which no record is left from the table and the database. Returns whether it did.
+    /// Removes `owner` from the table and the database if it has no records left. Returns whether
+    /// it was removed.
     pub fn forget_owner(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) -> bool {
         let forgotten = self.names.forget_owner(owner);
         if forgotten {
@@ -278,8 +288,8 @@ impl Core {
         forgotten
     }
 
-    /// A partner's map shows `seen` as our maximum: raises the counter above it if it was lower
-    /// (event 4295).
+    /// Raises the version counter above `seen`, this server's maximum in a partner's map, if the
+    /// counter is lower (event 4295).
     pub fn repair_counter(&mut self, seen: VersionId, by: About, out: &mut Outbox<WinsOutput>) {
         if self.versions.raise(seen) {
             self.log_about(WinsEvent::CounterRaised, by, out);
@@ -287,8 +297,8 @@ impl Core {
         }
     }
 
-    /// Asks the store for a further block of versions when that is due. The server calls it after every
-    /// input.
+    /// Reserves another block of version IDs in the store if one is needed. The server calls this
+    /// after every input.
     pub fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
         if let Some(upto) = self.versions.wanted(self.names.len()) {
             let ticket = self.store(StoreOp::ReserveVersions { upto }, out);
@@ -296,45 +306,47 @@ impl Core {
         }
     }
 
-    /// The store made its first `ticket` operations durable.
+    /// Records that the store's first `ticket` operations are durable.
     pub fn durable(&mut self, ticket: u64) {
         self.versions.durable(ticket);
     }
 
-    /// The store is opened anew: its tickets count from 1 again, and nothing is on its way to it.
+    /// Resets the state for a newly opened store: tickets count from 1 again, and no operation is
+    /// pending.
     pub fn start_store(&mut self) {
         self.store_ops = 0;
         self.versions = VersionCounter::after(self.versions.last());
     }
 
-    /// Sets the counter when the database is loaded: the next version is above `last`.
+    /// Initializes the version counter after loading the database, so that the next version is
+    /// above `last`.
     pub fn start_versions_after(&mut self, last: VersionId) {
         self.versions = VersionCounter::after(last);
     }
 
-    /// Hands an operation to the store and returns its ticket.
+    /// Submits an operation to the store and returns its ticket.
     pub fn store(&mut self, op: StoreOp, out: &mut Outbox<WinsOutput>) -> u64 {
         self.store_ops += 1;
         out.push(WinsOutput::Store(op));
         self.store_ops
     }
 
-    /// Tells whoever watches.
+    /// Emits an observation.
     pub fn observe(&self, observation: Observation, out: &mut Outbox<WinsOutput>) {
         out.push(WinsOutput::Observe(observation));
     }
 
-    /// Writes an entry of the event log about the server as a whole.
+    /// Writes an event log entry about the server as a whole.
     pub fn log(&self, event: WinsEvent, out: &mut Outbox<WinsOutput>) {
         self.log_about(event, About::SERVER, out);
     }
 
-    /// Writes an entry of the event log about a name or a machine.
+    /// Writes an event log entry about a name or a peer.
     pub fn log_about(&self, event: WinsEvent, about: About, out: &mut Outbox<WinsOutput>) {
         self.observe(Observation::Logged(event, about), out);
     }
 
-    /// Writes an entry that only a server with `LogDetailedEvents` writes (Q176498).
+    /// Writes an event log entry only if `LogDetailedEvents` is enabled (Q176498).
     pub fn log_detail(&self, event: WinsEvent, about: About, out: &mut Outbox<WinsOutput>) {
         if self.profile.detailed_events {
             self.log_about(event, about, out);

@@ -1,11 +1,12 @@
-//! The counters that the administration protocol shows (RAIW 2.2.2.6), as plain values.
+//! The statistics that the administration protocol exposes (RAIW 2.2.2.6).
 //!
-//! They count since the service started and change nothing. Times are those of the server's own clock.
+//! The counters start at zero when the service starts and do not affect its behaviour. Times are
+//! from the server's own clock.
 
 use super::io::RequestKind;
 use winstorm_base::WallTime;
 
-/// One number for unique and multihomed names, one for groups.
+/// A count split into unique (including multihomed) and group names.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ByKind {
     /// Unique and multihomed names.
@@ -14,7 +15,7 @@ pub struct ByKind {
     pub group: u64,
 }
 
-/// One number for what succeeded, one for what failed.
+/// A count split into successes and failures.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct ByOutcome {
     /// Answered positively.
@@ -23,14 +24,14 @@ pub struct ByOutcome {
     pub failed: u64,
 }
 
-/// When something happened last, by what set it off.
+/// The time of the last replication, scavenging and initialization, by trigger.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct LastTimes {
     /// Replication by interval.
     pub replication_periodic: Option<WallTime>,
     /// Replication by an administrator.
     pub replication_admin: Option<WallTime>,
-    /// Replication set off by a partner's notification.
+    /// Replication triggered by a partner's notification.
     pub replication_network: Option<WallTime>,
     /// Scavenging by interval.
     pub scavenging_periodic: Option<WallTime>,
@@ -44,29 +45,31 @@ pub struct LastTimes {
     pub initialisation: Option<WallTime>,
 }
 
-/// What a server has done since its start.
+/// A server's statistics since it started.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Counters {
     /// Registrations answered positively.
     pub registrations: ByKind,
     /// Refreshes answered positively.
     pub refreshes: ByKind,
-    /// Registrations and refreshes that met another holder's record: refused or challenged.
+    /// Registrations and refreshes that conflicted with another holder's record and were refused or
+    /// challenged.
     pub conflicts: ByKind,
-    /// Queries.
+    /// Queries, by outcome.
     pub queries: ByOutcome,
-    /// Releases. One that changes nothing is answered positively and counts as such.
+    /// Releases, by outcome. A release that changes nothing is answered positively and counts as a
+    /// success.
     pub releases: ByOutcome,
-    /// Registrations answered early in burst mode, counted among the registrations too.
+    /// Registrations answered early in burst mode. They are also included in `registrations`.
     pub burst_answers: u64,
     /// Registrations and refreshes dropped without an answer.
     pub dropped: u64,
-    /// Times.
+    /// The times of the last maintenance operations.
     pub last: LastTimes,
 }
 
 impl ByKind {
-    /// Counts one.
+    /// Increments the group or the unique count.
     pub(super) fn add(&mut self, group: bool) {
         match group {
             true => self.group += 1,
@@ -74,21 +77,21 @@ impl ByKind {
         }
     }
 
-    /// Both together.
+    /// Returns the sum of both counts.
     pub const fn all(self) -> u64 {
         self.unique + self.group
     }
 }
 
 impl ByOutcome {
-    /// Both together.
+    /// Returns the sum of both counts.
     pub const fn all(self) -> u64 {
         self.ok + self.failed
     }
 }
 
 impl Counters {
-    /// A request was answered; `group` says whether it was about a group name.
+    /// Counts an answered request. `group` is whether the request was about a group name.
     pub(super) fn answered(&mut self, what: RequestKind, group: bool, positive: bool) {
         match (what, positive) {
             (RequestKind::Registration, true) => self.registrations.add(group),

@@ -1,11 +1,12 @@
-//! The event log: what WINS writes there, and under which number in which version.
+//! The entries that WINS writes to the event log, and their IDs in each version.
 //!
-//! Numbers were given anew between 3.5 and 3.51, and some mean several things (4137, 4141, 4142, 4288, 4294).
+//! The IDs were reassigned between 3.5 and 3.51, and some have several meanings (4137, 4141, 4142,
+//! 4288, 4294).
 
 use super::profile::WinsVersion;
 
-/// One line an event: its number in 3.5 and later (`_` where none is public), its name, `never` if it is
-/// about a part that the server here does not have, and what it says.
+/// Defines the events, one per line: the IDs in 3.5 and in later versions (`_` if not public), the
+/// name, `never` if the event concerns a part that is not modelled, and the description.
 macro_rules! events {
     (@number _) => { None };
     (@number $number:literal) => { Some($number) };
@@ -19,20 +20,21 @@ macro_rules! events {
         }
 
         impl WinsEvent {
-            /// Every entry there is.
+            /// All events.
             pub const ALL: [WinsEvent; [$($words),*].len()] = [$(WinsEvent::$name),*];
 
-            /// Whether the server here ever writes it.
+            /// Returns whether this implementation ever writes the event.
             pub const fn is_modelled(self) -> bool {
                 match self { $(Self::$name => events!(@written $($never)?),)* }
             }
 
-            /// The event's numbers: in 3.5, and in later versions, where they are public.
+            /// Returns the event's IDs in 3.5 and in later versions, or `None` where an ID is not
+            /// public.
             pub const fn numbers(self) -> (Option<u16>, Option<u16>) {
                 match self { $(Self::$name => (events!(@number $old), events!(@number $new)),)* }
             }
 
-            /// What it says, in a sentence without its end.
+            /// Returns the event's description, as a sentence without final punctuation.
             pub const fn words(self) -> &'static str {
                 match self { $(Self::$name => $words,)* }
             }
@@ -62,18 +64,18 @@ events! {
     (_, 4142) ConsistencyChecked: "a consistency check has ended";
     (4140, 4153) NotVerified: "a replica could not be verified with its owner";
     (4142, 4155) StaticClash: "a replica clashes with a static record";
-    /// 4137 in 3.51 (Q149318).
+    /// The ID is 4137 in 3.51 (Q149318).
     (_, 4143) OwnScavenged: "own records were scavenged";
     (_, 4144) TombstonesScavenged: "tombstones of other owners were scavenged";
-    /// By `ReplicationType`.
+    /// Caused by the `ReplicationType` setting.
     (_, 4161) PartialReplication: "only part of the records is pulled from a partner";
     (_, 4162) PartialReplicationPush never: "only part of the records is sent to a partner";
     (_, 4163) CheckMaximumAdjusted: "the maximum of a consistency check was raised to its least";
     (_, 4164) TombstonesForced: "tombstones of other owners were deleted by force";
     (4145, 4165) ShuttingDown: "the server stops";
-    /// `SpTime`.
+    /// Refers to the `SpTime` value.
     (4162, 4183) BadStartTime: "a start time of replication cannot be read";
-    /// It lacks the bits that mark it as one.
+    /// The message lacks the bits that identify it as a WINS message.
     (4196, _) NotWinsMessage: "a replication message is none of WINS";
     (4197, _) PortTaken never: "the port is taken by another program";
     (4203, 4224) DatabaseError: "the database failed";
@@ -82,7 +84,7 @@ events! {
     (4236, _) StrayChallengeAnswer: "an answer to a challenge matched nothing and was thrown away";
     (4237, _) OwnerTableInconsistent never: "the table of owners does not agree with the records";
     (4239, 4260) GroupReplicaFailed: "a replica of a group could not be stored";
-    /// A second entry of the kind before.
+    /// A second variant of `GroupReplicaFailed`.
     (4240, 4261) ListReplicaFailed never: "a replica with a list of addresses could not be stored";
     (4241, 4262) UniqueReplicaFailed never: "a replica of a unique name could not be stored";
     (4247, 4268) BadReplica: "a replica came in a state that no replica may have";
@@ -101,7 +103,7 @@ events! {
     /// Q155040.
     (4281, 4288) BackupFailed: "a backup of the database failed";
     (4285, _) MessageTooLong: "a message was too long and its connection was dropped";
-    /// 4294 in 3.51.
+    /// The ID is 4294 in 3.51.
     (4290, 4318) DatabaseDamaged never: "the database is missing or damaged";
     (_, 4312) StopHangs never: "a part of the service did not stop in time";
     (_, 4328) ScavengeStarted: "a scavenging pass began";
@@ -112,8 +114,8 @@ events! {
 }
 
 impl WinsEvent {
-    /// The number this version logs it under, if that is public. 3.51 counts as later, except where an
-    /// article gives its number (Q149318, Q185815).
+    /// Returns the event's ID in `version`, if it is public. Version 3.51 uses the later IDs,
+    /// except where an article gives another (Q149318, Q185815).
     pub const fn number(self, version: WinsVersion) -> Option<u16> {
         match (version, self) {
             (WinsVersion::Nt35, _) => self.numbers().0,
@@ -128,7 +130,8 @@ impl WinsEvent {
 mod tests {
     use super::*;
 
-    /// The numbers as the articles and the administration protocol list them, typed apart from the code.
+    /// The IDs as listed in the articles and the administration protocol, transcribed independently
+    /// of the code.
     const LISTED: &str = "4102-4102 4114-4119 4116-4121 4117-none 4118-none 4119-4124 4120-4125 4121-4126 \
         4129-4134 4130-4135 4131-none 4132-4137 4134-4139 4137-4150 4138-4151 4141-none 4144-none none-4141 \
         none-4142 4140-4153 4142-4155 none-4143 none-4144 none-4161 none-4162 none-4163 none-4164 \
@@ -148,7 +151,8 @@ mod tests {
             .map(|event| format!("{}-{}", shown(event.number(Nt35)), shown(event.number(Nt40))))
             .collect();
         assert_eq!(ours, listed);
-        // Every rule about an event is one of them: 4281 and 4288 stand on two lines there.
+        // Every event rule must match one of the events. The rules file lists 4281 and 4288 on
+        // separate lines.
         let rules = include_str!("../../../tests/wins_rules.txt");
         let ids = rules.lines().filter_map(|line| line.strip_prefix("event/"));
         for id in ids.filter_map(|rest| rest.split(' ').next()) {

@@ -1,4 +1,4 @@
-//! The holders of names that are being asked: a table of transactions with their deadlines.
+//! The table of outstanding challenges and release demands, with their deadlines.
 
 use super::core::{ReleaseDemand, ReplicaChallenge};
 use super::record::{Owner, VersionId};
@@ -8,7 +8,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::SimTime;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// On whose behalf.
+/// The reason for an exchange.
 #[derive(Clone, Debug)]
 pub(super) enum Cause {
     Request(NameRequest),
@@ -16,26 +16,26 @@ pub(super) enum Cause {
     Demand(ReleaseDemand),
 }
 
-/// One holder being asked.
+/// A challenge or release demand in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
     pub(super) cause: Cause,
     pub(super) name: NetbiosName,
     pub(super) scope: ScopeId,
-    /// The record as it was when the challenge began.
+    /// The record's owner and version when the challenge began.
     pub(super) frozen: Option<(Owner, VersionId)>,
-    /// Addresses still to be asked, the current one last.
+    /// The addresses still to be tried, with the current one last.
     pub(super) addresses: Vec<Ipv4Addr>,
     pub(super) tries: u8,
     pub(super) deadline: SimTime,
 }
 
-/// Everything under way, by transaction id.
+/// All exchanges in progress, by transaction ID.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Challenges {
     pub(super) by_id: BTreeMap<u16, Exchange>,
     pub(super) by_deadline: BTreeSet<(SimTime, u16)>,
-    /// Requests waiting for an outcome: source, transaction id, opcode.
+    /// The requests that wait for an outcome, as `(source, transaction ID, opcode)`.
     waiting: BTreeSet<(SocketAddrV4, u16, u8)>,
     pub(super) demands: usize,
     last_id: u16,
@@ -46,29 +46,30 @@ fn waiting_key(request: &NameRequest) -> (SocketAddrV4, u16, u8) {
 }
 
 impl Challenges {
-    /// Whether this very request is waiting for a challenge already.
+    /// Returns whether the same request is already waiting for a challenge.
     pub(super) fn is_waiting(&self, request: &NameRequest) -> bool {
         self.waiting.contains(&waiting_key(request))
     }
 
-    /// Challenges under way, release demands not counted.
+    /// Returns the number of challenges in progress, excluding release demands.
     pub(super) fn len(&self) -> usize {
         self.by_id.len() - self.demands
     }
 
-    /// When the next wait ends.
+    /// Returns the earliest deadline.
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         self.by_deadline.first().map(|&(at, _)| at)
     }
 
-    /// Forgets everything: the service stops.
+    /// Discards all exchanges when the service stops.
     pub(super) fn clear(&mut self) {
         let last_id = self.last_id;
         *self = Challenges { last_id, ..Challenges::default() };
     }
 
     pub(super) fn insert(&mut self, exchange: Exchange) -> u16 {
-        // Far fewer exchanges than ids exist (`challenges_max`, DEMANDS_MAX), so one is free.
+        // The loop ends because there are far fewer exchanges (`challenges_max`, `DEMANDS_MAX`)
+        // than IDs.
         loop {
             self.last_id = self.last_id.wrapping_add(1);
             if !self.by_id.contains_key(&self.last_id) {

@@ -1,4 +1,4 @@
-//! What a WINS server is told, and what it asks of the world.
+//! The inputs and outputs of a WINS server.
 
 pub use super::events::WinsEvent;
 use super::mapping::{StaticError, StaticMapping};
@@ -9,122 +9,103 @@ use winstorm_base::{ByteRange, Outbox};
 use winstorm_wire::name_service::NamePacket;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// A stream of bytes to or from a partner (TCP 42).
+/// The ID of a byte stream to or from a partner (TCP port 42).
 ///
-/// Streams the server opens are numbered by it, from [`StreamId::OUTGOING`] on; accepted ones by the
-/// world, below.
+/// The server numbers the streams that it opens, starting at [`StreamId::OUTGOING`]. The caller
+/// numbers accepted streams, using lower values.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct StreamId(pub u32);
 
-/// What can happen to a WINS server.
+/// An input to a WINS server.
 #[derive(Debug)]
 pub enum WinsInput<'a> {
-    /// The service starts. What the store held was given to `WinsServer::load` before.
+    /// The service starts. The store's contents must already have been passed to
+    /// `WinsServer::load`.
     Start,
-    /// The service stops in an orderly way.
+    /// The service stops gracefully.
     Stop,
-    /// The system shuts down: the same without the backup at stop (Q167806).
+    /// The system shuts down. The service stops gracefully, but without the backup at stop
+    /// (Q167806).
     ShutDown,
-    /// A datagram came to port 137.
+    /// A datagram arrived on port 137.
     Datagram {
-        /// Its source.
+        /// The sender.
         from: SocketAddrV4,
-        /// Its payload.
+        /// The payload.
         bytes: &'a [u8],
     },
-    /// The same, which the host has decoded because its own NetBT reads it too.
+    /// A datagram that the host has already decoded, because its own NetBT reads it too.
     Decoded {
-        /// Who sent it.
+        /// The sender.
         from: SocketAddrV4,
-        /// What it says.
+        /// The decoded packet.
         packet: &'a NamePacket<'a>,
     },
-    /// A registration or refresh found `queued` others waiting, at or above the burst threshold
-    /// ([`super::WinsProfile::burst_queue_size`]). It may be answered early; whether the world queues
-    /// it as well is for the world to say.
+    /// A registration or refresh arrived while the queue was at or above the burst threshold
+    /// ([`super::WinsProfile::burst_queue_size`]).
+    ///
+    /// The server may answer it early. The caller decides whether to queue it as well.
     Overflow {
-        /// Its source.
+        /// The sender.
         from: SocketAddrV4,
-        /// Its payload.
+        /// The payload.
         bytes: &'a [u8],
-        /// Registrations waiting before it.
+        /// Number of registrations queued ahead of this one.
         queued: u32,
     },
-    /// A peer connected to our port 42.
+    /// A peer connected to port 42.
     StreamOpened {
         /// The new stream.
         stream: StreamId,
         /// The peer's source address.
         peer: Ipv4Addr,
     },
-    /// A stream we opened is connected.
-    StreamConnected {
-        /// Which.
-        stream: StreamId,
-    },
-    /// A stream we opened could not be connected.
-    StreamRefused {
-        /// Which.
-        stream: StreamId,
-    },
-    /// Bytes arrived, in order, cut anywhere.
-    StreamData {
-        /// On which stream.
-        stream: StreamId,
-        /// The bytes.
-        bytes: &'a [u8],
-    },
-    /// The peer closed the stream, or it was reset or given up.
-    StreamClosed {
-        /// Which.
-        stream: StreamId,
-    },
-    /// A datagram came to UDP port 42: another server's announcement (MS-WINSRA 2.2.1).
+    /// An outgoing stream has connected.
+    StreamConnected { stream: StreamId },
+    /// An outgoing stream failed to connect.
+    StreamRefused { stream: StreamId },
+    /// Bytes arrived on a stream. They are in order but may be split at any point.
+    StreamData { stream: StreamId, bytes: &'a [u8] },
+    /// The peer closed the stream, or the stream was reset or timed out.
+    StreamClosed { stream: StreamId },
+    /// Another server's announcement arrived on UDP port 42 (MS-WINSRA 2.2.1).
     Discovery {
-        /// Its source.
+        /// The sender.
         from: SocketAddrV4,
-        /// Its payload.
+        /// The payload.
         bytes: &'a [u8],
     },
-    /// The store made the first `ticket` operations handed to it since the start durable.
+    /// The first `ticket` operations submitted to the store since the start are now durable.
     Durable {
-        /// How many, counted from 1.
+        /// Number of durable operations.
         ticket: u64,
     },
-    /// The backup that [`WinsOutput::Backup`] asked for has ended.
+    /// The backup requested by [`WinsOutput::Backup`] has ended.
     BackupDone {
-        /// Whether it is complete.
+        /// Whether the backup succeeded.
         ok: bool,
     },
-    /// An administrator did something.
+    /// An administrator performed an action.
     Operator(OperatorAction),
 }
 
-/// What an administrator can do.
+/// An action that an administrator can perform on a WINS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum OperatorAction {
     /// Enter a static mapping.
     AddStatic(StaticMapping),
-    /// Delete a record here; nothing replicates (Q184693).
-    DeleteRecord {
-        /// The name.
-        name: NetbiosName,
-        /// Its scope.
-        scope: ScopeId,
-    },
-    /// Make a record a tombstone, owned here, so that every partner forgets it (Q184693).
-    TombstoneRecord {
-        /// The name.
-        name: NetbiosName,
-        /// Its scope.
-        scope: ScopeId,
-    },
-    /// Delete an owner and all its records here; nothing replicates (RAIW, `R_WinsDeleteWins`).
+    /// Delete a record on this server only; the deletion does not replicate (Q184693).
+    DeleteRecord { name: NetbiosName, scope: ScopeId },
+    /// Turn a record into a tombstone owned by this server, so that every partner removes it
+    /// (Q184693).
+    TombstoneRecord { name: NetbiosName, scope: ScopeId },
+    /// Delete an owner and all its records on this server only; the deletion does not replicate
+    /// (RAIW, `R_WinsDeleteWins`).
     DeleteOwner {
-        /// Whose records.
+        /// The address of the owner.
         owner: Ipv4Addr,
     },
-    /// Put a record into the database as it is (RAIW, `R_WinsRecordAction` with insert).
+    /// Insert a record into the database unchecked (RAIW, `R_WinsRecordAction` with insert).
     PutRecord(PutRecord),
     /// Import static mappings from an LMHOSTS file.
     ImportLmhosts {
@@ -133,14 +114,14 @@ pub enum OperatorAction {
     },
     /// Pull now, from one partner or from all.
     PullNow {
-        /// From whom; `None` is everybody.
+        /// The partner to pull from, or `None` for all partners.
         partner: Option<Ipv4Addr>,
     },
-    /// Notify now, one partner or all.
+    /// Send an update notification now, to one partner or to all.
     PushNow {
-        /// Whom; `None` is everybody.
+        /// The partner to notify, or `None` for all partners.
         partner: Option<Ipv4Addr>,
-        /// Whether they pass it on.
+        /// Whether the partners should propagate the notification.
         propagate: bool,
     },
     /// Run a scavenging pass now.
@@ -148,140 +129,127 @@ pub enum OperatorAction {
         /// Also delete replica tombstones before three days of uptime (event 4164).
         force: bool,
     },
-    /// Compare the replicas of every owner with what it holds, now and without a limit (Q154410).
+    /// Compare the replicas of every owner with that owner's records, immediately and without a
+    /// record limit (Q154410).
     CheckConsistency,
-    /// Verify the active replicas whose stamp has come, and do nothing else (RAIW 2.2.2.12).
+    /// Verify the active replicas whose timestamp has passed, without any other scavenging (RAIW
+    /// 2.2.2.12).
     VerifyNow,
     /// Make a backup now.
     Backup,
-    /// Take one address out of a static list (Q146052, Q150731).
+    /// Remove one address from a static list (Q146052, Q150731).
     DeleteStaticMember {
-        /// The name.
         name: NetbiosName,
-        /// Its scope.
         scope: ScopeId,
-        /// The address.
+        /// The address to remove.
         address: Ipv4Addr,
     },
     /// Replace the partners.
     SetPartners(Vec<Partner>),
 }
 
-/// A record that an administrator puts into the database, past all rules.
+/// A record that an administrator inserts into the database, bypassing all rules.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PutRecord {
-    /// The name.
     pub name: NetbiosName,
-    /// Its scope.
     pub scope: ScopeId,
-    /// Its kind.
     pub kind: NameKind,
-    /// Its state.
     pub state: RecordState,
-    /// Whether it is static.
+    /// Whether the record is a static mapping.
     pub is_static: bool,
-    /// Who owns it; `None` for this server.
+    /// The owner, or `None` for this server.
     pub owner: Option<Ipv4Addr>,
-    /// Its version; `None` for the next one of this server. A version of our own raises the counter.
+    /// The version, or `None` for this server's next one. An explicit version owned by this server
+    /// raises the version counter.
     pub version: Option<VersionId>,
-    /// Its addresses, 25 at most.
+    /// The record's addresses, at most 25.
     pub addresses: Vec<Ipv4Addr>,
-    /// Who registered them; `None` for the owner.
+    /// The server that registered the addresses, or `None` for the record's owner.
     pub member_owner: Option<Ipv4Addr>,
 }
 
-/// Why a backup is made.
+/// The reason for a backup.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum BackupReason {
-    /// Its time has come.
+    /// The backup interval has elapsed.
     Periodic,
-    /// An administrator wants it.
+    /// An administrator requested the backup.
     Operator,
     /// The service stops (`DoBackupOnTerm`).
     AtStop,
 }
 
-/// What a WINS server asks of the world, in order.
+/// An output of a WINS server. Outputs must be carried out in order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum WinsOutput {
     /// Send a datagram from port 137.
     Send {
-        /// Where to.
+        /// The destination.
         to: SocketAddrV4,
         /// The payload.
         bytes: ByteRange,
-        /// Hold it until every store operation before it in this list is durable (strict commit).
+        /// Whether to hold the datagram until all preceding store operations are durable (strict
+        /// commit).
         after_commit: bool,
     },
     /// Open a stream.
     Connect {
-        /// Its number.
+        /// The ID of the new stream.
         stream: StreamId,
         /// The partner's address and port.
         to: SocketAddrV4,
     },
     /// Send bytes on a stream.
-    StreamSend {
-        /// Which.
-        stream: StreamId,
-        /// The bytes.
-        bytes: ByteRange,
-    },
+    StreamSend { stream: StreamId, bytes: ByteRange },
     /// Close a stream.
-    StreamClose {
-        /// Which.
-        stream: StreamId,
-    },
-    /// Send an announcement from UDP port 42 to the multicast group of WINS servers. A world without
-    /// multicast leaves it out.
+    StreamClose { stream: StreamId },
+    /// Send an announcement from UDP port 42 to the multicast group of WINS servers. An environment
+    /// without multicast ignores it.
     Multicast {
-        /// The group and the port.
+        /// The multicast group and port.
         to: SocketAddrV4,
-        /// How many routers it may cross.
+        /// Number of routers that the packet may cross.
         ttl: u8,
         /// The payload.
         bytes: ByteRange,
     },
-    /// Write to the database. Each one counts as one ticket.
+    /// Write to the database. Each operation counts as one ticket.
     Store(StoreOp),
-    /// What takes back the change of a record that follows, if the world has asked for that
-    /// ([`super::WinsServer::tell_undo`]).
+    /// The operation that reverses the next record change. Emitted only after a call to
+    /// [`super::WinsServer::tell_undo`].
     Undo(StoreOp),
-    /// Copy the database, with everything stored so far, to the backup folder; answered by
-    /// [`WinsInput::BackupDone`], except at stop.
+    /// Copy the database, with everything stored so far, to the backup folder. The caller responds
+    /// with [`WinsInput::BackupDone`], except for the backup at stop.
     Backup(BackupReason),
-    /// The service has failed and answers no more (Q155701); the world may start it again.
+    /// The service has crashed and no longer responds (Q155701). The caller may restart it.
     Failed,
-    /// Tell whoever watches.
+    /// Report an observation.
     Observe(Observation),
 }
 
 /// A write to the database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum StoreOp {
-    /// Store a record under its key: bytes of [`super::NameRecord::encode`].
+    /// Store a record, encoded by [`super::NameRecord::encode`], under its key.
     Put {
         /// The encoded record, key first.
         record: ByteRange,
     },
-    /// Delete the record with this key: bytes of [`super::NameRecord::encode_key`].
+    /// Delete the record with a key encoded by [`super::NameRecord::encode_key`].
     Delete {
-        /// The key.
+        /// The encoded key.
         key: ByteRange,
     },
-    /// The highest version seen of another owner.
+    /// Store the highest version seen from another owner.
     OwnerMaximum {
-        /// The owner.
         owner: Owner,
-        /// Its maximum.
+        /// The owner's highest version.
         version: VersionId,
     },
-    /// An owner without records left is forgotten.
-    ForgetOwner {
-        /// The owner.
-        owner: Owner,
-    },
-    /// Own versions up to this one may be in use: a restart must begin above.
+    /// Remove an owner that has no records left.
+    ForgetOwner { owner: Owner },
+    /// Record that this server's versions up to `upto` may be in use, so that a restart begins
+    /// above them.
     ReserveVersions {
         /// The last version of the reserve.
         upto: VersionId,
@@ -291,152 +259,134 @@ pub enum StoreOp {
 /// The kinds of request a server counts.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RequestKind {
-    /// Registration, multihomed or not.
+    /// A registration, including a multihomed one.
     Registration,
-    /// Refresh, either opcode.
+    /// A refresh, with either opcode.
     Refresh,
-    /// Release.
     Release,
-    /// Query.
     Query,
 }
 
-/// What an entry of the event log is about, as far as it is about one name or one machine.
+/// The name and the peer that an event log entry refers to, if any.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct About {
-    /// The name.
     pub name: Option<NetbiosName>,
     /// The client, the partner, or the owner of records.
     pub peer: Option<Ipv4Addr>,
 }
 
 impl About {
-    /// The server as a whole.
+    /// The subject of an entry about the server as a whole.
     pub const SERVER: About = About { name: None, peer: None };
 
-    /// One machine.
+    /// Creates the subject of an entry about a peer.
     pub const fn peer(peer: Ipv4Addr) -> About {
         About { name: None, peer: Some(peer) }
     }
 
-    /// A name that a machine claims, holds or sent.
+    /// Creates the subject of an entry about a name that `peer` claimed, holds or sent.
     pub const fn name(name: NetbiosName, peer: Ipv4Addr) -> About {
         About { name: Some(name), peer: Some(peer) }
     }
 }
 
-/// Something worth measuring. Observing never changes a run.
+/// An event that the server reports for metrics and logs. Observing never changes a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Observation {
     /// A request was answered.
     Answered {
-        /// What was asked.
+        /// The kind of request.
         request: RequestKind,
-        /// About which name.
+        /// The name in the request.
         name: NetbiosName,
         /// Whether the answer was positive.
         positive: bool,
     },
     /// A request was dropped without an answer; the client repeats it.
     Dropped {
-        /// What was asked.
+        /// The kind of request.
         request: RequestKind,
-        /// About which name.
+        /// The name in the request.
         name: NetbiosName,
     },
-    /// A record needs a version, and none is left until a commit has reserved more.
+    /// A record needs a version ID, but none is available until a commit has reserved more.
     NoVersion {
-        /// Its name.
+        /// The record's name.
         name: NetbiosName,
     },
     /// A registration beyond the burst threshold was answered early.
     BurstAnswered {
-        /// The name.
         name: NetbiosName,
-        /// The TTL given, seconds.
+        /// The granted TTL in seconds.
         ttl: u32,
     },
-    /// A holder is being asked whether it still holds its name.
-    ChallengeBegan {
-        /// The name.
-        name: NetbiosName,
-    },
-    /// The holder answered, or did not.
+    /// The server started challenging the holder of a name.
+    ChallengeBegan { name: NetbiosName },
+    /// A challenge ended, with or without a response.
     ChallengeEnded {
-        /// The name.
         name: NetbiosName,
-        /// Whether it still holds the name.
+        /// Whether the holder still holds the name.
         held: bool,
     },
-    /// A record entered a state, by whatever cause; `None` before means it is new here.
+    /// A record changed its state, for any reason.
     State {
-        /// The name.
         name: NetbiosName,
-        /// What kind of record.
         kind: NameKind,
-        /// The state before.
+        /// The previous state, or `None` if the record is new on this server.
         before: Option<RecordState>,
-        /// The state now; `None` means deleted.
+        /// The new state, or `None` if the record was deleted.
         after: Option<RecordState>,
     },
     /// The addresses of a group or multihomed record changed, with or without a new version.
-    MembersChanged {
-        /// The name.
-        name: NetbiosName,
-    },
-    /// This server gave a record a version id: it must reach every partner.
+    MembersChanged { name: NetbiosName },
+    /// This server assigned a version ID to a record, which must now reach every partner.
     VersionAssigned {
-        /// The name.
         name: NetbiosName,
         /// This server.
         owner: Owner,
-        /// The version.
         version: VersionId,
     },
     /// A record of another owner was stored here.
     ReplicaApplied {
-        /// The name.
         name: NetbiosName,
-        /// Its owner.
+        /// The replica's owner.
         owner: Owner,
-        /// Its version there.
+        /// The replica's version at its owner.
         version: VersionId,
     },
-    /// A partner was told that something is new.
+    /// An update notification was sent to a partner.
     Notified {
-        /// Whom.
+        /// The notified partner.
         partner: Ipv4Addr,
-        /// Whether it is to tell its own partners.
+        /// Whether the partner should propagate the notification to its own partners.
         propagate: bool,
     },
-    /// An answer to a pull came.
+    /// A response to a pull request arrived.
     Pulled {
-        /// From whom.
+        /// The partner that responded.
         from: Ipv4Addr,
-        /// Whose records.
+        /// The owner of the records.
         owner: Owner,
-        /// How many.
+        /// Number of records in the response.
         records: u32,
     },
     /// A replica clashed with the stored record.
     Conflict {
-        /// The name.
         name: NetbiosName,
         /// The incoming record's owner.
         incoming: Owner,
-        /// Whether the stored record stayed.
+        /// Whether the stored record was kept.
         kept: bool,
     },
-    /// This server learned that `owner` has versions up to this one and holds all of them it was given.
+    /// This server learned that `owner` has versions up to `version`, and holds all such records
+    /// that it received.
     CaughtUp {
-        /// The owner.
         owner: Owner,
         /// The maximum now known here.
         version: VersionId,
     },
-    /// A holder was told to give its name up.
+    /// A release demand was sent to the holder of a name.
     ReleaseDemanded {
-        /// The name.
         name: NetbiosName,
         /// The holder.
         address: Ipv4Addr,
@@ -445,20 +395,20 @@ pub enum Observation {
     RangeScavenged {
         /// The lowest version looked at.
         first: VersionId,
-        /// The highest.
+        /// The highest version looked at.
         last: VersionId,
     },
     /// A static mapping was refused.
     StaticRefused {
-        /// Why.
+        /// The reason for the refusal.
         error: StaticError,
     },
-    /// A server that is no partner pulled, and did not get the static mappings of the range.
+    /// A server that is not a partner pulled a range, and the static mappings in it were withheld.
     StaticsKept {
-        /// Who pulled.
+        /// The server that pulled.
         from: Ipv4Addr,
     },
-    /// A line of an LMHOSTS file was skipped, or (when `fatal`) the import given up because of it.
+    /// A line of an LMHOSTS file was skipped or, if `fatal`, caused the import to be abandoned.
     LmhostsLine {
         /// The line, counted from 1.
         line: u32,
@@ -476,12 +426,12 @@ pub enum Observation {
         /// Replicas handed to verification.
         verified: u32,
     },
-    /// The event log got an entry, and what it is about.
+    /// An entry with this subject was written to the event log.
     Logged(WinsEvent, About),
 }
 
 impl StoreOp {
-    /// The same with its bytes in another outbox.
+    /// Returns this operation with its bytes copied from the outbox `from` to `to`.
     pub fn copied<T>(&self, from: &Outbox<WinsOutput>, to: &mut Outbox<T>) -> StoreOp {
         let mut copy = |range| to.write(|buf| buf.extend_from_slice(from.bytes(range)));
         match *self {
@@ -495,10 +445,10 @@ impl StoreOp {
 }
 
 impl StreamId {
-    /// Streams opened by the server are numbered from here on.
+    /// The first ID of the streams that the server opens.
     pub const OUTGOING: StreamId = StreamId(1 << 31);
 
-    /// Whether the server opened it.
+    /// Returns whether the server opened the stream.
     pub const fn is_outgoing(self) -> bool {
         self.0 >= StreamId::OUTGOING.0
     }

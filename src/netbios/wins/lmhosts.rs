@@ -1,8 +1,8 @@
-//! LMHOSTS files, as WINS imports them (Q163524, Q249866).
+//! Parses LMHOSTS files for import into WINS (Q163524, Q249866).
 //!
-//! A line that cannot be understood is skipped, whatever is wrong with it, and the others are imported, as
-//! WINS does it with names over 15 characters and bad addresses (events 4278 and 4279). `#INCLUDE` is such a
-//! line: an import reads one file.
+//! Any invalid line is skipped and the others are imported, as WINS does for names over 15
+//! characters and for bad addresses (events 4278 and 4279). `#INCLUDE` lines are skipped too,
+//! because an import reads only one file.
 
 mod remarks;
 
@@ -16,23 +16,22 @@ use crate::wire::lmhosts::{
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// One mapping of a line. A line with `#DOM:` or `#SG:` gives two, with both three.
+/// A mapping from an LMHOSTS line. A line with `#DOM:` or `#SG:` yields two entries, and a line
+/// with both yields three.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsEntry {
     /// The line, counted from 1.
     pub line: u32,
-    /// The name: of the computer, or of the domain or group it is a member of.
+    /// The name of the computer, or of the domain or group to which it belongs.
     pub name: NetbiosName,
-    /// The type.
     pub kind: StaticType,
-    /// Whether the name's own suffix counts: it was written with it.
+    /// Whether the name was written with an explicit suffix, which then applies.
     pub exact: bool,
-    /// The address.
     pub address: Ipv4Addr,
 }
 
 impl LmhostsSkip {
-    /// The entry of the event log.
+    /// Returns the event that WINS logs for the skipped line.
     pub fn event(&self) -> WinsEvent {
         match self {
             LmhostsSkip::Name { .. } | LmhostsSkip::Other(_) => WinsEvent::LmhostsNameSkipped,
@@ -41,10 +40,11 @@ impl LmhostsSkip {
     }
 }
 
-/// Reads a whole file: its entries in order and the lines skipped.
+/// Parses a file and returns its entries, in order, and the skipped lines.
 ///
 /// # Errors
-/// It is too long to be a host table.
+///
+/// Returns an error if the file is too long to be a host table.
 pub fn parse_lmhosts(text: &[u8]) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>), LmhostsError> {
     let (mut entries, mut skips) = (Vec::new(), Vec::new());
     for (line, read) in read_lines(text)? {

@@ -1,5 +1,5 @@
-//! Static mappings as an administrator gives them: their types, the names each type stands for, and why one
-//! is refused.
+//! Static mappings as entered by an administrator: their types, the names that each type creates,
+//! and the reasons for refusing one.
 
 use super::profile::WinsVersion;
 use super::record::NameKind;
@@ -7,81 +7,73 @@ use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// The types of the user interface; each creates several records.
+/// A static mapping type in the WINS user interface. One mapping may create several records.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum StaticType {
-    /// One host: names 00, 03 and 20 (Q172734).
+    /// A single host: the names `<00>`, `<03>` and `<20>` (Q172734).
     Unique,
-    /// A normal group: name 1E (NBTE <3>).
+    /// A normal group: the name `<1E>` (NBTE `<3>`).
     Group,
-    /// A domain: name 1C with a list. Called internet group in 3.5 and 3.51 (Q140064).
+    /// A domain: the name `<1C>` with an address list. Called an internet group in 3.5 and 3.51
+    /// (Q140064).
     DomainName,
-    /// A user-defined internet group, 4.0 on: names 00, 03 and 20 with a list. Before, the same as a
-    /// domain name.
+    /// A user-defined internet group: the names `<00>`, `<03>` and `<20>` with an address list.
+    /// Before 4.0 this type is the same as a domain name.
     InternetGroup,
-    /// One host with several addresses: names 00, 03 and 20 (Q249866).
+    /// A single host with several addresses: the names `<00>`, `<03>` and `<20>` (Q249866).
     Multihomed,
 }
 
 /// A static mapping to be entered.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StaticMapping {
-    /// The name. Its own suffix counts only when `exact` is set.
+    /// The name, whose suffix applies only if `exact` is set.
     pub name: NetbiosName,
-    /// Its scope. WINS Manager cannot give one (Q145659), a file cannot either.
+    /// The scope. Neither WINS Manager (Q145659) nor an LMHOSTS file can specify one.
     pub scope: ScopeId,
-    /// What it is.
     pub kind: StaticType,
-    /// Whether to create this one name instead of the type's suffixes: quoted names in LMHOSTS.
+    /// Whether to create only this name instead of the type's suffixes, as for quoted names in
+    /// LMHOSTS.
     pub exact: bool,
-    /// Its addresses, 1 to 25; a normal group needs none.
+    /// The addresses, 1 to 25. A normal group needs none.
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// Why a static mapping was refused.
+/// The reason why a static mapping was refused.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum StaticError {
     /// A record of another type has the name (Q146053).
     #[error("{name} exists as {stored:?}, which a static {wanted:?} cannot replace")]
     TypeConflict {
-        /// The name.
         name: NetbiosName,
-        /// What is stored.
+        /// The kind of the stored record.
         stored: NameKind,
-        /// What was to be entered.
+        /// The kind of record that the mapping would create.
         wanted: NameKind,
     },
-    /// No address, several for a unique name, or more than a record holds.
+    /// The mapping has no address, several addresses for a unique name, or more than a record can
+    /// hold.
     #[error("{name} was given {count} addresses, allowed are {low} to {high}")]
     AddressCount {
-        /// The name.
         name: NetbiosName,
-        /// How many it was given.
+        /// Number of addresses given.
         count: u16,
-        /// The least.
+        /// Minimum number allowed.
         low: u8,
-        /// The most.
+        /// Maximum number allowed.
         high: u8,
     },
     /// There is no static record of this name with this address.
     #[error("{name} has no static address {address} here")]
-    NoSuchMember {
-        /// The name.
-        name: NetbiosName,
-        /// The address.
-        address: Ipv4Addr,
-    },
-    /// One address of a static multihomed record cannot be deleted (Q150731): delete the mapping and enter
-    /// it again.
+    NoSuchMember { name: NetbiosName, address: Ipv4Addr },
+    /// A single address cannot be deleted from a static multihomed record (Q150731). The mapping
+    /// must be deleted and entered again.
     #[error("{name} is multihomed: its addresses cannot be deleted one by one")]
-    NotOneByOne {
-        /// The name.
-        name: NetbiosName,
-    },
+    NotOneByOne { name: NetbiosName },
 }
 
 impl StaticType {
-    /// The kind of record it creates.
+    /// Returns the kind of record that this type creates.
     pub const fn kind(self) -> NameKind {
         match self {
             StaticType::Unique => NameKind::Unique,
@@ -91,7 +83,7 @@ impl StaticType {
         }
     }
 
-    /// The suffixes of the names it creates in this version.
+    /// Returns the suffixes of the names that this type creates in `version`.
     pub fn suffixes(self, version: WinsVersion) -> &'static [Suffix] {
         match self {
             StaticType::Unique | StaticType::Multihomed => &Suffix::OF_COMPUTER,
@@ -104,7 +96,7 @@ impl StaticType {
         }
     }
 
-    /// Least and most addresses it takes.
+    /// Returns the minimum and maximum number of addresses for this type.
     pub(super) const fn address_count(self) -> (u8, u8) {
         match self {
             StaticType::Unique => (1, 1),
@@ -115,12 +107,12 @@ impl StaticType {
 }
 
 impl StaticMapping {
-    /// A mapping of these addresses, without scope, with the suffixes of its type.
+    /// Creates a mapping that has no scope and uses the suffixes of its type.
     pub fn new(name: NetbiosName, kind: StaticType, addresses: Vec<Ipv4Addr>) -> StaticMapping {
         StaticMapping { name, scope: ScopeId::none(), kind, exact: false, addresses }
     }
 
-    /// The names it creates in this version.
+    /// Returns the names that the mapping creates in `version`.
     pub fn names(&self, version: WinsVersion) -> impl Iterator<Item = NetbiosName> + use<> {
         let suffixes = if self.exact { &[] } else { self.kind.suffixes(version) };
         let (name, exact) = (self.name, self.exact);
@@ -128,8 +120,8 @@ impl StaticMapping {
         exact.then_some(name).into_iter().chain(several)
     }
 
-    /// The same as mappings that can be entered one after the other: each has no more addresses than a record
-    /// holds, and those of the later ones take the place of the oldest (Q140064).
+    /// Splits the mapping into mappings that each fit in one record. When they are entered in
+    /// order, later addresses displace the oldest (Q140064).
     pub(super) fn typed(self) -> Vec<StaticMapping> {
         let addresses = self.addresses.chunks(super::MEMBERS_MAX);
         addresses.map(|part| StaticMapping { addresses: part.to_vec(), ..self.clone() }).collect()

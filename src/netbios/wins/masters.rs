@@ -1,6 +1,8 @@
-//! The list of domains that a domain master browser reads by RPC: every active 1B name (Q120151).
+//! The list of domains that a domain master browser reads by RPC, which consists of every active
+//! `<1B>` name (Q120151).
 //!
-//! The server keeps the list for three minutes (RAIW 3.1.1), so a new domain may be missing that long.
+//! The server caches the list for three minutes (RAIW 3.1.1), so a new domain may be missing for
+//! that long.
 
 use super::core::Core;
 use super::record::RecordState;
@@ -9,10 +11,10 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// How long a list is given out again (RAIW 3.1.1).
+/// How long the list is cached (RAIW 3.1.1).
 const KEPT_FOR: SimDuration = SimDuration::from_mins(3);
 
-/// The list that was made last.
+/// The cached list of domain masters.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DomainMasters {
     made: Option<SimTime>,
@@ -20,7 +22,8 @@ pub(super) struct DomainMasters {
 }
 
 impl DomainMasters {
-    /// Every active 1B name of a scope and the address of its holder, at most three minutes old.
+    /// Returns every active `<1B>` name in `scope` with its holder's address. The list is at most
+    /// three minutes old.
     pub(super) fn at(
         &mut self,
         core: &Core,

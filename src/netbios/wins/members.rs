@@ -1,9 +1,9 @@
-//! The addresses of a record: one inline, a boxed list when there are more.
+//! The address list of a record. A single address is stored inline, and a longer list is boxed.
 
 use super::record::{Member, Owner};
 use std::net::Ipv4Addr;
 
-/// Addresses a group or multihomed record holds at most (NBTE 3.2.1, Q140064).
+/// Maximum number of addresses in a group or multihomed record (NBTE 3.2.1, Q140064).
 pub const MEMBERS_MAX: usize = 25;
 
 /// The members of a record, in stored order.
@@ -21,17 +21,17 @@ enum Repr {
 }
 
 impl Members {
-    /// Nobody: a tombstoned group.
+    /// Creates an empty list, as in a tombstoned group.
     pub const fn none() -> Members {
         Members(Repr::None)
     }
 
-    /// One member.
+    /// Creates a list with one member.
     pub const fn one(member: Member) -> Members {
         Members(Repr::One(member))
     }
 
-    /// All of them in order.
+    /// Returns the members in order.
     pub fn as_slice(&self) -> &[Member] {
         match &self.0 {
             Repr::None => &[],
@@ -40,7 +40,7 @@ impl Members {
         }
     }
 
-    /// All of them in order, to be changed in place.
+    /// Returns the members in order, as a mutable slice.
     pub fn as_mut_slice(&mut self) -> &mut [Member] {
         match &mut self.0 {
             Repr::None => &mut [],
@@ -49,17 +49,17 @@ impl Members {
         }
     }
 
-    /// The one with this address.
+    /// Returns the member with `address`.
     pub fn find(&self, address: Ipv4Addr) -> Option<&Member> {
         self.as_slice().iter().find(|member| member.address == address)
     }
 
-    /// The one with this address, to be changed.
+    /// Returns a mutable reference to the member with `address`.
     pub fn find_mut(&mut self, address: Ipv4Addr) -> Option<&mut Member> {
         self.as_mut_slice().iter_mut().find(|member| member.address == address)
     }
 
-    /// Adds at the end. The caller keeps to [`MEMBERS_MAX`].
+    /// Appends a member. The caller must not exceed [`MEMBERS_MAX`].
     pub fn push(&mut self, member: Member) {
         self.0 = match std::mem::take(&mut self.0) {
             Repr::None => Repr::One(member),
@@ -71,7 +71,7 @@ impl Members {
         };
     }
 
-    /// Adds those of `other` whose addresses are missing, as far as there is room.
+    /// Appends the members of `other` whose addresses are missing, until the list is full.
     pub fn join(&mut self, other: &Members) {
         for member in other.iter() {
             if self.find(member.address).is_none() && self.len() < MEMBERS_MAX {
@@ -80,7 +80,7 @@ impl Members {
         }
     }
 
-    /// Keeps those for which `keep` says so.
+    /// Keeps only the members for which `keep` returns `true`.
     pub fn retain(&mut self, mut keep: impl FnMut(&Member) -> bool) {
         self.0 = match std::mem::take(&mut self.0) {
             Repr::None => Repr::None,
@@ -97,14 +97,17 @@ impl Members {
         };
     }
 
-    /// Takes the one with this address out.
+    /// Removes the member with `address`.
     pub fn remove(&mut self, address: Ipv4Addr) {
         self.retain(|member| member.address != address);
     }
 
-    /// Makes room for one more of a full list, as a registration at `own` does: a member registered
-    /// elsewhere goes first, the oldest of them; if there is none, the oldest of ours (Q140064).
-    /// Entries never displaced (`keep`, the static ones) stay. Returns who had to go.
+    /// Evicts one member to make room for a registration at the server `own`, and returns that
+    /// member.
+    ///
+    /// The oldest member registered elsewhere is evicted first or, if there is none, the oldest
+    /// registered at `own` (Q140064). Members for which `keep` returns `true`, such as static ones,
+    /// are never evicted.
     pub fn evict_for_local(
         &mut self,
         own: Owner,

@@ -1,14 +1,20 @@
-//! The WINS server as one sans-IO machine: bytes and deadlines in, datagrams, streams, store operations
-//! and observations out.
+//! The WINS server as a sans-IO state machine. Its inputs are bytes and deadlines; its outputs are
+//! datagrams, stream data, store operations and observations.
 //!
-//! Specification: RFC 1001/1002 for the name service, MS-WINSRA for replication, Microsoft's Knowledge
-//! Base for versions, timers and bugs; a line that follows one of them names it. States of a record:
-//! active, released, tombstone ([`RecordState`]). Everything that differs between versions is a value in
-//! [`WinsProfile`].
+//! Sources: RFC 1001 and 1002 for the name service, MS-WINSRA for replication, and Microsoft's
+//! Knowledge Base for versions, timers and bugs. Code that follows one of them cites it. A record
+//! is active, released or a tombstone ([`RecordState`]). Every difference between versions is a
+//! value in [`WinsProfile`].
 //!
-//! Promised: a version id is never used twice, also after a power cut; no record leaves before its
-//! interval; bad input is ignored or answered, never a panic. Not done: node status (a host answers it
-//! from its own table), administration by RPC.
+//! # Guarantees
+//!
+//! - A version ID is never reused, even after a power cut.
+//! - No record is removed before its interval has elapsed.
+//! - Invalid input is ignored or answered, and never causes a panic.
+//!
+//! # Not implemented
+//!
+//! Node status, which the host answers from its own name table, and administration by RPC.
 
 mod backup;
 mod burst;

@@ -1,12 +1,16 @@
-//! The name table: records by name, by (owner, version) and by stamp, and the owner-version map.
+//! The name table, which indexes records by name, by (owner, version) and by timestamp, and holds
+//! the owner-version map.
 //!
-//! There is no change log: what a partner lacks is a range of (owner, version), and what has expired is a
-//! range of stamps, so both cost what they return (MS-WINSRA 3.3.5.2). Records live in numbered slots;
-//! the three indexes hold slot numbers. A record with one address costs 80 bytes in its slot, or 16 if tables
-//! share it, and 40 to 50 in the indexes; `tests/memory/records.rs` holds that.
+//! There is no change log. The records that a partner lacks are a range of (owner, version), and
+//! the expired records are a range of timestamps, so the cost of both queries is proportional to
+//! their result (MS-WINSRA 3.3.5.2).
 //!
-//! Promised: the indexes always agree with the records; an owner's maximum never falls because records
-//! were deleted.
+//! Records are stored in numbered slots, and the three indexes hold slot numbers. A record with one
+//! address takes 80 bytes in its slot, or 16 if tables share it, and 40 to 50 bytes in the indexes.
+//! A memory test checks these figures.
+//!
+//! The indexes always agree with the records, and deleting records never lowers an owner's maximum
+//! version.
 
 mod slots;
 mod sorted;
@@ -32,11 +36,11 @@ pub struct NameTable {
     /// Records that can expire; static ones are absent.
     by_stamp: SortedIndex<StampKey>,
     maxima: BTreeMap<Owner, VersionId>,
-    /// The records that have a scope: few or none.
+    /// The keys of the records that have a scope, which are rare.
     scoped: BTreeSet<(NetbiosName, ScopeId)>,
 }
 
-/// Owner, version and slot in 16 bytes; they sort in this order.
+/// A 16-byte index key that sorts by owner, version and slot.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct VersionKey {
     owner: Owner,
@@ -44,14 +48,14 @@ struct VersionKey {
     slot: u32,
 }
 
-/// Stamp and slot in 12 bytes; they sort in this order.
+/// A 12-byte index key that sorts by timestamp and slot.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct StampKey {
     stamp: (u32, u32),
     slot: u32,
 }
 
-/// A number in two halves that sort as it does and need no alignment to eight bytes.
+/// Splits `n` into two halves that sort in the same order but do not need eight-byte alignment.
 const fn halves(n: u64) -> (u32, u32) {
     ((n >> 32) as u32, n as u32)
 }
@@ -74,47 +78,52 @@ impl StampKey {
 }
 
 impl NameTable {
-    /// An empty table.
+    /// Creates an empty table.
     pub fn new() -> NameTable {
         NameTable::default()
     }
 
-    /// An empty table whose search for names is keyed, so that clients cannot choose names that collide. What
-    /// the table does is the same for every key.
+    /// Creates an empty table with a keyed name hash, so that clients cannot choose colliding
+    /// names. The table behaves identically for every key.
     pub fn keyed(key: u64) -> NameTable {
         NameTable { by_name: HashIndex::keyed(key), ..NameTable::default() }
     }
 
-    /// The same table, which must be empty, with its records among those of others.
+    /// Converts a new table into one that stores its records in `pool`, shared with other tables.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the table has ever held a record.
     pub fn sharing(self, pool: &RecordPool) -> NameTable {
         assert!(self.is_empty() && self.free.is_empty(), "only a new table can begin to share");
         NameTable { slots: RecordSlots::Shared(Vec::new(), pool.clone()), ..self }
     }
 
-    /// How many records.
+    /// Returns the number of records.
     pub fn len(&self) -> usize {
         self.by_name.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether the table has no records.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The record of this name.
+    /// Returns the record for `name` in `scope`.
     pub fn get(&self, name: &NetbiosName, scope: &ScopeId) -> Option<Cow<'_, NameRecord>> {
         let hash = self.hash(name, scope);
         self.by_name.find(hash, |slot| self.is_named(slot, name, scope)).map(|s| self.slots.get(s))
     }
 
-    /// The records of this name that have a scope.
+    /// Returns the records for `name` in all non-empty scopes.
     pub fn in_scopes(&self, name: NetbiosName) -> impl Iterator<Item = Cow<'_, NameRecord>> {
         let keys =
             self.scoped.range((name, ScopeId::none())..).take_while(move |key| key.0 == name);
         keys.filter_map(|(name, scope)| self.get(name, scope))
     }
 
-    /// Stores the record under its name and returns the one it replaced. Raises its owner's maximum.
+    /// Stores `record` and returns the record that it replaced. Also raises the owner's maximum
+    /// version.
     pub fn put(&mut self, record: NameRecord) -> Option<NameRecord> {
         let maximum = self.maxima.entry(record.owner).or_default();
         *maximum = record.version.max(*maximum);
@@ -134,7 +143,8 @@ impl NameTable {
         old
     }
 
-    /// Takes the record of this name out. Its owner's maximum stays.
+    /// Removes and returns the record for `name` in `scope`. The owner's maximum version is
+    /// unchanged.
     pub fn remove(&mut self, name: &NetbiosName, scope: &ScopeId) -> Option<NameRecord> {
         let hash = self.hash(name, scope);
         let slots = &self.slots;
@@ -146,7 +156,8 @@ impl NameTable {
         Some(old)
     }
 
-    /// All records in the order of their names. They are sorted for it: not for every request.
+    /// Returns all records in name order. Each call sorts the whole table, so avoid it on the
+    /// request path.
     pub fn iter(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         let mut all: Vec<u32> = self.by_name.slots().collect();
         let key = |slot: u32| {
@@ -157,17 +168,17 @@ impl NameTable {
         all.into_iter().map(|slot| self.slots.get(slot))
     }
 
-    /// All records in an order that means nothing.
+    /// Returns all records in arbitrary order.
     pub fn unsorted(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         self.by_name.slots().map(|slot| self.slots.get(slot))
     }
 
-    /// A hint that this name will be looked for soon.
+    /// Hints that `name` will be looked up soon.
     pub fn prefetch(&self, name: &NetbiosName, scope: &ScopeId) {
         self.by_name.prefetch(self.hash(name, scope));
     }
 
-    /// The records of this owner with versions in the range, ascending, all states included.
+    /// Returns the records of `owner` in the given version range, in any state, in ascending order.
     pub fn of_owner(
         &self,
         owner: Owner,
@@ -181,8 +192,11 @@ impl NameTable {
         })
     }
 
-    /// The records whose stamp has come at `wall`, oldest stamp first, beginning after `cursor` (the
-    /// stamp and slot that an earlier call returned with its last record).
+    /// Returns the records whose timestamp has been reached at `wall`, oldest first, each with its
+    /// cursor.
+    ///
+    /// To resume, pass the cursor (timestamp and slot) of the last record that an earlier call
+    /// returned.
     pub fn expired(
         &self,
         cursor: Option<(WallTime, u32)>,
@@ -193,12 +207,12 @@ impl NameTable {
         range.map(|key| (key.parts(), self.slots.get(key.slot)))
     }
 
-    /// The highest version seen of this owner, zero for an unknown owner.
+    /// Returns the highest version seen from `owner`, or zero if the owner is unknown.
     pub fn maximum(&self, owner: Owner) -> VersionId {
         self.maxima.get(&owner).copied().unwrap_or_default()
     }
 
-    /// Raises the highest version seen of this owner. Returns whether that was news.
+    /// Raises the highest version seen from `owner` to `version`. Returns whether it increased.
     pub fn raise_maximum(&mut self, owner: Owner, version: VersionId) -> bool {
         let maximum = self.maxima.entry(owner).or_default();
         let news = version > *maximum;
@@ -206,7 +220,7 @@ impl NameTable {
         news
     }
 
-    /// Replaces the maxima of all owners but `own`; an owner that is not listed has none.
+    /// Replaces the maximum versions of all owners except `own`. Unlisted owners are reset to zero.
     pub fn set_maxima(&mut self, own: Owner, maxima: &[(Owner, VersionId)]) {
         for (&owner, maximum) in &mut self.maxima {
             if owner != own {
@@ -218,7 +232,7 @@ impl NameTable {
         }
     }
 
-    /// The owner-version map: every owner ever heard of with its maximum, in the order of addresses.
+    /// Returns the owner-version map: every known owner with its maximum version, in address order.
     pub fn owners(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
         self.maxima.iter().map(|(&owner, &version)| (owner, version))
     }
@@ -237,7 +251,7 @@ impl NameTable {
         is_named(&self.slots, slot, name, scope)
     }
 
-    /// Moves a slot's index entries from the old record's place to the new one's.
+    /// Replaces a slot's `old` index entries with the `new` ones.
     fn reindex(
         &mut self,
         old: Option<(VersionKey, Option<StampKey>)>,
@@ -269,7 +283,7 @@ fn is_named(slots: &RecordSlots, slot: u32, name: &NetbiosName, scope: &ScopeId)
     record.name == *name && record.scope == *scope
 }
 
-/// Where a record stands in the indexes: by version, and by stamp if it can expire.
+/// Returns a record's index keys: its version key and, if it can expire, its timestamp key.
 fn keys(slot: u32, record: &NameRecord) -> (VersionKey, Option<StampKey>) {
     let stamp = (record.stamp != WallTime::NEVER).then(|| StampKey::new(record.stamp, slot));
     (VersionKey::new(record.owner, record.version, slot), stamp)

@@ -1,5 +1,5 @@
-//! What an administrator does to records by hand, past the rules of registration and replication (RAIW
-//! 3.1.4).
+//! Administrator operations on records, which bypass the rules of registration and replication
+//! (RAIW 3.1.4).
 
 use super::core::Core;
 use super::io::{About, PutRecord, WinsOutput};
@@ -9,8 +9,8 @@ use winstorm_base::{Now, Outbox, WallTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 impl Core {
-    /// Deletes every record of an owner and forgets the owner. Nothing replicates: a partner that has the
-    /// records sends them again (Q177140).
+    /// Deletes every record of an owner and removes the owner. The deletion does not replicate, so
+    /// a partner that has the records sends them again (Q177140).
     pub(super) fn delete_owner(&mut self, owner: Owner, out: &mut Outbox<WinsOutput>) {
         let all = VersionId::ZERO..=VersionId(u64::MAX);
         let records = self.names.of_owner(owner, all);
@@ -24,7 +24,8 @@ impl Core {
         }
     }
 
-    /// Puts a record into the database. Nothing happens while no version can be given.
+    /// Inserts a record into the database. Does nothing if a version is needed and none is
+    /// available.
     pub(super) fn put_record(&mut self, put: PutRecord, now: Now, out: &mut Outbox<WinsOutput>) {
         let owner = put.owner.map_or(self.own, Owner);
         let Some(version) = put.version.or_else(|| self.assign_version(put.name, out)) else {
@@ -52,7 +53,7 @@ impl Core {
     }
 }
 
-/// When the state of a record put in ends: as if it had entered it just now.
+/// Returns when the state of an inserted record expires, assuming that it enters that state now.
 fn stamp_of(core: &Core, put: &PutRecord, owner: Owner, now: Now) -> WallTime {
     let profile = &core.profile;
     let own = owner == core.own;

@@ -1,31 +1,35 @@
-//! Replication partners as configured: the values below `Wins\Partners` (Q135922).
+//! The configuration of replication partners: the registry values under `Wins\Partners` (Q135922).
 
 use super::profile::WinsProfile;
 use super::record::Owner;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// Time between two pulls where nobody says another: what the administration tools propose.
+/// The default time between two pulls, as proposed by the administration tools.
 pub const PULL_INTERVAL: SimDuration = SimDuration::from_mins(30);
-/// Entries for which the buffer of the list was made (Q191775).
+/// The capacity of the `PersonaNonGrata` list buffer, in entries (Q191775).
 const PERSONA_BUFFER: usize = 99;
 
-/// One configured partner. Primary and backup should be both push and pull partners of each other.
+/// A configured replication partner. A primary and a backup server should be both push and pull
+/// partners of each other.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Partner {
-    /// Its address; a partner is recognised by the source address of its connections (Q139380).
+    /// The partner's address. A partner is recognized by the source address of its connections
+    /// (Q139380).
     pub address: Ipv4Addr,
-    /// Set when we pull from it (it is our push partner).
+    /// The pull settings, if this server pulls from the partner (which is then its push partner).
     pub pull: Option<PullPartner>,
-    /// Set when it pulls from us and we notify it (it is our pull partner).
+    /// The notification settings, if the partner pulls from this server (and is then its pull
+    /// partner).
     pub push: Option<PushPartner>,
-    /// Whether the association stays open between exchanges, where the version knows how (W2K on).
+    /// Whether the association stays open between exchanges, in versions that support it (W2K and
+    /// later).
     pub persistent: bool,
-    /// Which records travel.
+    /// The records that are replicated.
     pub replicates: ReplicationScope,
 }
 
-/// How we pull from a partner: the values under `Pull\<ip>`.
+/// The settings for pulling from a partner: the values under `Pull\<ip>`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PullPartner {
     /// `TimeInterval`; `None` pulls only at start.
@@ -34,11 +38,11 @@ pub struct PullPartner {
     pub first_at: Option<SimDuration>,
     /// `InitTimeReplication`: pull at start.
     pub at_start: bool,
-    /// `MemberPrec` 1: 1C members pulled from this partner go before those of others.
+    /// `MemberPrec` 1: `<1C>` members pulled from this partner come before those of other partners.
     pub members_first: bool,
 }
 
-/// How we notify a partner: the values under `Push\<ip>`.
+/// The settings for notifying a partner: the values under `Push\<ip>`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PushPartner {
     /// `UpdateCount`: own version increments between notifications; `None` never notifies by count.
@@ -47,23 +51,23 @@ pub struct PushPartner {
     pub at_start: bool,
     /// `RplOnAddressChg`: notify when an owned name changes its address.
     pub on_address_change: bool,
-    /// `OnlyDynRecs`: static records stay here.
+    /// `OnlyDynRecs`: static records are not sent.
     pub only_dynamic: bool,
 }
 
-/// `ReplicationType` (4.0 on): which records travel.
+/// The set of records that are replicated (`ReplicationType`, 4.0 and later).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum ReplicationScope {
-    /// 0: all of them.
+    /// Value 0: all records.
     #[default]
     All,
-    /// 1: only 1B names and special groups (Q251221).
+    /// Value 1: only `<1B>` names and special groups (Q251221).
     DomainNames,
 }
 
 impl Partner {
-    /// A push and pull partner with usual values: pull at start and every `interval`, notify after 20
-    /// changes (Q147356), keep the association open.
+    /// Creates a push and pull partner with the usual settings: pull at start and every `interval`,
+    /// notify after 20 changes (Q147356), and keep the association open.
     pub fn both_ways(address: Ipv4Addr, interval: SimDuration) -> Partner {
         Partner {
             address,
@@ -85,7 +89,8 @@ impl Partner {
     }
 }
 
-/// Whether records of this owner are pulled, by `PersonaNonGrata` and `PersonaGrata` (Q135922, Q312964).
+/// Returns whether `PersonaNonGrata` and `PersonaGrata` allow pulling the records of `owner`
+/// (Q135922, Q312964).
 pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     match &profile.persona_grata {
         Some(only) => is_listed(only, owner.address(), profile.persona_unsorted),
@@ -93,8 +98,8 @@ pub(super) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     }
 }
 
-/// Whether the list keeps the service from starting (Q191775): too many entries, or, later, too many of which
-/// two are the same.
+/// Returns whether the `PersonaNonGrata` list prevents the service from starting (Q191775), either
+/// because it is too long or, in later versions, because it is long and has a duplicate.
 pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
     let list = &profile.persona_non_grata;
     let twice = || {
@@ -105,7 +110,8 @@ pub(super) fn list_prevents_start(profile: &WinsProfile) -> bool {
         || (profile.persona_twice_fails && list.len() > PERSONA_BUFFER && twice())
 }
 
-/// Q281445: a search by halves in a list that is not in order misses entries.
+/// Returns whether `address` is found in `list`. With `by_halves`, reproduces the bug of Q281445: a
+/// binary search that misses entries of an unsorted list.
 fn is_listed(list: &[Ipv4Addr], address: Ipv4Addr, by_halves: bool) -> bool {
     if !by_halves {
         return list.contains(&address);

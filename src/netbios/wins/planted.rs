@@ -1,16 +1,19 @@
-//! Mistakes that only a scenario can plant, for rules to find. No version has them.
+//! Bugs that a scenario can inject into a WINS server to test the invariants. No real version has
+//! them.
 
-/// A mistake of a WINS server.
+/// A bug that can be injected into a WINS server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum WinsMistake {
-    /// After a start it counts on from its highest record, and not from its reserve.
+    /// After a restart, the server continues counting from its highest record instead of from its
+    /// reserve.
     ForgetsVersionCounter,
-    /// It answers at once, though commits are strict.
+    /// The server responds before the commit, even in strict mode.
     AnswersBeforeCommit,
-    /// It gives an active name to whoever registers it, and does not ask its holder.
+    /// The server grants an active name to any new registrant without challenging the holder.
     NoChallenge,
-    /// A replica replaces an active record of its own, whose holder is neither asked nor told.
+    /// A replica replaces an owned active record without a challenge or a release demand to its
+    /// holder.
     ReplicaOverwritesOwner,
-    /// It takes a release from any address.
+    /// The server accepts a release from any address.
     ReleaseByStranger,
 }

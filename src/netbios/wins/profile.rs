@@ -1,7 +1,8 @@
-//! What differs between WINS versions, as values: timers, limits, switches and documented bugs.
+//! The differences between WINS versions, expressed as timers, limits, switches and documented
+//! bugs.
 //!
-//! A profile starts as the row of a version and service pack; every field can then be set alone. Where
-//! sources disagree the field says which value was taken.
+//! A profile starts with the defaults of a version and service pack, and every field can then be
+//! set individually. Where sources disagree, the field's comment states which value was chosen.
 
 use super::events::WinsEvent;
 use super::planted::WinsMistake;
@@ -24,12 +25,13 @@ pub enum WinsVersion {
     W2k3,
 }
 
-/// When a positive answer may leave.
+/// The policy for when a positive response may be sent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum CommitMode {
-    /// At once; the commit follows, so a power cut may lose what was answered last.
+    /// Respond immediately and commit later. A power cut may lose the most recently acknowledged
+    /// changes.
     Lazy,
-    /// When what it promises is durable.
+    /// Respond only once the change is durable.
     Strict,
 }
 
@@ -42,12 +44,12 @@ pub struct MulticastSettings {
     pub ttl: u8,
 }
 
-/// The backup of the database (Q160471, Q167806). Without it no backup path is set.
+/// The backup settings (Q160471, Q167806). A profile without them has no backup path.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct BackupSettings {
-    /// Time from the end of one backup to the next; zero makes none by itself.
+    /// Time from the end of one backup to the next. Zero disables periodic backups.
     pub every: SimDuration,
-    /// `DoBackupOnTerm`: one more when the service stops.
+    /// `DoBackupOnTerm`: also make a backup when the service stops.
     pub at_stop: bool,
 }
 
@@ -57,13 +59,15 @@ impl Default for BackupSettings {
     }
 }
 
-/// A special group mask (`SPEC_GRP_MASKS`, Q123171): 16 bytes, written as 32 hexadecimal digits. How Windows
-/// compares is not public; here a name matches when it has every byte of the mask that is not zero.
+/// A special group mask (`SPEC_GRP_MASKS`, Q123171) of 16 bytes, written as 32 hexadecimal digits.
+///
+/// The comparison that Windows uses is not public. Here a name matches if it agrees with every
+/// non-zero byte of the mask.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct GroupMask(pub [u8; 16]);
 
 impl GroupMask {
-    /// Reads 32 hexadecimal digits. `None` for anything else.
+    /// Parses exactly 32 hexadecimal digits. Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<GroupMask> {
         let digits: Vec<u8> =
             text.chars().map(|c| c.to_digit(16).map(|d| d as u8)).collect::<Option<_>>()?;
@@ -77,7 +81,7 @@ impl GroupMask {
         Some(GroupMask(mask))
     }
 
-    /// Whether a name of these 16 bytes is a special group by this mask.
+    /// Returns whether the mask makes the 16-byte `name` a special group.
     pub fn matches(&self, name: &[u8; 16]) -> bool {
         self.0.iter().zip(name).all(|(&mask, &byte)| mask == 0 || mask == byte)
     }
@@ -87,206 +91,233 @@ profile! {
     /// Every timer, limit and switch of a WINS server.
     struct WinsProfile;
 
-    /// The row of this release and service pack.
+    /// Creates the default profile of a release and service pack.
     fn new(version: WinsVersion, service_pack: u8) {
         use WinsVersion::*;
         let from = |first: WinsVersion, pack: u8| (version, service_pack) >= (first, pack);
     }
 
-    /// The release this row describes.
+    /// The release that this profile describes.
     version: WinsVersion = version;
-    /// Its service pack.
+    /// The service pack of the release.
     service_pack: u8 = service_pack;
 
-    /// `RefreshInterval`: a record not refreshed for this long is released; also the TTL of positive
-    /// registration answers. 3.5: 96 h (Q132740), not the printed 5 h.
+    /// `RefreshInterval`: a record that is not refreshed for this long is released. Also the TTL of
+    /// positive registration responses. For 3.5 the value is 96 h (Q132740), not the printed 5 h.
     renewal_interval: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
-    /// `TombStoneInterval`: from released to tombstone. W2K on: min(renewal, 4 d) (MS-WINSRA <9>).
+    /// `TombStoneInterval`: time from released to tombstone. From W2K on, the smaller of the
+    /// renewal interval and 4 days (MS-WINSRA `<9>`).
     extinction_interval: SimDuration = hours(if version == Nt40 { 144 } else { 96 });
-    /// `TombStoneTimeOut`: from tombstone to deleted.
+    /// `TombStoneTimeOut`: time from tombstone to deletion.
     extinction_timeout: SimDuration = hours(if from(Nt40, 0) { 144 } else { 96 });
-    /// `VerifyInterval`: an active replica not heard of for this long is verified with its owner.
+    /// `VerifyInterval`: an active replica that has not been updated for this long is verified with
+    /// its owner.
     verification_interval: SimDuration = hours(576);
     /// Time between scavenging passes; `None` is half the renewal interval (Q138272).
     scavenge_every: Option<SimDuration> = None;
-    /// Records one scavenging step handles before it lets other work pass.
+    /// Number of records that one scavenging step handles before yielding to other work.
     scavenge_chunk: u32 = 500;
     /// Pause between two steps of a pass.
     scavenge_pause: SimDuration = SimDuration::from_millis(50);
-    /// Uptime before tombstones of other owners are deleted: 3 d from W2K on (RAIW 3.1.4.3).
+    /// Uptime required before tombstones of other owners are deleted: 3 days from W2K on (RAIW
+    /// 3.1.4.3).
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
-    /// Whether own tombstones wait as long (Samba does, Windows is not documented to).
+    /// Whether `replica_tombstones_wait` also applies to owned tombstones. It does in Samba;
+    /// Windows is not documented to do so.
     own_tombstones_wait: bool = false;
-    /// A pulled tombstone lives for the verification interval, not the extinction timeout (Q162766).
-    /// The service pack of the fix is not listed; SP3 is taken.
+    /// Whether a pulled tombstone lasts for the verification interval instead of the extinction
+    /// timeout (Q162766). The service pack of the fix is not listed; SP3 is assumed.
     tombstone_replicas_stay_long: bool = !from(Nt40, 3);
-    /// A pass begins at the version at which the one before it ended, so that older records of its own
-    /// stay as they are (Q149318: the start was wrong at random in 3.51; off in every row).
+    /// Whether a pass starts at the version where the previous one ended, leaving older owned
+    /// records unscavenged. In 3.51 the start was wrong at random (Q149318). Off in every version.
     scavenger_starts_wrong: bool = false;
-    /// A pass deletes static replicas beyond [`statics_dropped_above`](Self::statics_dropped_above)
-    /// (Q164631, 4.0 until SP3).
+    /// Whether a pass deletes static replicas beyond
+    /// [`statics_dropped_above`](Self::statics_dropped_above) (Q164631, 4.0 until SP3).
     scavenge_drops_statics: bool = version == Nt40 && service_pack < 3;
-    /// How many static replicas survive that. About 5,000 in the article.
+    /// Number of static replicas that survive `scavenge_drops_statics`. The article gives about
+    /// 5,000.
     statics_dropped_above: u32 = 5000;
 
-    /// `ChlMaxNoOfRetries`: queries a stored address gets in a challenge.
+    /// `ChlMaxNoOfRetries`: number of queries sent to each stored address in a challenge.
     challenge_tries: u8 = 3;
     /// `InitChlRetryInterval`: wait after the first query of a challenge.
     challenge_interval: SimDuration = SimDuration::from_millis(500);
-    /// Whether each further wait doubles (the hotfix of Q173519, in 4.0 SP4) or stays.
+    /// Whether the wait doubles after each further query of a challenge (the hotfix of Q173519, in
+    /// 4.0 SP4).
     challenge_doubles: bool = from(Nt40, 4);
-    /// A positive answer that lists the requested address too joins both into a multihomed record,
-    /// as observed on W2K3; off keeps the record as it is.
+    /// Whether a positive challenge response that also lists the requested address merges both into
+    /// a multihomed record, as observed on W2K3. Otherwise the record is unchanged.
     challenge_joins: bool = true;
-    /// Challenges that may be under way; a request needing one more is dropped and the client repeats.
+    /// Maximum number of challenges in progress. A request that needs another one is dropped, and
+    /// the client retries.
     challenges_max: usize = 1024;
-    /// TTL of a WACK: this much...
+    /// The base TTL of a WACK, in seconds.
     wack_ttl: u32 = 5;
-    /// ...and this much per stored address, seconds. Windows' values are not established.
+    /// Seconds added to the TTL of a WACK for each stored address. The values that Windows uses are
+    /// not established.
     wack_ttl_per_address: u32 = 4;
 
-    /// TTL in positive query answers, seconds. Windows' value is not established.
+    /// The TTL in positive query responses, in seconds. The value that Windows uses is not
+    /// established.
     query_ttl: u32 = 0;
-    /// `Prepend1BTo1CQueries`: the answer to a 1C query starts with the holder of the 1B name.
+    /// `Prepend1BTo1CQueries`: the answer to a `<1C>` query starts with the holder of the `<1B>`
+    /// name.
     prepend_1b: bool = true;
-    /// `Randomize1cList`: rotates a 1C list by a random amount per query (Q231305).
+    /// `Randomize1cList`: rotates a `<1C>` list by a random amount for each query (Q231305).
     randomize_1c: bool = false;
-    /// Addresses in a group or multihomed record.
+    /// Maximum number of addresses in a group or multihomed record.
     members_max: usize = super::MEMBERS_MAX;
 
-    /// `MigrateOn`: static unique and multihomed records give way like dynamic ones. Default off.
+    /// `MigrateOn`: static unique and multihomed records can be replaced like dynamic ones. Off by
+    /// default.
     migrate_on: bool = false;
-    /// Whether `migrate_on` reaches static 1C records too (4.0 SP4, Q171794).
+    /// Whether `migrate_on` also applies to static `<1C>` records (4.0 SP4, Q171794).
     migrate_on_1c: bool = from(Nt40, 4);
-    /// A group registration turns a static unique record into a group of both addresses (Q161432,
-    /// until 4.0 SP3).
+    /// Whether a group registration turns a static unique record into a group with both addresses
+    /// (Q161432, until 4.0 SP3).
     group_overruns_static: bool = !from(Nt40, 3);
 
-    /// A group registration gives a static unique record its own address; the record stays static
-    /// (Q166502).
+    /// Whether a group registration overwrites the address of a static unique record, which stays
+    /// static (Q166502).
     group_overwrites_static: bool = false;
-    /// One address of a static multihomed record cannot be deleted (3.51 SP4 on, Q150731).
+    /// Whether deleting a single address from a static multihomed record is refused (from 3.51 SP4,
+    /// Q150731).
     static_members_stay: bool = from(Nt351, 4);
-    /// `SPEC_GRP_MASKS`: group names that are special groups by the administrator's will.
+    /// `SPEC_GRP_MASKS`: masks for the group names that the administrator has declared special
+    /// groups.
     special_group_masks: Vec<GroupMask> = Vec::new();
-    /// A malformed packet stops the service (Q155701, until 4.0 SP3).
+    /// Whether a malformed packet stops the service (Q155701, until 4.0 SP3).
     malformed_stops: bool = version == Nt40 && !from(Nt40, 4);
 
     /// `BurstHandling`: requests beyond the burst queue get an early answer with a short TTL.
     burst_handling: bool = from(Nt40, 4);
-    /// `BurstQueSize`: queued registrations from which on answers come early, 50 to 5000.
+    /// `BurstQueSize`: the queue length at which early responses begin, from 50 to 5000.
     burst_queue_size: u32 = 500;
-    /// Queued registrations beyond which requests are dropped (Q184693).
+    /// The registration queue length beyond which requests are dropped (Q184693).
     registration_queue_max: u32 = 25_000;
-    /// Before 4.0 SP4: with burst handling on, what exceeds the queue gets a full success and is not
-    /// stored (Q154410). Later: the ladder of short TTLs.
+    /// Whether burst handling answers requests that overflow the queue with a full success and does
+    /// not store them, as before 4.0 SP4 (Q154410). Later versions use the ladder of short TTLs.
     burst_answers_in_full: bool = !from(Nt40, 4);
-    /// An early answered request stays queued and is entered when its turn comes. Q184693 can be read so,
-    /// Q154410 says no; off.
+    /// Whether a request that was answered early stays queued and is stored in its turn. Q184693
+    /// can be read that way, but Q154410 contradicts it. Off by default.
     burst_enters_later: bool = false;
-    /// First TTL of the burst ladder and its step per rung, seconds.
+    /// The first TTL of the burst ladder and the increment per rung, in seconds.
     burst_ttl_step: u32 = 300;
-    /// Requests per rung.
+    /// Number of requests per rung of the burst ladder.
     burst_rung: u32 = 100;
-    /// Rungs before the ladder starts again.
+    /// Number of rungs before the burst ladder starts again.
     burst_rungs: u32 = 10;
 
-    /// When positive answers leave.
+    /// The policy for when positive responses are sent.
     commit: CommitMode = CommitMode::Lazy;
-    /// `VersCounterStartVal`: the version counter starts at least here (Q135405).
+    /// `VersCounterStartVal`: the minimum starting value of the version counter (Q135405).
     version_start: u64 = 0;
 
     /// `RplOnlyWCnfPnrs`: peers that are not configured are refused.
     only_configured_partners: bool = true;
-    /// Whether an unlisted puller gets static records (MS-WINSRA <7>: until W2K).
+    /// Whether a pulling server that is not a configured partner receives static records (MS-WINSRA
+    /// `<7>`: until W2K).
     statics_to_strangers: bool = !from(W2k3, 0);
     /// Whether associations can stay open (W2K on, MS-WINSRA 3.1.5.1).
     persistent_associations: bool = from(W2k, 0);
-    /// An own active record gives way to an active replica unasked (3.5x, Q136571); otherwise its
-    /// holder is challenged.
+    /// Whether an active replica replaces an owned active record without a challenge to its holder
+    /// (3.5x, Q136571).
     replica_beats_own: bool = !from(Nt40, 0);
-    /// An active multihomed replica yields to no other owner's (Q135277, until 3.51 SP2).
+    /// Whether an active multihomed replica is never replaced by another owner's replica (Q135277,
+    /// until 3.51 SP2).
     multihomed_replicas_stick: bool = !from(Nt351, 2);
-    /// Of a host with several adapters it serves the first alone (Q121003, until 3.51 SP4).
+    /// Whether a multihomed server listens only on its first adapter (Q121003, until 3.51 SP4).
     serves_first_adapter: bool = !from(Nt351, 4);
-    /// Answers leave from the first adapter's address, whichever was asked (Q152705, 3.51 SP4).
+    /// Whether responses are always sent from the first adapter's address (Q152705, 3.51 SP4).
     answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
-    /// Replication leaves from the adapter that leads to the partner, which may know another address
-    /// (Q139380, until 3.51 SP4). The article does not say what the fix does; here it is the first adapter's
-    /// address from then on.
+    /// Whether replication connects from the adapter that leads to the partner, although the
+    /// partner may know the server by another address (Q139380, until 3.51 SP4). The article does
+    /// not describe the fix; here later versions use the first adapter's address.
     pulls_by_route: bool = !from(Nt351, 4);
-    /// A static and a dynamic 1C meeting in replication are joined (3.5x; Q219295 of 4.0 SP4).
+    /// Whether a static and a dynamic `<1C>` record that meet in replication are merged (3.5x;
+    /// Q219295 for 4.0 SP4).
     static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
-    /// A holder that stays silent when a replica claims its name is also told to release it
-    /// (MS-WINSRA); Windows Server 2003 was seen not to.
+    /// Whether a holder that does not answer the challenge for a replica is also sent a release
+    /// demand (MS-WINSRA). Windows Server 2003 was observed not to send one.
     demand_after_silence: bool = !from(W2k3, 0);
     /// Whether merging a special group can move its ownership (4.0 SP4, Q168076).
     merge_takes_ownership: bool = from(Nt40, 4);
-    /// An own active 1C meeting a foreign tombstone is pushed on with propagate (4.0 SP5, Q216585).
+    /// Whether an owned active `<1C>` record that clashes with another owner's tombstone is pushed
+    /// with propagation (4.0 SP5, Q216585).
     push_on_1c_tombstone: bool = from(Nt40, 5);
-    /// A special group's list that grew by a replica keeps its version and so does not travel, even if
-    /// the record is our own (Q140978, until 3.51 SP4).
+    /// Whether a special group that grows through a replica keeps its version, even if it is owned,
+    /// and so does not replicate further (Q140978, until 3.51 SP4).
     merge_keeps_version: bool = !from(Nt351, 4);
-    /// The merging server takes the list over, with a new version, even if it did not grow (fault Q190506
-    /// of the first fix for Q168076; no row has it).
+    /// Whether the merging server takes ownership of a list, with a new version, even if the list
+    /// did not grow. This is bug Q190506 in the first fix for Q168076. Off in every version.
     merge_always_takes_ownership: bool = false;
-    /// The scavenger gives replicas it verifies a version of this server, under their owner's name
-    /// (Q187555, 4.0 until SP4).
+    /// Whether the scavenger gives verified replicas a version from this server's counter while
+    /// keeping their owner (Q187555, 4.0 until SP4).
     scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
-    /// A release of a 1D name is also taken by the NetBT of the server's own host (Q162696; the service
-    /// pack of the fix is not listed, SP4 is taken).
+    /// Whether the release of a `<1D>` name also reaches the NetBT of the server's own host
+    /// (Q162696). The service pack of the fix is not listed; SP4 is assumed.
     release_1d_reaches_netbt: bool = from(Nt351, 0) && !from(Nt40, 4);
-    /// Whether an owner's answer to the challenge of a replica can make one multihomed record of both, as
-    /// Windows Server 2003 was seen to do; before, an answered challenge keeps the record (MS-WINSRA 3.2.5).
+    /// Whether the response to a challenge for a replica can merge both records into a multihomed
+    /// one, as observed on Windows Server 2003. In earlier versions an answered challenge keeps the
+    /// record (MS-WINSRA 3.2.5).
     replica_challenge_joins: bool = from(W2k3, 0);
     /// Smallest `UpdateCount`.
     update_count_min: u32 = UPDATE_COUNT;
-    /// A notification follows every registration whatever `UpdateCount` says (Q126132, 3.5).
+    /// Whether every registration triggers a notification, regardless of `UpdateCount` (Q126132,
+    /// 3.5).
     update_count_ignored: bool = !from(Nt351, 0);
-    /// A notification passed on announces every owner and does not name where it began, so that it can run
-    /// round a ring for ever (Q129816, 3.5).
+    /// Whether a propagated notification announces every owner and omits its initiator, so that it
+    /// can circle a ring forever (Q129816, 3.5).
     propagation_circulates: bool = !from(Nt351, 0);
-    /// A partner that asks for a range without records is turned away (Q129113, 3.5).
+    /// Whether a partner's request for a range without records is rejected (Q129113, 3.5).
     empty_range_is_error: bool = !from(Nt351, 0);
-    /// Partners that are used; further ones never replicate (Q191428, 30 until 4.0 SP3).
+    /// Maximum number of partners; any further ones never replicate (Q191428, 30 until 4.0 SP3).
     partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
-    /// `ReplicationType` 1 for all partners: only 1B names and special groups travel (Q251221).
+    /// `ReplicationType` 1 for all partners: only `<1B>` names and special groups are replicated
+    /// (Q251221).
     only_domain_names: bool = false;
-    /// `ReplicationType` is known (4.0 on, Q251221).
+    /// Whether `ReplicationType` is supported (from 4.0, Q251221).
     knows_replication_type: bool = from(Nt40, 0);
-    /// A start time that is past today counts for nothing: pulls follow from the service's start, interval
-    /// by interval (Q171997, until 4.0 SP3); later they keep to the phase of the start time.
+    /// Whether a start time that has already passed today is ignored, so that pull intervals count
+    /// from the service's start (Q171997, until 4.0 SP3). Later versions stay in phase with the
+    /// start time.
     past_start_time_ignored: bool = !from(Nt40, 4);
-    /// The next pull by interval counts from the end of the last one (Q196209, 4.0 SP4).
+    /// Whether the pull interval counts from the end of the previous pull (Q196209, 4.0 SP4).
     pulls_drift: bool = version == Nt40 && service_pack == 4;
-    /// A pull partner without a start time is an error in the log (Q194339, 4.0 until SP3).
+    /// Whether a pull partner without a start time is logged as an error (Q194339, 4.0 until SP3).
     blank_start_time_is_error: bool = version == Nt40 && service_pack < 4;
-    /// A pull ends at the first record in a state no replica may have (Q190506, until 4.0 SP3).
+    /// Whether a pull ends at the first record whose state is invalid for a replica (Q190506, until
+    /// 4.0 SP3).
     bad_replica_stops_pull: bool = !from(Nt40, 4);
-    /// A merged special group never ages (Q190506, until 4.0 SP3).
+    /// Whether a merged special group never ages (Q190506, until 4.0 SP3).
     merged_groups_never_age: bool = !from(Nt40, 4);
-    /// A response with a name field over 255 bytes is thrown away (W2K on, MS-WINSRA <8>).
+    /// Whether a response with a name field over 255 bytes is discarded (from W2K, MS-WINSRA
+    /// `<8>`).
     long_names_refused: bool = from(W2k, 0);
-    /// A message without the bits that mark one of WINS is answered as a name query for nothing
-    /// (seen of W2K); before, it is logged and dropped (event 4196 of 3.5).
+    /// Whether a message without the bits that identify it as WINS is answered like an empty name
+    /// query (observed on W2K). Earlier versions log and drop it (event 4196 in 3.5).
     answers_strange_messages: bool = from(W2k, 0);
     /// `PersonaNonGrata`: owners whose records are never pulled (Q135922).
     persona_non_grata: Vec<Ipv4Addr> = Vec::new();
     /// `PersonaGrata` with `PersonaMode` (W2K SP1 on, Q312964): the only owners whose records are pulled.
     persona_grata: Option<Vec<Ipv4Addr>> = None;
-    /// Entries of the list with which the service still starts (Q191775, 99 until 4.0 SP3).
+    /// The longest `PersonaNonGrata` list with which the service still starts (Q191775, 99 until
+    /// 4.0 SP3).
     persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
-    /// The service does not start when a longer list holds an entry twice (Q191775, also after SP4).
+    /// Whether the service fails to start when a persona list of more than 99 entries has a
+    /// duplicate (Q191775, also after SP4).
     persona_twice_fails: bool = !from(W2k, 0);
-    /// The list is searched as if sorted, which it is not: look-ups miss (Q281445, 4.0).
+    /// Whether the unsorted persona list is searched as if it were sorted, so that lookups miss
+    /// entries (Q281445, 4.0).
     persona_unsorted: bool = version == Nt40;
-    /// Only the owner of a record is looked up, not the owners of its members (Q312141, 4.0).
+    /// Whether the persona list is checked only for a record's owner, and not for the owners of its
+    /// members (Q312141, 4.0).
     persona_members_pass: bool = version == Nt40;
     /// `CommRetryCount`: retries of a failed pull.
     pull_retries: u32 = 3;
     /// `LogDetailedEvents`: notifications accepted and records pulled are logged too (Q176498).
     detailed_events: bool = false;
-    /// Owners a server can know; more are refused (Q219315).
+    /// Maximum number of owners that a server can know; further ones are refused (Q219315).
     owners_max: usize = match version {
         Nt35 if service_pack < 2 => 25,
         Nt35 | Nt351 => 100,
@@ -294,28 +325,31 @@ profile! {
         Nt40 if service_pack <= 4 => 255,
         _ => usize::MAX,
     };
-    /// Consistency check (Q154410): time between runs, `None` is off.
+    /// Time between consistency checks, or `None` to disable them (Q154410).
     consistency_check: Option<SimDuration> = None;
-    /// Its `SpTime`: time of day of the first one.
+    /// `SpTime` of the consistency check: the time of day of the first check.
     consistency_check_at: SimDuration = hours(2);
-    /// The next check counts from the end of the last one (Q159599, until 4.0 SP3).
+    /// Whether the check interval counts from the end of the previous check (Q159599, until 4.0
+    /// SP3).
     checks_drift: bool = !from(Nt40, 4);
-    /// A replica found true gets a version of ours under its own owner (Q187555, 4.0 until SP3).
+    /// Whether a replica confirmed by a check gets a version from this server's counter while
+    /// keeping its owner (Q187555, 4.0 until SP3).
     checks_renumber: bool = version == Nt40 && service_pack < 4;
-    /// Records verified in one run (Q154410).
+    /// Maximum number of records verified in one consistency check (Q154410).
     verify_records_max: u32 = 30_000;
     /// `UseRplPnrs`: verify with a pull partner instead of the owner.
     verify_with_partners: bool = false;
-    /// Multicast announcements (3.51 on). Windows always sends them; here they are off until asked for,
-    /// since nothing depends on them where no server takes up partners it found.
+    /// The settings for multicast announcements (from 3.51), or `None` to send none. Windows always
+    /// sends them; here they are off by default, because they matter only if some server uses
+    /// self-found partners.
     multicast: Option<MulticastSettings> = None;
     /// `UseSelfFndPnrs`: announced servers become push and pull partners.
     use_found_partners: bool = false;
     /// `InitTimePause`: nothing is answered before the first pull (Q193887).
     pause_until_replicated: bool = false;
-    /// Mistakes that a scenario has planted.
+    /// The bugs that the scenario has injected.
     planted: Vec<WinsMistake> = Vec::new();
-    /// `BackupDirPath` with what belongs to it; `None`: no path is set.
+    /// The backup settings, or `None` if `BackupDirPath` is not set.
     backup: Option<BackupSettings> = None;
     /// `LoggingOn`: without it no backup can be made (Q155040).
     logging: bool = true;
@@ -327,40 +361,38 @@ pub enum ProfileError {
     /// Shorter than the documented minimum.
     #[error("{field} is {value}, below its minimum of {minimum}")]
     TooShort {
-        /// The field.
+        /// The name of the profile field.
         field: &'static str,
-        /// What it was set to.
+        /// The configured value.
         value: SimDuration,
-        /// The least it may be.
         minimum: SimDuration,
     },
     /// Longer than the documented maximum.
     #[error("{field} is {value}, above its maximum of {maximum}")]
     TooLong {
-        /// The field.
+        /// The name of the profile field.
         field: &'static str,
-        /// What it was set to.
+        /// The configured value.
         value: SimDuration,
-        /// The most it may be.
         maximum: SimDuration,
     },
     /// A count outside its range.
     #[error("{field} is {value}, allowed are {low} to {high}")]
     OutOfRange {
-        /// The field.
+        /// The name of the profile field.
         field: &'static str,
-        /// What it was set to.
+        /// The configured value.
         value: u64,
-        /// The least it may be.
+        /// The minimum allowed value.
         low: u64,
-        /// The most it may be.
+        /// The maximum allowed value.
         high: u64,
     },
 }
 
-/// `UpdateCount` where nobody says another, and the least it may be (Q135922, Q147356).
+/// The default and minimum value of `UpdateCount` (Q135922, Q147356).
 pub const UPDATE_COUNT: u32 = 20;
-/// Twice the least renewal interval (Q135922).
+/// The minimum extinction interval, which is twice the minimum renewal interval (Q135922).
 const EXTINCTION_MIN: SimDuration = SimDuration::from_secs(4800);
 
 const fn hours(n: u64) -> SimDuration {
@@ -368,12 +400,12 @@ const fn hours(n: u64) -> SimDuration {
 }
 
 impl WinsProfile {
-    /// Time between scavenging passes.
+    /// Returns the time between scavenging passes.
     pub fn scavenge_period(&self) -> SimDuration {
         self.scavenge_every.unwrap_or(self.renewal_interval / 2).max(SimDuration::from_secs(1))
     }
 
-    /// How long a pulled tombstone is kept.
+    /// Returns how long a pulled tombstone is kept.
     pub fn replica_tombstone_life(&self) -> SimDuration {
         if self.tombstone_replicas_stay_long {
             self.verification_interval
@@ -382,13 +414,15 @@ impl WinsProfile {
         }
     }
 
-    /// The profile with its intervals fitted to each other and to the longest interval of the pulls, and the
-    /// events that say so (3.5: 4137 and 4138, later 4150 and 4151).
+    /// Returns the profile with its intervals adjusted to each other and to the longest pull
+    /// interval, and the events that report the adjustments (4137 and 4138 in 3.5, later 4150 and
+    /// 4151).
     ///
-    /// Documented is that NT keeps the extinction interval at least at the renewal interval (Q142305), that
-    /// Windows 2000 replaces values that are too small (MS-WINSRA <9>), and that the longest replication
-    /// interval counts (Q123170); the exact formula is not public. Here neither the interval nor the timeout
-    /// stays below that longest interval.
+    /// The sources state that NT keeps the extinction interval at or above the renewal interval
+    /// (Q142305), that Windows 2000 replaces values that are too small (MS-WINSRA `<9>`), and that
+    /// the longest replication interval is taken into account (Q123170). The exact formula is not
+    /// public. Here both the extinction interval and the timeout are raised to at least
+    /// `longest_pull`.
     pub fn fitted(mut self, longest_pull: SimDuration) -> (WinsProfile, Vec<WinsEvent>) {
         let nt = self.version < WinsVersion::W2k;
         let interval = match (nt, self.extinction_interval < EXTINCTION_MIN) {
@@ -414,8 +448,8 @@ impl WinsProfile {
         (self, events)
     }
 
-    /// Raises the maximum of the consistency check to its least of 1000 (event 4163). Returns whether it was
-    /// below.
+    /// Raises the record limit of the consistency check to its minimum of 1000 (event 4163).
+    /// Returns whether it was raised.
     pub fn fit_check_maximum(&mut self) -> bool {
         let raised = self.consistency_check.is_some() && self.verify_records_max < 1000;
         if raised {
@@ -424,8 +458,13 @@ impl WinsProfile {
         raised
     }
 
-    /// Everything outside the ranges that the administration tools and the registry reference give
-    /// (Q135922, Q142305, Q176505, Q184693). A simulation may ignore it; a server should not start.
+    /// Checks the profile against the ranges given by the administration tools and the registry
+    /// reference (Q135922, Q142305, Q176505, Q184693).
+    ///
+    /// # Errors
+    ///
+    /// Returns every value that is out of range. A simulation may ignore the errors, but a real
+    /// server should not start.
     pub fn validate(&self) -> Result<(), Vec<ProfileError>> {
         let mut errors = Vec::new();
         self.check_times(&mut errors);
@@ -446,14 +485,15 @@ impl WinsProfile {
         let longest = SimDuration::from_secs(0x7FFF_FFFF);
         let longest_nt = if nt { hours(999) } else { longest };
         within("renewal_interval", self.renewal_interval, SimDuration::from_mins(40), longest);
-        // Never below renewal in NT (Q142305); twice the least renewal in any case (Q135922).
+        // At least the renewal interval in NT (Q142305), and always at least twice the minimum
+        // renewal interval (Q135922).
         let least = if nt { self.renewal_interval.max(EXTINCTION_MIN) } else { EXTINCTION_MIN };
         within("extinction_interval", self.extinction_interval, least, longest_nt);
         within("extinction_timeout", self.extinction_timeout, hours(24), longest_nt);
         let verify_min = hours(576).max(self.extinction_interval * 3);
         let verify_max = SimDuration::from_secs(9999 * 3600 + 59 * 60 + 59);
         within("verification_interval", self.verification_interval, verify_min, verify_max);
-        // Where time must pass an interval of zero would be a busy loop (Q253343).
+        // An interval of zero would cause a busy loop (Q253343).
         let tick = SimDuration::from_millis(1);
         if let Some(every) = self.scavenge_every {
             within("scavenge_every", every, SimDuration::from_secs(1), longest);
@@ -501,13 +541,13 @@ impl WinsProfile {
 }
 
 impl MulticastSettings {
-    /// Every 40 minutes, across at most six routers (Q135922).
+    /// The default settings: every 40 minutes, across at most six routers (Q135922).
     pub const USUAL: MulticastSettings =
         MulticastSettings { interval: SimDuration::from_secs(2400), ttl: 6 };
 }
 
 impl Default for WinsProfile {
-    /// NT 4.0 SP6.
+    /// Returns the profile of NT 4.0 SP6.
     fn default() -> WinsProfile {
         WinsProfile::new(WinsVersion::Nt40, 6)
     }
@@ -640,7 +680,7 @@ mod tests {
         let most = secs(9999 * 3600 + 59 * 60 + 59);
         assert!(!verify(hours(575)) && verify(hours(576)));
         assert!(verify(most) && !verify(most + secs(1)));
-        // Three extinction intervals, where that is more.
+        // The minimum is three extinction intervals if that is larger.
         let three = |value| {
             valid(|p| {
                 p.extinction_interval = hours(200);

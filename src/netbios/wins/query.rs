@@ -1,11 +1,13 @@
-//! Queries: what a name resolves to.
+//! Answers name queries.
 //!
-//! Normal groups answer 255.255.255.255 in every state. A 1C list starts with the holder of the 1B name,
-//! then the members registered here in the order of their registration, then the others (Q167365, Q140064,
-//! Q135922). The asker's subnet does not matter: the client picks (Q231305).
+//! A normal group resolves to 255.255.255.255 in every state. A `<1C>` list starts with the holder
+//! of the `<1B>` name, followed by the members registered at this server in registration order, and
+//! then the others (Q167365, Q140064, Q135922). The requester's subnet does not affect the order;
+//! the client makes the choice (Q231305).
 //!
-//! `*<1B>` answers the holders of all 1B names. That is how Samba's server gives out the list which
-//! Microsoft's gives out by RPC only; there is no RPC here, so every version answers it.
+//! `*<1B>` resolves to the holders of all `<1B>` names. Samba's server publishes the list this way,
+//! whereas Microsoft's offers it only by RPC. RPC is not modelled, so every version answers this
+//! query.
 
 use super::io::{Observation, RequestKind, WinsOutput};
 use super::record::{NameKind, NameRecord, RecordState};
@@ -19,10 +21,10 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Addresses in an answer: 25, the 1B holder included (Q140064).
+/// Maximum number of addresses in an answer: 25, including the `<1B>` holder (Q140064).
 const ANSWER_MAX: usize = super::MEMBERS_MAX;
 
-/// The addresses of an answer, on the stack.
+/// The addresses of an answer, stored on the stack.
 struct AnswerAddresses {
     entries: [NbEntry; ANSWER_MAX],
     len: usize,
@@ -31,7 +33,7 @@ struct AnswerAddresses {
 
 impl AnswerAddresses {
     fn new(group: bool) -> AnswerAddresses {
-        // The node type is stored but answered as 0 (Q189101).
+        // The node type is stored, but always reported as 0 (Q189101).
         let flags = NbFlags::new(group, NodeType::B);
         let empty = NbEntry { flags, address: Ipv4Addr::UNSPECIFIED };
         AnswerAddresses { entries: [empty; ANSWER_MAX], len: 0, flags }
@@ -52,7 +54,8 @@ impl AnswerAddresses {
 }
 
 impl WinsServer {
-    /// A name query. Node status is the host's to answer, not the database's (Q164176).
+    /// Answers a name query. Node status requests are ignored, because the host answers them
+    /// (Q164176).
     pub(super) fn query(
         &mut self,
         packet: &NamePacket<'_>,
@@ -87,7 +90,8 @@ impl WinsServer {
         self.core.observe(Observation::Answered { request, name: *name, positive }, out);
     }
 
-    /// The holders of all 1B names of its scope, if that is the question.
+    /// Returns the holders of all `<1B>` names in the question's scope if the question is for
+    /// `*<1B>`, and an empty list otherwise.
     fn masters_asked_for(&mut self, question: &Question, now: Now) -> Vec<NbEntry> {
         if question.name != NetbiosName::ALL_DOMAIN_MASTERS {
             return Vec::new();
@@ -134,7 +138,7 @@ impl WinsServer {
         (answer.len > 0).then_some(answer)
     }
 
-    /// The holder of the domain's 1B name, if it is active.
+    /// Returns the holder of the domain's `<1B>` name, if that name is active.
     fn domain_master(&self, question: &Question, now: Now) -> Option<Ipv4Addr> {
         let name = question.name.with_suffix(Suffix::DOMAIN_MASTER);
         let scope: &ScopeId = &question.scope;
@@ -146,8 +150,11 @@ impl WinsServer {
         Some(member.address)
     }
 
-    /// The live members of a list: of ours first the one that is the domain master, then the others by
-    /// registration (Q167365); then those of preferred partners, then the rest (Q135922).
+    /// Returns the live members of a list in answer order.
+    ///
+    /// Members registered at this server come first, led by the domain master and then in
+    /// registration order (Q167365). Members from preferred partners follow, and then the rest
+    /// (Q135922).
     fn ordered_members(
         &self,
         stored: &NameRecord,

@@ -1,6 +1,7 @@
-//! A name record: what a WINS database holds about one name (MS-WINSRA 2.2.10.1, Q140064).
+//! Name records: the data that a WINS database holds for one name (MS-WINSRA 2.2.10.1, Q140064).
 //!
-//! Kept small because a million of them must fit: 80 bytes for a record with one address.
+//! Records are kept small because a million of them must fit in memory: a record with one address
+//! takes 80 bytes.
 
 use super::members::Members;
 use std::fmt;
@@ -14,104 +15,107 @@ use winstorm_wire::{NetbiosName, ScopeId};
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Owner(pub Ipv4Addr);
 
-/// A number from an owner's one global counter: what is new is what has a higher version (MS-WINSRA 3.1.1).
+/// A value of an owner's global version counter. A newer change has a higher version (MS-WINSRA
+/// 3.1.1).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct VersionId(pub u64);
 
-/// The four types of record, with their code on the wire (MS-WINSRA 2.2.10.1).
+/// The four record types. Each variant lists its code on the wire (MS-WINSRA 2.2.10.1).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum NameKind {
-    /// 0: one holder, one address.
+    /// Code 0: a name with one holder and one address.
     Unique,
-    /// 1: a normal group; answered with 255.255.255.255, members are not recorded.
+    /// Code 1: a normal group. Members are not recorded, and queries are answered with
+    /// 255.255.255.255.
     Group,
-    /// 2: an internet (special) group: a list of up to 25 members.
+    /// Code 2: an internet (special) group, which lists up to 25 members.
     InternetGroup,
-    /// 3: one holder, up to 25 addresses.
+    /// Code 3: a name with one holder and up to 25 addresses.
     Multihomed,
 }
 
-/// Where a record is in its life.
+/// The lifecycle state of a record.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RecordState {
-    /// 0: held.
+    /// Code 0: the name is in use.
     Active,
-    /// 1: given up; known to its owner only, never replicated.
+    /// Code 1: the name has been released. Only the owner knows this state; it is never replicated.
     Released,
-    /// 2: extinct; replicated so that every server forgets it.
+    /// Code 2: the name is extinct. The state is replicated so that every server deletes the
+    /// record.
     Tombstone,
 }
 
-/// Where a record came from.
+/// The way in which a record was created.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Origin {
-    /// A client registered it.
+    /// Registered by a client.
     Dynamic,
-    /// An administrator entered it: it does not age.
+    /// Entered by an administrator. Static records do not expire.
     Static,
 }
 
-/// One address of a record: who vouches for it, until when.
+/// An address in a record, with its owner and expiry time.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Member {
-    /// The address.
     pub address: Ipv4Addr,
     /// The WINS server at which the address was registered.
     pub owner: Owner,
-    /// When the entry lapses unless renewed; [`WallTime::NEVER`] for static ones.
+    /// The time at which the entry expires unless it is renewed; [`WallTime::NEVER`] for static
+    /// entries.
     pub stamp: WallTime,
 }
 
-/// A name with everything known about it.
+/// The database record of a NetBIOS name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NameRecord {
     /// The name, compared byte by byte.
     pub name: NetbiosName,
-    /// Its scope, usually none.
+    /// The NetBIOS scope of the name, usually empty.
     pub scope: ScopeId,
     /// Unique, group, internet group or multihomed.
     pub kind: NameKind,
     /// Active, released or tombstone.
     pub state: RecordState,
-    /// Registered or entered.
+    /// Whether the record is dynamic or static.
     pub origin: Origin,
-    /// As the client said; stored, but answered as 0 (Q189101).
+    /// The node type that the client sent. It is stored, but responses carry 0 instead (Q189101).
     pub node_type: NodeType,
-    /// Which server's version id this is.
+    /// The server that assigned `version`.
     pub owner: Owner,
-    /// Its place in that server's history.
+    /// The version id that the owner assigned to this revision of the record.
     pub version: VersionId,
-    /// When the current state ends; [`WallTime::NEVER`] for static records.
+    /// The time at which the current state expires; [`WallTime::NEVER`] for static records.
     pub stamp: WallTime,
-    /// The addresses. A unique record has one, a normal group one without meaning.
+    /// The addresses. A unique record has one; a normal group has one placeholder.
     pub members: Members,
 }
 
 impl Owner {
-    /// The owner as an address.
+    /// Returns the IP address of the owning server.
     pub const fn address(self) -> Ipv4Addr {
         self.0
     }
 }
 
 impl VersionId {
-    /// Before the first version.
+    /// The value that precedes the first version.
     pub const ZERO: VersionId = VersionId(0);
-    /// The first one in use: requests for everything start here (MS-WINSRA 3.2.5.3).
+    /// The first version in use. Requests for all records start here (MS-WINSRA 3.2.5.3).
     pub const FIRST: VersionId = VersionId(1);
 
-    /// The following one. Saturates at the far end.
+    /// Returns the next version, saturating at `u64::MAX`.
     pub const fn next(self) -> VersionId {
         VersionId(self.0.saturating_add(1))
     }
 }
 
 impl NameKind {
-    /// The code on the replication wire and in the store.
+    /// Returns the code used in replication messages and in the store.
     pub const fn code(self) -> u8 {
         self as u8
     }
-    /// The kind with this code (the low two bits count).
+    /// Returns the kind encoded in the low two bits of `code`.
     pub const fn from_code(code: u8) -> NameKind {
         match code & 3 {
             0 => NameKind::Unique,
@@ -120,22 +124,22 @@ impl NameKind {
             _ => NameKind::Multihomed,
         }
     }
-    /// Whether requests and answers about it carry the group bit.
+    /// Returns `true` if requests and responses for this kind of name carry the group bit.
     pub const fn is_group(self) -> bool {
         matches!(self, NameKind::Group | NameKind::InternetGroup)
     }
-    /// Whether it belongs to one holder: unique or multihomed.
+    /// Returns `true` for unique and multihomed names, which belong to a single host.
     pub const fn is_held(self) -> bool {
         matches!(self, NameKind::Unique | NameKind::Multihomed)
     }
 }
 
 impl RecordState {
-    /// The code on the replication wire and in the store.
+    /// Returns the code used in replication messages and in the store.
     pub const fn code(self) -> u8 {
         self as u8
     }
-    /// The state with this code, `None` for 3, which is reserved.
+    /// Returns the state encoded in the low two bits of `code`, or `None` for the reserved value 3.
     pub const fn from_code(code: u8) -> Option<RecordState> {
         match code & 3 {
             0 => Some(RecordState::Active),
@@ -147,44 +151,47 @@ impl RecordState {
 }
 
 impl NameRecord {
-    /// Whether it is held now.
     pub fn is_active(&self) -> bool {
         self.state == RecordState::Active
     }
-    /// Whether it is an active special group that nobody is left in: it behaves as released, so it is not
-    /// answered, not sent to partners, and gives way to any replica (seen of Windows Server 2003).
+    /// Returns `true` if the record is an active special group with no members left.
+    ///
+    /// Such a record behaves as if released: it does not answer queries, is not sent to partners,
+    /// and is replaced by any replica (observed on Windows Server 2003).
     pub fn is_deserted(&self) -> bool {
         self.kind == NameKind::InternetGroup && self.is_active() && self.members.is_empty()
     }
-    /// Whether an administrator entered it.
+    /// Returns `true` if an administrator entered the record.
     pub fn is_static(&self) -> bool {
         self.origin == Origin::Static
     }
-    /// The addresses in stored order.
+    /// Returns the member addresses in stored order.
     pub fn addresses(&self) -> impl Iterator<Item = Ipv4Addr> + '_ {
         self.members.iter().map(|member| member.address)
     }
-    /// Whether this address is among them.
+    /// Returns `true` if a member of the record has `address`.
     pub fn has_address(&self, address: Ipv4Addr) -> bool {
         self.members.find(address).is_some()
     }
-    /// Whether this member counts at `wall` for the server `own`.
+    /// Returns `true` if the server `own` treats `member` as valid at time `wall`.
     ///
-    /// Members of a list that are owned here and past their stamp are hidden (static ones never are);
-    /// lapsed members of other owners still count, because a refresh is not replicated. A record of one
-    /// holder and one address ages as a whole, when it is scavenged.
+    /// In a member list, expired members that `own` owns are hidden; static members never expire.
+    /// Expired members of other owners remain valid, because refreshes are not replicated. A record
+    /// with one holder and one address expires as a whole, when it is scavenged.
     pub fn is_live(&self, member: &Member, own: Owner, wall: WallTime) -> bool {
         let listed = matches!(self.kind, NameKind::InternetGroup | NameKind::Multihomed);
         !listed || !self.is_active() || member.owner != own || member.stamp > wall
     }
-    /// The state that requests see: a record whose last member is hidden behaves as released.
+    /// Returns the state as requests see it: a record whose members are all hidden behaves as
+    /// released.
     pub fn effective_state(&self, own: Owner, wall: WallTime) -> RecordState {
         let hidden = self.is_active()
             && !self.members.is_empty()
             && self.live_members(own, wall).next().is_none();
         if hidden { RecordState::Released } else { self.state }
     }
-    /// The members that count at `wall` for the server `own`; see [`NameRecord::is_live`].
+    /// Returns the members that the server `own` treats as valid at time `wall`; see
+    /// [`NameRecord::is_live`].
     pub fn live_members(&self, own: Owner, wall: WallTime) -> impl Iterator<Item = &Member> + '_ {
         self.members.iter().filter(move |member| self.is_live(member, own, wall))
     }

@@ -14,22 +14,22 @@ use winstorm_base::{ByteReader, Misread, WallTime};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Why stored bytes are no record.
+/// An error from decoding a stored record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum RecordBytesError {
-    /// They end early.
+    /// The bytes end before the record is complete.
     #[error("the stored record ends early")]
     Truncated,
-    /// Bytes are left over.
+    /// The given number of bytes follow the end of the record.
     #[error("{0} bytes follow the stored record")]
     TooLong(usize),
-    /// The scope is none.
+    /// The scope is malformed.
     #[error("the stored record has a malformed scope")]
     BadScope,
-    /// State 3 is reserved.
+    /// The state field holds the reserved value 3.
     #[error("the stored record has the reserved state 3")]
     BadState,
-    /// More members than a record holds.
+    /// The member count exceeds the maximum for a record.
     #[error("the stored record has {0} members, a record holds at most {MEMBERS_MAX}")]
     TooManyMembers(u8),
 }
@@ -42,9 +42,9 @@ impl Misread for RecordBytesError {
 }
 
 impl NameRecord {
-    /// Appends the key of a name.
+    /// Appends the database key for `name` and `scope` to `buf`.
     pub fn encode_key(name: &NetbiosName, scope: &ScopeId, buf: &mut Vec<u8>) {
-        // Scopes over 237 bytes are refused at registration; replicas are cut to it.
+        // Scopes longer than 237 bytes are refused at registration, and truncated in replicas.
         let scope = scope.as_bytes();
         let length = scope.len().min(255);
         buf.extend_from_slice(name.as_bytes());
@@ -52,18 +52,22 @@ impl NameRecord {
         buf.extend_from_slice(&scope[..length]);
     }
 
-    /// The name and the scope that these bytes begin with.
+    /// Decodes the name and scope at the start of `bytes`.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the key is truncated or its scope is malformed.
     pub fn decode_key(bytes: &[u8]) -> Result<(NetbiosName, ScopeId), RecordBytesError> {
         read_key(&mut ByteReader::new(bytes))
     }
 
-    /// How many of the bytes are the key.
+    /// Returns the length of the key at the start of `bytes`, or `None` if the key is truncated.
     pub fn key_len(bytes: &[u8]) -> Option<usize> {
         let length = 17 + usize::from(*bytes.get(16)?);
         (bytes.len() >= length).then_some(length)
     }
 
-    /// Appends key and value.
+    /// Appends the record's key and value to `buf`.
     pub fn encode(&self, buf: &mut Vec<u8>) {
         NameRecord::encode_key(&self.name, &self.scope, buf);
         let fixed = u8::from(self.is_static()) << 4;
@@ -80,7 +84,11 @@ impl NameRecord {
         }
     }
 
-    /// The record in these bytes.
+    /// Decodes a record from its key and value.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`RecordBytesError`] unless `bytes` holds exactly one well-formed record.
     pub fn decode(bytes: &[u8]) -> Result<NameRecord, RecordBytesError> {
         let mut reader = ByteReader::<RecordBytesError>::new(bytes);
         let (name, scope) = read_key(&mut reader)?;

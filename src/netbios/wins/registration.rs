@@ -1,8 +1,9 @@
-//! Registration, refresh and multihomed registration: one procedure for all four opcodes.
+//! Registration, refresh and multihomed registration. A single procedure handles all four opcodes.
 //!
-//! First a screening in a fixed order, then a table over the stored record, the requested type and
-//! whether the address is known. [`decide`] is that table and nothing else; what it decides is done by
-//! the methods below it. A refresh of an absent name registers it.
+//! A request first passes a fixed sequence of checks. A decision table then considers the stored
+//! record, the requested type and whether the address is already known. [`decide`] implements only
+//! that table; the methods of `Core` carry out the decision. Refreshing an unknown name registers
+//! it.
 
 use super::burst::early_ttl;
 use super::core::{ChallengeOutcome, Core};
@@ -17,35 +18,36 @@ use winstorm_base::{Now, Outbox, WallTime};
 use winstorm_wire::name_service::Rcode;
 use winstorm_wire::{ScopeId, Suffix};
 
-/// What a normal group stores and answers: members are not recorded (Q130232).
+/// The address that a normal group stores and returns, since its members are not recorded
+/// (Q130232).
 pub(super) const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::BROADCAST;
 
-/// What a registration comes to.
+/// The action to take for a registration request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum RegistrationDecision {
     /// Store a new active record in place of whatever is there.
     Insert,
-    /// Positive answer, nothing stored.
+    /// Respond positively and store nothing.
     Acknowledge,
-    /// ACT_ERR: the name is another's.
+    /// Respond with ACT_ERR: another host holds the name.
     Refuse,
-    /// Renew the stamp, version unchanged.
+    /// Renew the time stamp and keep the version.
     Restamp,
-    /// Renew the stamp, become the owner with a new version.
+    /// Renew the time stamp, take ownership and assign a new version.
     TakeOver,
-    /// Add the address to the list, new version.
+    /// Add the address to the member list and assign a new version.
     AddMember,
-    /// The same, and the static group becomes a dynamic one (`MigrateOn` since 4.0 SP4).
+    /// Add the address and convert the static group to a dynamic one (`MigrateOn`, since 4.0 SP4).
     MigrateGroup,
     /// The bug of Q161432: a static unique record becomes a group of both addresses.
     OverrunStatic,
     /// The bug of Q166502: a static unique record takes the group's address and stays static.
     OverwriteStatic,
-    /// WACK, then ask every stored address.
+    /// Send a WACK, then challenge every stored address.
     Challenge,
 }
 
-/// The decision table for a request of this kind and address against the stored record.
+/// Decides how to handle a request for `kind` and `address`, given the stored record.
 pub(super) fn decide(
     core: &Core,
     stored: Option<&NameRecord>,
@@ -67,7 +69,7 @@ pub(super) fn decide(
             (NameKind::Group, false) => RegistrationDecision::Insert,
             _ => RegistrationDecision::Refuse,
         },
-        // Fig. 2 of MS-WINSRA: what nobody holds is replaced without a challenge.
+        // MS-WINSRA figure 2: an inactive record is replaced without a challenge.
         _ if !active => RegistrationDecision::Insert,
         NameKind::InternetGroup => match (kind, same) {
             (NameKind::InternetGroup, Some(member)) if ours && member.owner == core.own => {
@@ -87,7 +89,8 @@ pub(super) fn decide(
     }
 }
 
-/// The rows of the table whose stored record is static.
+/// Decides how to handle a request when the stored record is static. `same` is `true` if `address`
+/// is a live member of the record.
 fn decide_static(
     core: &Core,
     stored: &NameRecord,
@@ -104,7 +107,7 @@ fn decide_static(
             RegistrationDecision::OverwriteStatic
         }
         NameKind::Unique | NameKind::Multihomed => {
-            // The server's own name stays, whatever MigrateOn says (Q226497).
+            // The server's own name is never replaced, regardless of MigrateOn (Q226497).
             let own = core.own.address();
             let of_this_host = address == own || stored.has_address(own);
             if !profile.migrate_on || of_this_host || !kind.is_held() {
@@ -126,7 +129,7 @@ fn decide_static(
                 RegistrationDecision::Acknowledge
             }
         }
-        // A user-defined group takes dynamic members (4.0 on).
+        // A user-defined group accepts dynamic members (4.0 and later).
         NameKind::InternetGroup => match (kind.is_group(), same) {
             (true, true) => RegistrationDecision::Restamp,
             (true, false) => RegistrationDecision::AddMember,
@@ -136,8 +139,11 @@ fn decide_static(
 }
 
 impl Core {
-    /// A registration or refresh; `waits` tells whether it waits for a challenge already. It comes back if
-    /// the holder of the name has to be asked.
+    /// Handles a registration or refresh. `waits` is `true` if the request is already waiting for a
+    /// challenge.
+    ///
+    /// Returns the request if the current holder of the name must be challenged, or `None` if it
+    /// has been handled.
     pub(super) fn register(
         &mut self,
         request: NameRequest,
@@ -147,7 +153,7 @@ impl Core {
     ) -> Option<NameRequest> {
         let group = request.nb_flags.is_group();
         let at_once = match request.name.suffix() {
-            // Subnet masters are acknowledged and never stored.
+            // Local master browser names are acknowledged but never stored.
             Suffix::LOCAL_MASTER if !group => Some(Rcode::Ok),
             Suffix::DOMAIN_MASTER if group => Some(Rcode::Refused),
             Suffix::DOMAIN_CONTROLLERS | Suffix::BROWSER_ELECTIONS if !group => {
@@ -179,7 +185,8 @@ impl Core {
         None
     }
 
-    /// Writes what was decided and answers; drops the request while no version can be given.
+    /// Stores the result of `decision` and responds. Drops the request if it needs a version and
+    /// none is available.
     fn enter(
         &mut self,
         request: &NameRequest,
@@ -222,7 +229,7 @@ impl Core {
         self.answer(request, Rcode::Ok, out);
     }
 
-    /// An active record for the request; owner and version are given by the caller.
+    /// Creates an active record for `request`. The caller sets the final owner and version.
     fn new_record(&self, request: &NameRequest, now: Now) -> NameRecord {
         let stamp = now.wall + self.profile.renewal_interval;
         let kind = request.kind(&self.profile);
@@ -241,7 +248,7 @@ impl Core {
         }
     }
 
-    /// The stored record with its stamp, and that of the request's address, renewed.
+    /// Returns `stored` with the time stamps of the record and of the requested address renewed.
     fn renewed(&self, mut stored: NameRecord, request: &NameRequest, now: Now) -> NameRecord {
         let own = self.own;
         let stamp = now.wall + self.profile.renewal_interval;
@@ -264,7 +271,8 @@ impl Core {
         stored
     }
 
-    /// The stored list with the request's address added; a full list loses a member (Q140064).
+    /// Returns `stored` with the requested address added. A full list evicts a member first
+    /// (Q140064).
     fn with_member(
         &self,
         mut stored: NameRecord,
@@ -304,7 +312,7 @@ impl Core {
         stored
     }
 
-    /// The challenge that a request caused has ended.
+    /// Completes `request` according to the outcome of the challenge that it caused.
     pub(super) fn challenge_answered(
         &mut self,
         request: &NameRequest,
@@ -328,8 +336,10 @@ impl Core {
         }
     }
 
-    /// The holder listed the requested address too: one multihomed host. Stored addresses that it did
-    /// not list are dropped, the new one is added.
+    /// Adds the requested address to the record of a multihomed host.
+    ///
+    /// Called when the challenged holder listed the requested address among its own. Stored
+    /// addresses that are not in `listed` are removed.
     fn join(
         &mut self,
         request: &NameRequest,
@@ -354,7 +364,8 @@ impl Core {
         }
         record.members.push(Member { address: request.address, owner: own, stamp });
         for member in record.members.as_mut_slice() {
-            // The answer is proof of life for every address that stayed (MigrateOn: statics age now).
+            // The response confirms every remaining address. Under MigrateOn, static addresses now
+            // start to age.
             *member = Member { owner: own, stamp, ..*member };
         }
         let several = record.members.len() > 1;
@@ -368,8 +379,10 @@ impl Core {
         self.answer(request, Rcode::Ok, out);
     }
 
-    /// A registration that found `queued` others waiting: answered early with a short TTL, before any
-    /// look at the database, so that duplicates succeed too (Q184693).
+    /// Handles a registration that arrived with `queued` requests ahead of it (burst handling).
+    ///
+    /// The request is acknowledged with a short TTL without consulting the database, so duplicate
+    /// names succeed too (Q184693).
     pub(super) fn overflow(
         &mut self,
         request: NameRequest,
@@ -387,7 +400,7 @@ impl Core {
     }
 }
 
-/// The event that says that a list of this kind is full.
+/// Returns the event to log when the member list of a `kind` record is full.
 pub(super) fn list_full(kind: NameKind) -> WinsEvent {
     match kind {
         NameKind::Multihomed => WinsEvent::MultihomedListFull,
@@ -395,7 +408,7 @@ pub(super) fn list_full(kind: NameKind) -> WinsEvent {
     }
 }
 
-/// Takes out the members that no longer count: each member renews its own entry or drops out (RK35).
+/// Removes expired members. Each member must renew its own entry to stay in the list (RK35).
 pub(super) fn drop_lapsed(record: &mut NameRecord, own: Owner, wall: WallTime) {
     if record.live_members(own, wall).count() == record.members.len() {
         return;

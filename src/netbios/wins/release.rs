@@ -1,7 +1,7 @@
-//! Release: a client gives a name, or one address of it, up.
+//! Name release: a client gives up a name, or one address of a name.
 //!
-//! Judged by the source address of the datagram, not by the address inside. The answer is positive even
-//! when nothing changes; only static groups refuse.
+//! The decision uses the source address of the datagram, not the address in the request. The
+//! response is positive even if nothing changes; only static groups refuse a release.
 
 use super::core::Core;
 use super::io::{About, WinsEvent, WinsOutput};
@@ -15,18 +15,18 @@ use winstorm_base::{Now, Outbox};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_service::Rcode;
 
-/// What a release comes to.
+/// The action to take for a release request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ReleaseDecision {
-    /// Positive answer, nothing changes.
+    /// Respond positively and change nothing.
     Nothing,
-    /// The same, and the event log says why.
+    /// Respond positively, change nothing and log the given event.
     Ignore(WinsEvent),
-    /// ACT_ERR.
+    /// Respond with ACT_ERR.
     Refuse,
-    /// The whole record goes.
+    /// Release the whole record.
     GiveUp,
-    /// One address of several goes.
+    /// Remove one address from a record that has several.
     DropMember,
 }
 
@@ -41,7 +41,7 @@ fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
     if stored.kind.is_group() != group {
         return ReleaseDecision::Ignore(WinsEvent::ReleaseTypeMismatch);
     }
-    // Members of a normal group are not recorded, so any of them may speak for it.
+    // Members of a normal group are not recorded, so any host may release the group.
     if stored.kind == NameKind::Group {
         return ReleaseDecision::GiveUp;
     }
@@ -52,7 +52,7 @@ fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
 }
 
 impl Core {
-    /// A release request.
+    /// Handles a release request and responds to it.
     pub(super) fn release(&mut self, request: NameRequest, now: Now, out: &mut Outbox<WinsOutput>) {
         let own = self.own;
         let stored = self.names.get(&request.name, &request.scope).map(Cow::into_owned);
@@ -77,7 +77,7 @@ impl Core {
             ReleaseDecision::GiveUp => true,
             ReleaseDecision::DropMember => false,
         };
-        // A replica is taken over, so that its true owner hears of the release.
+        // Take ownership of a replica, so that the release replicates to its original owner.
         if stored.owner != own {
             let Some(version) = self.assign_version(request.name, out) else {
                 return self.drop_request(&request, out);

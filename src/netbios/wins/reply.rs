@@ -1,4 +1,4 @@
-//! Requests as values, and the answers to them.
+//! Parsed registration, refresh and release requests, and the responses to them.
 
 use super::core::Core;
 use super::io::{Observation, RequestKind, WinsOutput};
@@ -12,10 +12,11 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Addresses a registration may carry before it counts as malformed (event 4141 of 3.5, Q123170).
+/// The maximum number of addresses in a well-formed registration (event 4141 in version 3.5,
+/// Q123170).
 const REQUEST_ADDRESSES_MAX: usize = 25;
 
-/// A registration, refresh or release as it came.
+/// A parsed registration, refresh or release request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct NameRequest {
     pub(super) from: SocketAddrV4,
@@ -28,13 +29,14 @@ pub(super) struct NameRequest {
     pub(super) address: Ipv4Addr,
 }
 
-/// Whether a registration carries more addresses than a name can hold.
+/// Returns `true` if a registration carries more addresses than a name can hold.
 pub(super) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
     packet.additional.as_ref().is_some_and(|record| record.entries().len() > REQUEST_ADDRESSES_MAX)
 }
 
 impl NameRequest {
-    /// The request in a decoded packet, `None` if it lacks the parts that RFC 1002 4.2.2 gives it.
+    /// Extracts the request from `packet`. Returns `None` if parts required by RFC 1002 section
+    /// 4.2.2 are missing.
     pub(super) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
         let what = match packet.flags.opcode() {
             Opcode::Registration | Opcode::MultihomedRegistration => RequestKind::Registration,
@@ -52,7 +54,7 @@ impl NameRequest {
         if question.rr_type != TYPE_NB || record.rr_type != TYPE_NB || record.class != CLASS_IN {
             return None;
         }
-        // Microsoft's clients claim one address a packet, also multihomed ones (Q150144).
+        // Microsoft clients claim one address per packet, even when they are multihomed (Q150144).
         let mut entries = record.entries();
         if entries.len() > REQUEST_ADDRESSES_MAX {
             return None;
@@ -70,7 +72,7 @@ impl NameRequest {
         })
     }
 
-    /// Which type of record the request wants; the first condition that holds decides.
+    /// Returns the record type that the request asks for.
     pub(super) fn kind(&self, profile: &WinsProfile) -> NameKind {
         let masked = || {
             let name = self.name.as_bytes();
@@ -94,7 +96,8 @@ impl NameRequest {
 }
 
 impl Core {
-    /// Answers a registration, refresh or release. A positive answer tells when to refresh (Q154409).
+    /// Responds to a registration, refresh or release. The TTL of a positive response is the
+    /// renewal interval (Q154409).
     pub(super) fn answer(
         &mut self,
         request: &NameRequest,
@@ -106,7 +109,7 @@ impl Core {
         self.answer_with_ttl(request, code, ttl, out);
     }
 
-    /// The same with another TTL.
+    /// Responds to a registration, refresh or release with the given TTL, in seconds.
     pub(super) fn answer_with_ttl(
         &mut self,
         request: &NameRequest,
@@ -119,7 +122,7 @@ impl Core {
             RequestKind::Release => {
                 compose::release_response(*id, code, name, scope, request.entry(), buf);
             }
-            // Refreshes are answered as registrations: RFC 1002 4.2.4 has no answer of its own.
+            // Refreshes get a registration response: RFC 1002 4.2.4 defines no refresh response.
             _ => compose::registration_response(*id, code, name, scope, ttl, request.entry(), buf),
         });
         let positive = code == Rcode::Ok;
@@ -133,7 +136,8 @@ impl Core {
         self.observe(Observation::Answered { request, name, positive }, out);
     }
 
-    /// Tells the client to wait while `addresses` stored addresses are asked (RFC 1002 4.2.16).
+    /// Sends a WACK asking the client to wait while `addresses` stored addresses are challenged
+    /// (RFC 1002 4.2.16).
     pub(super) fn answer_wack(
         &self,
         request: &NameRequest,
@@ -148,7 +152,7 @@ impl Core {
         out.push(WinsOutput::Send { to: request.from, bytes, after_commit: false });
     }
 
-    /// Lets a request fall; the client repeats it.
+    /// Drops a request without responding. The client will retransmit it.
     pub(super) fn drop_request(&mut self, request: &NameRequest, out: &mut Outbox<WinsOutput>) {
         self.counters.dropped += 1;
         let (request, name) = (request.what, request.name);

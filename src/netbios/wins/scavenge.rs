@@ -1,13 +1,16 @@
-//! Scavenging: how a WINS server forgets names.
+//! Scavenging: how a WINS server removes expired names.
 //!
-//! An own record that is not refreshed goes active, released, tombstone, gone; each step waits for its
-//! interval. Replicas never change by scavenging: active ones past their stamp are handed to replication
-//! for verification with their owner, tombstones are deleted, but (W2K on) only after three days of
-//! uptime. A pass takes from the index of stamps what has expired, so that it costs no more than that; it
-//! goes through own records by ascending version (RAIW 3.1.4.5), then through replicas by stamp, in chunks so
-//! that requests are not held up. What an administrator asks for while a pass is under way waits for its end.
+//! An owned record that is not refreshed goes from active to released to tombstone and is then
+//! deleted; each step waits for its own interval. Scavenging never modifies a replica. Expired
+//! active replicas are passed to replication for verification with their owner. Replica tombstones
+//! are deleted, but on Windows 2000 and later only after three days of uptime.
 //!
-//! Promised: no record leaves before its interval.
+//! A pass reads expired records from the time stamp index, so its cost depends only on their
+//! number. It processes owned records in ascending version order (RAIW 3.1.4.5), then replicas in
+//! time stamp order, in chunks so that requests are not delayed. A pass that an administrator
+//! requests during another pass starts when that pass ends.
+//!
+//! Guarantee: no record is removed before its interval has elapsed.
 
 use super::core::{Core, Ctx};
 use super::io::{Observation, WinsEvent};
@@ -16,29 +19,30 @@ use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::{Now, SimTime, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Passes an administrator has asked for and that wait; further ones would ask for the same again.
+/// The maximum number of queued administrator requests for a pass. Further requests would be
+/// duplicates.
 const WANTED_MAX: usize = 16;
 
-/// What a pass is to do.
+/// The options of a requested scavenging pass.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 struct Wanted {
-    /// An administrator asked for it.
+    /// Whether an administrator requested the pass.
     manual: bool,
-    /// Delete replica tombstones whatever the uptime.
+    /// Whether to delete replica tombstones regardless of uptime.
     force: bool,
-    /// Verify replicas and nothing else.
+    /// Whether to verify replicas and do nothing else.
     verify_only: bool,
 }
 
-/// A pass under way.
+/// A scavenging pass in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Pass {
     wanted: Wanted,
-    /// Stamps up to this one are looked at.
+    /// The latest time stamp that counts as expired in this pass.
     upto: WallTime,
-    /// Own records that have expired, by ascending version.
+    /// The expired owned records still to be processed, in ascending version order.
     own: VecDeque<VersionId>,
-    /// The last entry of the index of stamps that was looked at for replicas.
+    /// The last entry of the time stamp index that the replica scan has visited.
     cursor: Option<(WallTime, u32)>,
     next_chunk: SimTime,
     released: u32,
@@ -48,21 +52,21 @@ pub(super) struct Pass {
     to_verify: BTreeMap<Owner, u32>,
 }
 
-/// When passes happen.
+/// The scheduler of scavenging passes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Scavenger {
     next_pass: Option<SimTime>,
-    /// When owners without records are forgotten next.
+    /// The next time at which owners without records are removed.
     next_cleaning: Option<SimTime>,
     wanted: VecDeque<Wanted>,
-    /// When what is wanted begins, a pass having ended.
+    /// The time at which to start a queued pass, set when the previous pass ends.
     resume_at: Option<SimTime>,
     pass: Option<Pass>,
-    /// Above the highest own version when the last pass ended.
+    /// The version after the highest owned version at the end of the last pass.
     passed: VersionId,
 }
 
-/// What one expired record comes to.
+/// The action to take for an expired record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Expiry {
     Release,
@@ -73,7 +77,8 @@ enum Expiry {
 }
 
 impl Scavenger {
-    /// The first pass waits for a whole period of uptime (Q138272).
+    /// Schedules the first pass and the first owner cleanup. The first pass waits for a full period
+    /// of uptime (Q138272).
     pub(super) fn start(&mut self, first: SimTime, cleaning: SimTime) {
         let (next_pass, next_cleaning) = (Some(first), Some(cleaning));
         *self = Scavenger { next_pass, next_cleaning, ..Scavenger::default() };
@@ -89,12 +94,13 @@ impl Scavenger {
         earliest(&[chunk, self.resume_at, self.next_pass, self.next_cleaning])
     }
 
-    /// An administrator wants a pass. It begins at once, or after the one under way.
+    /// Starts a pass at an administrator's request, or queues it if a pass is in progress.
     pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
         self.want_pass(Wanted { manual: true, force, verify_only: false }, ctx);
     }
 
-    /// An administrator wants replicas verified (RAIW 2.2.2.12).
+    /// Starts or queues a pass that only verifies replicas, at an administrator's request (RAIW
+    /// 2.2.2.12).
     pub(super) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
         self.want_pass(Wanted { manual: true, force: false, verify_only: true }, ctx);
     }
@@ -106,7 +112,8 @@ impl Scavenger {
         self.on_deadline(ctx);
     }
 
-    /// The periodic pass, and the next chunk of the one under way.
+    /// Runs whatever is due: owner cleanup, the start of a pass, or the next chunk of the current
+    /// pass.
     pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
             let every = ctx.core.profile.verification_interval;
@@ -136,7 +143,7 @@ impl Scavenger {
         let mut expired = ctx.core.names.expired(None, ctx.now.wall).peekable();
         let any = expired.peek().is_some();
         if !wanted.verify_only {
-            // Q149318: what the last pass has passed is not looked at again.
+            // The bug of Q149318: versions that the previous pass covered are not examined again.
             let from = match ctx.core.profile.scavenger_starts_wrong {
                 true => self.passed,
                 false => VersionId::ZERO,
@@ -174,7 +181,8 @@ impl Scavenger {
             }
             true => pass.scavenge_replicas(ctx),
         };
-        // A last chunk of own records is followed by the replicas without a pause when there are few.
+        // After the last chunk of owned records, the first chunk of replicas follows without a
+        // pause.
         let few = more && pass.own.is_empty() && pass.cursor.is_none();
         if few && !pass.scavenge_replicas(ctx) || !more {
             return self.end_scavenging(pass, ctx);
@@ -214,25 +222,26 @@ impl Scavenger {
         let Pass { released, tombstoned, .. } = pass;
         let deleted = pass.deleted_own + pass.deleted_replicas;
         ctx.observe(Observation::Scavenged { released, tombstoned, deleted, verified });
-        // What has been asked for meanwhile begins at the next look at the deadlines.
+        // Passes requested in the meantime start at the next deadline check.
         self.resume_at = (!self.wanted.is_empty()).then_some(ctx.now.time);
     }
 }
 
 impl Pass {
-    /// The next chunk of own records, in the order of their versions.
+    /// Scavenges the next chunk of owned records, in version order.
     fn scavenge_own(&mut self, ctx: &mut Ctx<'_>) {
         let own = ctx.core.own;
         let mut range: Option<(VersionId, VersionId)> = None;
         for _ in 0..ctx.core.profile.scavenge_chunk.max(1) {
             let Some(&version) = self.own.front() else { break };
             let stored = ctx.core.names.of_owner(own, version..=version).next();
-            // It may have been refreshed, replaced or deleted since the pass began.
+            // The record may have been refreshed, replaced or deleted since the pass began.
             let due = stored.filter(|record| record.stamp <= self.upto);
             if let Some((name, scope)) = due.map(|record| (record.name, record.scope.clone()))
                 && !self.scavenge_record(&name, &scope, ctx)
             {
-                // No version can be given until the next reserve is durable: go on from here then.
+                // No version is available until the next reservation is durable. Resume from this
+                // record then.
                 break;
             }
             self.own.pop_front();
@@ -245,7 +254,8 @@ impl Pass {
         }
     }
 
-    /// The next chunk of replicas, oldest stamp first. Returns whether there are more.
+    /// Scavenges the next chunk of replicas, oldest time stamp first. Returns `true` if more may
+    /// remain.
     fn scavenge_replicas(&mut self, ctx: &mut Ctx<'_>) -> bool {
         let chunk = ctx.core.profile.scavenge_chunk.max(1) as usize;
         let own = ctx.core.own;
@@ -275,7 +285,8 @@ impl Pass {
         more
     }
 
-    /// Does what one record's stamp calls for. Returns false when a version was needed and none is left.
+    /// Scavenges one expired record. Returns `false` if the record needs a new version and none is
+    /// available.
     fn scavenge_record(&mut self, name: &NetbiosName, scope: &ScopeId, ctx: &mut Ctx<'_>) -> bool {
         let Some(stored) = ctx.core.names.get(name, scope) else { return true };
         let step = self.step_for(ctx.core, &stored, ctx.now);
@@ -285,7 +296,8 @@ impl Pass {
             Expiry::Verify => {
                 let (owner, mut record) = (stored.owner, stored.into_owned());
                 if ctx.core.profile.scavenge_raises_replicas {
-                    // The fault Q187555: our number under the owner's name.
+                    // The bug of Q187555: the replica keeps its owner but gets a version from the
+                    // local counter.
                     let Some(version) = ctx.core.assign_version(*name, ctx.out) else {
                         return false;
                     };
@@ -340,7 +352,8 @@ impl Pass {
     }
 }
 
-/// The bug of Q164631: static replicas beyond a number are lost. Returns how many were.
+/// Reproduces the bug of Q164631: deletes the static replicas beyond a limit. Returns the number
+/// deleted.
 fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
     let own = ctx.core.own;
     let keep = ctx.core.profile.statics_dropped_above as usize;
@@ -355,7 +368,7 @@ fn drop_statics(ctx: &mut Ctx<'_>) -> u32 {
     lost.len() as u32
 }
 
-/// Owners of whom nothing is left here are forgotten (event 4267, later 4288).
+/// Removes owners that have no records left on this server (event 4267; 4288 in later versions).
 fn forget_unused_owners(ctx: &mut Ctx<'_>) {
     let own = ctx.core.own;
     let others = ctx.core.names.owners().map(|(owner, _)| owner).filter(|&owner| owner != own);

@@ -1,4 +1,4 @@
-//! The WINS server as a machine: every input goes to the file that knows its rules.
+//! The WINS server state machine, which dispatches each input to the module that handles it.
 
 use super::backup::Backups;
 use super::core::{Core, Ctx};
@@ -23,10 +23,10 @@ use winstorm_base::{Machine, Now, Outbox, SimTime, Stream, earliest};
 use winstorm_wire::name_service::{NamePacket, Opcode};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// What makes one WINS server different from another.
+/// The configuration of a WINS server.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WinsConfig {
-    /// Its own address: the owner of what is registered here.
+    /// The server's IP address, which is the owner of all names registered with it.
     pub address: Ipv4Addr,
     /// Timers, limits and switches.
     pub profile: WinsProfile,
@@ -34,21 +34,20 @@ pub struct WinsConfig {
     pub partners: Vec<Partner>,
 }
 
-/// What the store held when it was opened.
+/// The contents of the store when it was opened.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct LoadedStore {
-    /// All records.
     pub records: Vec<NameRecord>,
-    /// Maxima of other owners ([`super::StoreOp::OwnerMaximum`]).
+    /// The highest version recorded for each other owner ([`super::StoreOp::OwnerMaximum`]).
     pub maxima: Vec<(Owner, VersionId)>,
-    /// The end of the last reserve ([`super::StoreOp::ReserveVersions`]).
+    /// The end of the last reserved block of versions ([`super::StoreOp::ReserveVersions`]).
     pub reserve: VersionId,
 }
 
 /// A WINS server.
 ///
-/// Its deadlines: the next scavenging pass or chunk, the next challenge or release demand wait, the next
-/// backup, and whatever replication waits for.
+/// The server sets deadlines for scavenging passes and chunks, challenge and release demand
+/// timeouts, backups, and replication.
 #[derive(Clone, Debug)]
 pub struct WinsServer {
     pub(super) core: Core,
@@ -57,17 +56,19 @@ pub struct WinsServer {
     scavenger: Scavenger,
     masters: DomainMasters,
     backups: Backups,
-    /// Static mappings that wait for versions, in order.
+    /// Static mappings that are waiting for versions, oldest first.
     pub(super) statics: VecDeque<StaticMapping>,
     pub(super) chance: Stream,
     running: bool,
 }
 
 impl WinsServer {
-    /// A stopped server with an empty database. `chance` is its own stream (`host/NAME/wins`).
+    /// Creates a stopped server with an empty database. `chance` is the server's random stream
+    /// (`host/NAME/wins`).
     pub fn new(config: WinsConfig, chance: Stream) -> WinsServer {
         let mut core = Core::new(config.address, config.profile);
-        // A draw of its own, so that the key is as unknown as the seed and the stream goes on as it was.
+        // Draw from a clone, so that the key is as unpredictable as the seed and the stream does
+        // not advance.
         core.names = NameTable::keyed(chance.clone().next_u64());
         WinsServer {
             core,
@@ -82,31 +83,32 @@ impl WinsServer {
         }
     }
 
-    /// Its records are kept once with those of other servers. Before [`WinsServer::load`].
+    /// Stores records in `pool`, where they are shared with other servers. Call this before
+    /// [`WinsServer::load`].
     pub fn share_records(&mut self, pool: &RecordPool) {
         self.core.names = std::mem::take(&mut self.core.names).sharing(pool);
     }
 
-    /// From now on it says how each change of a record is taken back: [`WinsOutput::Undo`].
+    /// Makes the server emit [`WinsOutput::Undo`] for every subsequent change to a record.
     pub fn tell_undo(&mut self) {
         self.core.tells_undo = true;
     }
 
-    /// What a server leaves that has ended.
+    /// Consumes the server and returns its name table.
     pub fn into_names(self) -> NameTable {
         self.core.names
     }
 
-    /// Fills the name table with what the store held. Once, before [`WinsInput::Start`].
+    /// Fills the name table from the store. Call this once, before [`WinsInput::Start`].
     ///
-    /// The version counter starts above the reserve, so that no version lost to a power cut is used
-    /// again.
+    /// The version counter starts above the reserved block, so that versions lost in a power cut
+    /// are never reused.
     pub fn load(&mut self, loaded: LoadedStore) {
         for record in loaded.records {
             self.core.names.put(record);
         }
-        // What was pulled is what the store says, not what the records suggest: a power cut in the middle of
-        // a pull leaves records whose predecessors never came, and they must be asked for again.
+        // Take the maxima from the store rather than from the records: a power cut during a pull
+        // leaves records whose predecessors never arrived, and those must be requested again.
         let own = self.core.own;
         self.core.names.set_maxima(own, &loaded.maxima);
         let own = self.core.names.maximum(self.core.own);
@@ -116,32 +118,33 @@ impl WinsServer {
         self.core.start_versions_after(reserve.max(own).max(start));
     }
 
-    /// The shared state, for those who watch.
+    /// Returns the state that all parts of the server share, for inspection.
     pub fn core(&self) -> &Core {
         &self.core
     }
 
-    /// The replication half, for those who watch.
+    /// Returns the replication state, for inspection.
     pub fn replication(&self) -> &Replication {
         &self.replication
     }
 
-    /// Every active 1B name of a scope and the address of its holder, at most three minutes old.
+    /// Returns every active `<1B>` name in `scope` with its holder's address. The list is at most
+    /// three minutes old.
     pub fn domain_masters(&mut self, scope: &ScopeId, now: Now) -> &[(NetbiosName, Ipv4Addr)] {
         self.masters.at(&self.core, scope, now)
     }
 
-    /// Challenges under way.
+    /// Returns the number of challenges in progress.
     pub fn challenges_under_way(&self) -> usize {
         self.challenges.len()
     }
 
-    /// Whether the service is started.
+    /// Returns `true` if the service has been started and has not stopped or failed since.
     pub fn is_running(&self) -> bool {
         self.running
     }
 
-    /// What happened since the start, for those who watch.
+    /// Returns the statistics collected since the service started.
     pub fn counters(&self) -> &Counters {
         &self.core.counters
     }
@@ -166,7 +169,7 @@ impl WinsServer {
         self.replication.start(&mut Ctx { core: &mut self.core, now, out });
     }
 
-    /// The intervals are fitted to those of the partners (events 4150, 4151).
+    /// Adjusts the server's intervals to the partners' pull intervals (events 4150 and 4151).
     fn fit_intervals(&mut self, out: &mut Outbox<WinsOutput>) {
         let pulls = self.replication.partners().iter().filter_map(|p| p.pull.as_ref());
         let longest = pulls.filter_map(|pull| pull.interval).max().unwrap_or_default();
@@ -178,7 +181,8 @@ impl WinsServer {
         }
     }
 
-    /// An adapter without an address, or that of a RAS wrapper, makes an owner nobody can reach (Q156204).
+    /// Logs an event if the server's address is not a host address. An adapter without an address,
+    /// or a RAS wrapper, produces an unreachable owner (Q156204).
     fn check_own_address(&self, out: &mut Outbox<WinsOutput>) {
         let address = self.core.own.address();
         if !is_a_host(address) {
@@ -200,7 +204,8 @@ impl WinsServer {
         self.running = false;
     }
 
-    /// A datagram to port 137. Broadcasts are not for a name server (NG40 "Microsoft WINS Proxy").
+    /// Handles a datagram received on port 137. A name server ignores broadcasts (NG40, "Microsoft
+    /// WINS Proxy").
     fn datagram(
         &mut self,
         from: SocketAddrV4,
@@ -253,7 +258,8 @@ impl WinsServer {
         }
     }
 
-    /// What cannot be read is logged and falls; before 4.0 SP4 it ends the service (Q155701).
+    /// Logs and drops a malformed packet. Before 4.0 SP4, such a packet stops the service
+    /// (Q155701).
     fn malformed(&mut self, from: SocketAddrV4, out: &mut Outbox<WinsOutput>) {
         self.core.log_about(WinsEvent::MalformedPacket, About::peer(*from.ip()), out);
         if self.core.profile.malformed_stops {
@@ -298,7 +304,8 @@ impl WinsServer {
         }
     }
 
-    /// What the parts left for each other, and the next block of versions.
+    /// Runs the work that the server's components queued for each other, and reserves more versions
+    /// if necessary.
     fn settle(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         self.core.reserve_versions(out);
         self.enter_statics(now, out);

@@ -1,8 +1,8 @@
-//! Static mappings: what an administrator enters by hand or imports, and what they tombstone.
+//! Static mappings that an administrator enters or imports, and manual tombstoning.
 //!
-//! A mapping creates one record per suffix of its type, each with a version of its own, and replicates
-//! like any other. It is entered whole or refused whole. Mappings wait in order while no version can be
-//! given.
+//! A mapping creates one record for each suffix of its type. Each record has its own version and
+//! replicates like any other. A mapping is entered or refused as a whole. While no version is
+//! available, mappings wait in a queue.
 
 use super::io::{About, Observation, WinsOutput};
 use super::lmhosts::{LmhostsEntry, parse_lmhosts};
@@ -20,14 +20,14 @@ use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl WinsServer {
-    /// Enters the mappings that wait, as far as there are versions.
+    /// Enters queued mappings for as long as versions are available.
     pub(super) fn enter_statics(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         while let Some(mapping) = self.statics.front() {
             let names = mapping.names(self.core.profile.version).count() as u64;
             if self.core.versions_available() < names {
                 return;
             }
-            let Some(mapping) = self.statics.pop_front() else { return };
+            let mapping = self.statics.pop_front().expect("the queue has a front element");
             if let Err(error) = self.enter_static(&mapping, now, out) {
                 self.core.observe(Observation::StaticRefused { error }, out);
             }
@@ -35,7 +35,7 @@ impl WinsServer {
         }
     }
 
-    /// Enters one mapping: all its names, or none.
+    /// Enters all names of `mapping`, or none of them.
     fn enter_static(
         &mut self,
         mapping: &StaticMapping,
@@ -50,7 +50,8 @@ impl WinsServer {
         let wanted = mapping.kind.kind();
         let version = self.core.profile.version;
         for name in mapping.names(version) {
-            // A record of another type makes the entry fail (Q146053); what nobody holds does not.
+            // An active record of another type makes the entry fail (Q146053); an inactive one does
+            // not.
             if let Some(stored) = self.core.names.get(&name, &mapping.scope)
                 && stored.effective_state(self.core.own, now.wall) == RecordState::Active
                 && stored.kind != wanted
@@ -67,8 +68,8 @@ impl WinsServer {
         Ok(())
     }
 
-    /// The record of one name of the mapping, joined with what the name holds already where the type
-    /// has a list.
+    /// Builds the record for one name of `mapping`. For types with a member list, existing members
+    /// are kept.
     fn static_record(
         &self,
         name: NetbiosName,
@@ -89,8 +90,8 @@ impl WinsServer {
             let mut stored = stored.into_owned();
             drop_lapsed(&mut stored, own, now.wall);
             members = stored.members;
-            // One static member makes the whole 1C or multihomed list static (Q146052); the dynamic
-            // members of a user-defined group go on ageing.
+            // A single static member makes the whole `<1C>` or multihomed list static (Q146052).
+            // The dynamic members of a user-defined group continue to age.
             if kind == NameKind::Multihomed || name.suffix() == Suffix::DOMAIN_CONTROLLERS {
                 members.as_mut_slice().iter_mut().for_each(|m| m.stamp = WallTime::NEVER);
             }
@@ -120,15 +121,17 @@ impl WinsServer {
         }
     }
 
-    /// The static records entered here: what the list of static mappings shows (Q139541). Those of other
-    /// owners are only in the database.
+    /// Returns the static records that this server owns, as shown in the list of static mappings
+    /// (Q139541).
+    ///
+    /// Static records of other owners appear only in the database.
     pub fn static_records(&self) -> impl Iterator<Item = Cow<'_, NameRecord>> + '_ {
         let own = self.core.own;
         self.core.names.iter().filter(move |record| record.owner == own && record.is_static())
     }
 
-    /// Takes one address out of a static list. The record stays static for the others (Q146052); without any
-    /// left it is deleted.
+    /// Removes `address` from a static record. The record stays static for the remaining members
+    /// (Q146052), and is deleted if none remain.
     pub(super) fn delete_static_member(
         &mut self,
         name: &NetbiosName,
@@ -156,8 +159,10 @@ impl WinsServer {
         Ok(())
     }
 
-    /// Makes a record a tombstone owned here, with a new version, so that all partners forget it
-    /// (Q184693). Without a version to give nothing happens.
+    /// Turns a record into a locally owned tombstone with a new version, so that all partners
+    /// delete it (Q184693).
+    ///
+    /// Does nothing if no version is available.
     pub(super) fn tombstone(
         &mut self,
         name: &NetbiosName,
@@ -197,8 +202,10 @@ impl WinsServer {
     }
 }
 
-/// The mappings of the entries: the lines of one multihomed host or of one group become one mapping, with as
-/// many addresses as there are lines, the newest last.
+/// Converts LMHOSTS entries to static mappings.
+///
+/// The lines of one multihomed host or group are merged into one mapping, with addresses in file
+/// order.
 pub fn imported(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
     let mut list: Vec<StaticMapping> = Vec::new();
     let mut places = BTreeMap::new();
@@ -213,7 +220,7 @@ pub fn imported(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
             list.push(StaticMapping { exact: entry.exact, ..mapping });
             continue;
         };
-        // The same unique name twice: the last line wins (Q142061).
+        // If a unique name occurs twice, the last line wins (Q142061).
         known.addresses.retain(|&address| joins && address != entry.address);
         known.addresses.push(entry.address);
     }

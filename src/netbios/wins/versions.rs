@@ -1,37 +1,42 @@
-//! The version counter, and why it survives a power cut.
+//! The version counter, which survives power cuts.
 //!
-//! Versions are reserved in blocks: a block's end is written to the store, and its versions are used only
-//! once that write is durable. After a restart the counter starts above the last reserve, so what a power
-//! cut took is never numbered again; the hole it leaves is no error (MS-WINSRA 3.1.1.2).
+//! Versions are reserved in blocks. The end of a block is written to the store, and its versions
+//! are used only once that write is durable. After a restart the counter starts above the last
+//! reservation, so versions lost in a power cut are never reused. The resulting gap is not an error
+//! (MS-WINSRA 3.1.1.2).
 
 use super::record::VersionId;
 
-/// Versions reserved ahead, at least. More than half of it must outlast the registrations that arrive during
-/// one commit, even with a full queue of 25,000 (Q154410) behind them; the price is a hole of a block's size
-/// after a restart, out of 2^64. The next block is asked for when half is used.
+/// The minimum number of versions reserved at a time. The next block is requested when half are
+/// used.
+///
+/// Half a block must outlast the registrations that arrive during one commit, even with a full
+/// queue of 25,000 requests (Q154410). The cost is a gap of one block, out of 2^64 versions, after
+/// each restart.
 pub const VERSION_RESERVE: u64 = 65_536;
 
-/// Hands out version ids.
+/// An allocator of version ids.
 #[derive(Clone, Debug, Default)]
 pub struct VersionCounter {
     last: VersionId,
     durable_reserve: VersionId,
-    /// A reserve on its way to the disk, with the ticket that makes it durable.
+    /// The end of a reservation that is not yet durable, and the ticket of the commit that will
+    /// make it so.
     asked: Option<(VersionId, u64)>,
 }
 
 impl VersionCounter {
-    /// A counter after `last`, with nothing reserved yet.
+    /// Creates a counter that continues after `last`, with nothing reserved.
     pub fn after(last: VersionId) -> VersionCounter {
         VersionCounter { last, durable_reserve: last, asked: None }
     }
 
-    /// The last version handed out.
+    /// Returns the last version assigned.
     pub fn last(&self) -> VersionId {
         self.last
     }
 
-    /// The next version, `None` while the reserve is not durable.
+    /// Assigns the next version, or returns `None` if the durable reservation is used up.
     pub fn assign(&mut self) -> Option<VersionId> {
         if self.last >= self.durable_reserve {
             return None;
@@ -40,25 +45,27 @@ impl VersionCounter {
         Some(self.last)
     }
 
-    /// How many versions can be handed out now.
+    /// Returns the number of versions that can be assigned now.
     pub fn available(&self) -> u64 {
         self.durable_reserve.0.saturating_sub(self.last.0)
     }
 
-    /// The reserve to ask for now, if it is time. Behind a large pull a commit writes all pages of the
-    /// database, so the block grows with its `records`: clients do not wait while a slow disk catches up.
+    /// Returns the end of the block to reserve, or `None` if no reservation is due.
+    ///
+    /// After a large pull, a commit writes every page of the database. The block therefore grows
+    /// with `records`, so that clients do not wait while a slow disk catches up.
     pub fn wanted(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
         let due = self.asked.is_none() && self.available() <= block / 2;
         due.then_some(VersionId(self.last.0.saturating_add(block)))
     }
 
-    /// The reserve was handed to the store under this ticket.
+    /// Records that `reserve` was sent to the store under `ticket`.
     pub fn asked(&mut self, reserve: VersionId, ticket: u64) {
         self.asked = Some((reserve, ticket));
     }
 
-    /// Everything before `ticket` is durable.
+    /// Records that all writes up to `ticket` are durable.
     pub fn durable(&mut self, ticket: u64) {
         if let Some((reserve, needed)) = self.asked
             && ticket >= needed
@@ -68,8 +75,11 @@ impl VersionCounter {
         }
     }
 
-    /// Raises the counter so that the next version is above `seen`: a partner knows of more versions of
-    /// ours than we do (event 4295). Returns whether it was below.
+    /// Raises the counter so that the next version is above `seen`. Returns `true` if the counter
+    /// changed.
+    ///
+    /// This is needed when a partner knows of higher versions from this server than the server
+    /// itself does (event 4295).
     pub fn raise(&mut self, seen: VersionId) -> bool {
         let raised = seen > self.last;
         if raised {

@@ -1,51 +1,56 @@
-//! Announcements by which WINS servers find each other (MS-WINSRA 2.2.1): UDP port 42, multicast.
+//! Announcements by which WINS servers discover each other (MS-WINSRA 2.2.1), multicast to UDP port
+//! 42.
 //!
 //! | offset | size | field |
 //! | --- | --- | --- |
 //! | 0 | 4 | signature, little-endian: 0000ABCD, accepted up to 0000ABCF |
-//! | 4 | 4 | opcode, little-endian: 0 the server is up, anything else it goes down |
-//! | 8 | 4n | its addresses, big-endian, ended by 0.0.0.0 |
+//! | 4 | 4 | opcode, little-endian: 0 if the server is up, otherwise it is shutting down |
+//! | 8 | 4n | the server's addresses, big-endian, terminated by 0.0.0.0 |
 //!
-//! The addresses alone are big-endian. What follows the end mark, and a last entry cut short, is ignored,
-//! so decoding and encoding again may give fewer bytes.
+//! Only the addresses are big-endian. A truncated last address and any bytes after the terminator
+//! are ignored, so re-encoding a decoded announcement may yield fewer bytes.
 
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::LittleEndian;
 
-/// The multicast group.
+/// The multicast group to which announcements are sent.
 pub const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 1, 24);
-/// UDP port.
+/// The UDP port to which announcements are sent.
 pub const PORT: u16 = 42;
-/// What is sent as a signature.
+/// The signature written in outgoing announcements.
 pub const SIGNATURE: u32 = 0xABCD;
-/// The last signature that is accepted.
+/// The highest signature that is accepted.
 pub const SIGNATURE_MAX: u32 = 0xABCF;
-/// Addresses of one server that are taken: more than any host has adapters.
+/// Maximum number of addresses accepted per server; more than any host has adapters.
 pub const ADDRESSES_MAX: usize = 25;
 
-/// A server says that it is there, or that it goes.
+/// A WINS server's announcement that it is up or shutting down.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Announcement {
-    /// Whether it comes up; else it goes down.
+    /// `true` if the server is up, `false` if it is shutting down.
     pub up: bool,
-    /// Its addresses, at most [`ADDRESSES_MAX`].
+    /// The server's addresses, at most [`ADDRESSES_MAX`].
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// Why bytes are no announcement.
+/// An error from decoding a discovery announcement.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum DiscoveryError {
-    /// Shorter than signature and opcode.
+    /// The input is too short to hold the signature and opcode.
     #[error("{0} bytes are too few for an announcement, it has 8 at least")]
     Truncated(usize),
-    /// Another signature.
+    /// The signature is outside the accepted range.
     #[error("signature {0:#010x} is not that of an announcement")]
     Signature(u32),
 }
 
 impl Announcement {
-    /// Reads an announcement.
+    /// Decodes an announcement.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`DiscoveryError`] if `bytes` is shorter than 8 bytes or has an invalid signature.
     pub fn decode(bytes: &[u8]) -> Result<Announcement, DiscoveryError> {
         let mut reader = LittleEndian::new(bytes);
         let (Ok(signature), Ok(opcode)) = (reader.u32(), reader.u32()) else {
@@ -61,7 +66,7 @@ impl Announcement {
         Ok(Announcement { up: opcode == 0, addresses })
     }
 
-    /// Appends the announcement's bytes.
+    /// Appends the encoded announcement to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&SIGNATURE.to_le_bytes());
         out.extend_from_slice(&u32::from(!self.up).to_le_bytes());

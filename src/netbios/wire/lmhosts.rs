@@ -1,22 +1,24 @@
-//! LMHOSTS files line by line, for the clients that consult them and the servers that import them (Q102725).
+//! A line parser for LMHOSTS files, used by clients that consult them and servers that import them
+//! (Q102725).
 //!
 //! ```text
 //! 10.1.0.5   FILES1                     # a computer: names 00, 03 and 20
 //! 10.1.0.6   DC1        #PRE #DOM:CORP  # a computer that is also a member of CORP<1C>
 //! 10.1.0.7   GATE       #MH             # one address of a multihomed host, one line each
 //! 10.1.0.8   FARM1      #SG:FARM        # a computer that is also a member of the group FARM
-//! 10.1.0.9   "APP            \0x14"     # exactly this name of 16 bytes
-//! 10.1.0.10  CORP#1C                    # exactly this name, as Samba's lmhosts and winstorm write it
-//! 10.1.0.11  "C#DEV"                    # a `#` of the name's own
-//! #BEGIN_ALTERNATE                      # of the files up to #END_ALTERNATE, the first that can be read
+//! 10.1.0.9   "APP            \0x14"     # exactly this 16-byte name
+//! 10.1.0.10  CORP#1C                    # exactly this name, in the notation of Samba and winstorm
+//! 10.1.0.11  "C#DEV"                    # a name that contains `#`
+//! #BEGIN_ALTERNATE                      # use the first readable file before #END_ALTERNATE
 //! #INCLUDE \\DC1\public\lmhosts         # the lines of another file
 //! #END_ALTERNATE
 //! ```
-//! Names are read as everywhere ([`WrittenName`]). Keywords are written in capitals and may stand right
-//! behind the name; anything else after `#` is a comment (Q150800).
 //!
-//! A file is UTF-16 if its first two bytes say so or are one letter, else UTF-8 if it is that, else in the
-//! code page of the names.
+//! Names use the common syntax of [`WrittenName`]. Keywords are upper case and may follow the name
+//! without a space; anything else after `#` is a comment (Q150800).
+//!
+//! A file is decoded as UTF-16 if its first two bytes are a byte order mark or a single ASCII
+//! character, as UTF-8 if it is valid UTF-8, and otherwise in the current code page.
 
 mod misread;
 
@@ -27,111 +29,109 @@ use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix, WrittenName};
 
-/// Lines that are read; more is a mistake, not a host table.
+/// Maximum number of lines. A longer file is assumed not to be a host table and is rejected.
 pub const LMHOSTS_LINES_MAX: usize = 100_000;
 
-/// A line that says something.
+/// An LMHOSTS line that is neither blank nor a comment.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum LmhostsLine {
-    /// A name and its address.
+    /// A mapping from a name to an address.
     Mapping(LmhostsMapping),
-    /// `#INCLUDE`, with the path as it is written; empty if there is none.
+    /// An `#INCLUDE` directive with its path as written, which is empty if missing.
     Include(String),
-    /// `#BEGIN_ALTERNATE`.
+    /// The `#BEGIN_ALTERNATE` directive, which starts a list of alternative include files.
     BeginAlternate,
-    /// `#END_ALTERNATE`.
+    /// The `#END_ALTERNATE` directive, which ends a list of alternative include files.
     EndAlternate,
 }
 
-/// A name and its address.
+/// An LMHOSTS entry that maps a name to an address.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsMapping {
-    /// The name; with suffix 20 unless it is exact.
+    /// The name, with suffix `<20>` unless `exact` is set.
     pub name: NetbiosName,
-    /// Whether it was written with its suffix.
+    /// Whether the name was written with an explicit suffix.
     pub exact: bool,
-    /// The address.
     pub address: Ipv4Addr,
-    /// What stands behind the name.
+    /// The keywords that follow the name.
     pub keywords: LmhostsKeywords,
 }
 
-/// The keywords of a mapping.
+/// The keywords that can follow the name in an LMHOSTS entry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct LmhostsKeywords {
-    /// `#PRE`: it is in the cache from the start.
+    /// `#PRE`: the entry is preloaded into the name cache.
     pub preload: bool,
-    /// `#MH`: one address of several.
+    /// `#MH`: the entry is one of several addresses of a multihomed host.
     pub multihomed: bool,
-    /// `#DOM:`: the 1C name of the domain that it is a controller of.
+    /// `#DOM:`: the `<1C>` name of the domain for which the host is a domain controller.
     pub domain: Option<NetbiosName>,
-    /// `#SG:`: the group that it is a member of.
+    /// `#SG:`: the group that the host belongs to.
     pub group: Option<NetbiosName>,
 }
 
-/// The number of a line, counted from 1, and what it says or why it cannot be understood.
+/// A 1-based line number and the result of parsing that line.
 pub type NumberedLine = (u32, Result<LmhostsLine, LmhostsSkip>);
 
-/// A line that is passed over while the others count.
+/// The reason why an invalid line is skipped. The other lines of the file are still used.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("line {}: {}", self.line(), self.reason())]
 pub enum LmhostsSkip {
-    /// A name that is too long, or has a character that the code page lacks.
+    /// The name is too long or contains a character that the code page lacks.
     Name {
-        /// The line, counted from 1.
+        /// The 1-based line number.
         line: u32,
-        /// What is wrong.
         why: NameError,
     },
-    /// The first word is no address.
+    /// The first word is not a host address.
     Address {
-        /// The line, counted from 1.
+        /// The 1-based line number.
         line: u32,
-        /// The word.
+        /// The text found in place of the address.
         word: String,
     },
-    /// Something else.
+    /// Any other syntax error.
     Other(LmhostsError),
 }
 
-/// A mistake and its place.
+/// An error in an LMHOSTS file, with its line number.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("line {line}: {mistake}")]
 pub struct LmhostsError {
-    /// The line, counted from 1.
+    /// The 1-based line number.
     pub line: u32,
-    /// What is wrong there, and what to write instead.
+    /// The kind of error; its message suggests a correction.
     pub mistake: LmhostsMistake,
 }
 
-/// What can be wrong with a line.
+/// The kinds of error in an LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum LmhostsMistake {
-    /// Nothing after the address.
+    /// No name follows the address.
     #[error("no name follows the address")]
     NoName,
-    /// What stands after the address is no name.
+    /// The text after the address is not a valid name.
     #[error("{0}")]
     Name(NameError),
-    /// Something after the name that is neither keyword nor comment.
+    /// The name is followed by text that is neither a keyword nor a comment.
     #[error("`{0}` follows the name; write a keyword such as #MH, or a comment after `#`")]
     Trailing(String),
-    /// `#DOM:` or `#SG:` without a usable name.
+    /// `#DOM:` or `#SG:` lacks a valid name.
     #[error("`{0}` needs a name of 1 to 15 characters after the colon: {1}")]
     BadGroup(String, NameError),
-    /// `#MH` together with a group.
+    /// `#MH` is combined with `#DOM:` or `#SG:`.
     #[error("#MH cannot stand together with #DOM: or #SG:")]
     MultihomedGroup,
-    /// `#INCLUDE`.
+    /// The file uses `#INCLUDE`, which an import does not follow.
     #[error("#INCLUDE is not followed by an import: import that file by itself")]
     Include,
-    /// Too many lines: nothing of the file is imported.
+    /// The file has too many lines, so none of it is imported.
     #[error("the file has more than {LMHOSTS_LINES_MAX} lines")]
     TooLong,
 }
 
 impl LmhostsSkip {
-    /// What is wrong with the line.
+    /// Returns the error message without the line number.
     pub fn reason(&self) -> String {
         match self {
             LmhostsSkip::Name { why, .. } => why.to_string(),
@@ -140,7 +140,7 @@ impl LmhostsSkip {
         }
     }
 
-    /// The line, counted from 1.
+    /// Returns the 1-based line number.
     pub fn line(&self) -> u32 {
         match self {
             LmhostsSkip::Name { line, .. } | LmhostsSkip::Address { line, .. } => *line,
@@ -149,14 +149,16 @@ impl LmhostsSkip {
     }
 }
 
-/// Reads a whole file, without its comments and empty lines.
+/// Parses a whole file, omitting comments and blank lines.
 ///
 /// # Errors
-/// It is too long to be a host table.
+///
+/// Fails if the file has more than [`LMHOSTS_LINES_MAX`] lines. Errors in individual lines are
+/// returned in the list.
 pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
     let mut lines = Vec::new();
     let text = letters_of(text);
-    // An editor of the time may leave a ^Z at the end.
+    // DOS-era editors may end the file with ^Z.
     let text = text.strip_suffix('\x1A').unwrap_or(&text);
     for (index, content) in text.split('\n').enumerate() {
         let line = index as u32 + 1;
@@ -168,10 +170,11 @@ pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
     Ok(lines)
 }
 
-/// The text of a file in whatever its bytes are.
+/// Decodes the contents of a file as UTF-16, UTF-8 or the current code page, detecting the
+/// encoding.
 pub fn letters_of(bytes: &[u8]) -> Cow<'_, str> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        // Half a unit at the end is no letter.
+        // Ignore an odd trailing byte.
         let units = bytes.as_chunks().0.iter().map(|&pair| unit(pair));
         let letter = |unit: Result<char, _>| unit.unwrap_or(char::REPLACEMENT_CHARACTER);
         Cow::Owned(char::decode_utf16(units).map(letter).collect())
@@ -179,7 +182,8 @@ pub fn letters_of(bytes: &[u8]) -> Cow<'_, str> {
     match bytes {
         [0xFF, 0xFE, rest @ ..] => return wide(rest, u16::from_le_bytes),
         [0xFE, 0xFF, rest @ ..] => return wide(rest, u16::from_be_bytes),
-        // Without its mark it is known by the first letter, which is one of ASCII in every host table.
+        // Without a byte order mark, detect UTF-16 from the first character, which is ASCII in
+        // every host table.
         [1..=0x7F, 0, ..] => return wide(bytes, u16::from_le_bytes),
         [0, 1..=0x7F, ..] => return wide(bytes, u16::from_be_bytes),
         _ => {}
@@ -195,7 +199,7 @@ pub fn letters_of(bytes: &[u8]) -> Cow<'_, str> {
     }
 }
 
-/// The first word and what follows it, without the space between.
+/// Splits `text` into its first word and the remainder, dropping the whitespace between them.
 fn split_word(text: &str) -> (&str, &str) {
     let end = text.find(char::is_whitespace).unwrap_or(text.len());
     (&text[..end], text[end..].trim_start())
@@ -228,7 +232,7 @@ fn parse_mapping(line: u32, word: &str, rest: &str) -> Result<LmhostsMapping, Lm
     Ok(LmhostsMapping { name: written.or(Suffix::SERVER), exact, address, keywords })
 }
 
-/// `\1b` is another way to write `\0x1b` (Q104576).
+/// Rewrites short escapes such as `\1b` to the equivalent `\0x1b` (Q104576).
 fn with_long_escapes(name: &str) -> String {
     let mut parts = name.split('\\');
     let mut long = parts.next().unwrap_or_default().to_string();
@@ -239,7 +243,7 @@ fn with_long_escapes(name: &str) -> String {
     long
 }
 
-/// The name with the suffix that stands right behind it, and what follows.
+/// Splits `text` into the name, including any attached suffix, and the remainder.
 fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
     let quoted = match text.strip_prefix('"').map(|inside| inside.find('"')) {
         None => 0,
@@ -250,7 +254,8 @@ fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
     };
     let word = split_word(&text[quoted..]).0;
     let hash = word.find('#').unwrap_or(word.len());
-    // Two hexadecimal digits after the `#` are the name's; a keyword or a comment is not.
+    // A `#` followed by exactly two hexadecimal digits is the name's suffix; anything else starts a
+    // keyword or comment.
     let mut after = word[hash..].chars().skip(1);
     let digits = after.by_ref().take(2).filter(char::is_ascii_hexdigit).count();
     let is_suffix = digits == 2 && matches!(after.next(), None | Some('#'));
@@ -261,8 +266,8 @@ fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
     Ok((&text[..end], text[end..].trim_start()))
 }
 
-/// The keywords after a name, with or without space between them. The first word after `#` that is none
-/// begins a comment.
+/// Parses the keywords after a name, which need not be separated by spaces. The first `#` word that
+/// is not a keyword starts a comment.
 fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsMistake> {
     let mut found = LmhostsKeywords::default();
     while !text.is_empty() {

@@ -1,11 +1,11 @@
 //! WINS replication messages (MS-WINSRA 2.2), TCP port 42.
 //!
-//! Every message is a length that does not count itself, a reserved word, the receiver's association
-//! handle, a message type and a body. All numbers are big-endian.
+//! Every message consists of a length (excluding the length field), a reserved word, the receiver's
+//! association handle, a message type and a body. All integers are big-endian.
 //!
-//! Promised: decoding never panics, and what decodes encodes to the same bytes; reserved fields with
-//! unusual content are kept beside the values. Not done: the "raise your version" request of NT 3.5
-//! (opcodes 6 and 7), whose layout is not public; unknown messages are kept as bytes.
+//! Decoding never panics, and a decoded message encodes to the same bytes; unusual values in
+//! reserved fields are preserved. The "raise your version" request of NT 3.5 (opcodes 6 and 7) is
+//! not supported, because its layout is not public. Unknown messages are kept as raw bytes.
 
 mod codec;
 mod frame;
@@ -17,13 +17,16 @@ pub use record::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState, R
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
-/// TCP port of replication.
+/// The TCP port for WINS replication.
 pub const PORT: u16 = 42;
-/// The reserved word of every header. Bits 11 to 14 tell WINS messages from name service ones; Windows
-/// checks the association handle only when they are set.
+/// The value of the header's reserved word. Bits 11 to 14 distinguish WINS messages from name
+/// service messages; Windows checks the association handle only when they are set.
 pub const HEADER_RESERVED: u32 = 0x7800;
-/// The longest packet length accepted: the fixed fields and about 349,000 plain records. More than any
-/// WINS server holds, and small enough that a lying peer costs little memory.
+/// Maximum accepted packet length in bytes, enough for the fixed fields and about 349,000 plain
+/// records.
+///
+/// The limit exceeds what any WINS server holds, yet a peer that sends a false length costs little
+/// memory.
 pub const PACKET_LEN_MAX: u32 = 16 << 20;
 
 /// The only major version of the protocol.
@@ -33,102 +36,100 @@ pub const VERSION_MINOR_NT4: u16 = 1;
 /// Minor version of Windows 2000 and later.
 pub const VERSION_MINOR_W2K: u16 = 5;
 
-/// A message of an association.
+/// A message exchanged over a replication association.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Message {
     /// The header's reserved word: see [`HEADER_RESERVED`].
     pub reserved: u32,
-    /// The receiver's handle, 0 in a start request.
+    /// The receiver's association handle; 0 in a start request.
     pub handle: u32,
-    /// What it says.
     pub body: ReplicationBody,
-    /// Bytes after the body's last field: 21 in start messages, 24 in stops, 48 in place of no records.
+    /// The bytes after the body's last field: 21 in start messages, 24 in stop messages and 48 in
+    /// an empty records response.
     pub padding: Vec<u8>,
 }
 
-/// What a message says.
+/// The type-specific content of a replication message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplicationBody {
     /// Message type 0: opens an association.
     StartRequest(Start),
-    /// Message type 1: accepts it.
+    /// Message type 1: accepts an association.
     StartResponse(Start),
-    /// Message type 2: ends it.
+    /// Message type 2: ends an association.
     Stop(StopReason),
-    /// Type 3, opcode 0: which owners, which versions?
+    /// Type 3, opcode 0: requests the owner-version map.
     MapRequest,
     /// Type 3, opcode 1: the owner-version map.
     MapResponse {
-        /// One record an owner.
+        /// The version range of each owner.
         owners: Vec<OwnerRecord>,
-        /// Zero.
+        /// Normally zero.
         reserved: u32,
     },
-    /// Type 3, opcode 2: send me the records of this owner within these versions.
+    /// Type 3, opcode 2: requests an owner's records within a version range.
     RecordsRequest(OwnerRecord),
-    /// Type 3, opcode 3: the records.
+    /// Type 3, opcode 3: the requested name records.
     RecordsResponse(Vec<ReplicaRecord>),
-    /// Type 3, opcodes 4, 5, 8 and 9: something is new.
+    /// Type 3, opcodes 4, 5, 8 and 9: notifies a partner that updates are available.
     Notification(Notification),
-    /// Type 3 with another opcode.
+    /// Type 3 with an unrecognised opcode.
     UnknownOpcode {
-        /// The opcode with the three reserved bytes above it.
+        /// The opcode, including the three reserved high bytes.
         opcode: u32,
-        /// Everything after it.
+        /// The bytes after the opcode.
         bytes: Vec<u8>,
     },
-    /// Another message type.
+    /// An unrecognised message type.
     UnknownType {
-        /// The message type.
         message_type: u32,
-        /// Everything after it.
+        /// The bytes after the message type.
         bytes: Vec<u8>,
     },
 }
 
-/// A start request or response.
+/// The body of an association start request or response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Start {
-    /// The sender's own handle, which the receiver must send from now on.
+    /// The sender's association handle, which the receiver must use in all later messages.
     pub sender_handle: u32,
-    /// 2.
+    /// The major protocol version, normally 2.
     pub major: u16,
-    /// 1 or 5.
+    /// The minor protocol version, normally 1 or 5.
     pub minor: u16,
 }
 
-/// Why an association ends.
+/// The reason for ending an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum StopReason {
-    /// 0: all done.
+    /// Code 0: the work is complete.
     Normal,
-    /// 4: something went wrong.
+    /// Code 4: an error occurred.
     Error,
-    /// Anything else.
+    /// Any other reason code.
     Unknown(u32),
 }
 
-/// An owner and its versions, 24 bytes.
+/// An owner and a range of its version ids; 24 bytes on the wire.
 ///
-/// In a map `max` is the highest version known; in a records request `min` to `max` is what is wanted.
+/// In an owner-version map, `version_max` is the highest known version. In a records request, the
+/// range specifies the records wanted.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct OwnerRecord {
-    /// The owner's address.
+    /// The address of the WINS server that owns the records.
     pub owner: Ipv4Addr,
-    /// The highest version.
     pub version_max: u64,
-    /// The lowest version.
     pub version_min: u64,
-    /// 1 on the wire.
+    /// Normally 1.
     pub reserved: u32,
 }
 
-/// An update notification.
+/// A push partner's notification that it has updates to pull.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Notification {
-    /// Opcodes 5 and 9: the receiver shall notify its own partners in turn.
+    /// Whether the receiver should notify its own partners in turn (opcodes 5 and 9).
     pub propagate: bool,
-    /// Opcodes 8 and 9: the receiver shall pull on a persistent association of its own.
+    /// Whether the receiver should pull over a persistent association of its own (opcodes 8 and 9).
     pub persistent: bool,
     /// The sender's owner-version map.
     pub owners: Vec<OwnerRecord>,
@@ -136,71 +137,73 @@ pub struct Notification {
     pub initiator: Ipv4Addr,
 }
 
-/// Why bytes are no replication message. Offsets count from the start of the message.
+/// An error from decoding a replication message. Offsets are relative to the start of the message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum ReplicationError {
     /// The message ends inside a field.
     #[error("the message ends at byte {0}, inside a field")]
     Truncated(usize),
-    /// The length field disagrees with the bytes there.
+    /// The length field does not match the actual length.
     #[error("the length field says {claimed} bytes, {actual} are there")]
     Length {
-        /// What it says.
+        /// The value of the length field.
         claimed: u32,
-        /// Bytes after it.
+        /// The number of bytes after the length field.
         actual: usize,
     },
-    /// A name shorter than 17 bytes, without its final zero, or with an impossible scope.
+    /// A name is shorter than 17 bytes, lacks its terminating zero, or has an invalid scope.
     #[error("bad name at byte {0}")]
     BadName(usize),
 }
 
 impl Message {
-    /// A start request: `sender_handle` is the handle the peer shall use.
+    /// Creates a start request. `sender_handle` is the handle that the peer must use.
     pub fn start_request(sender_handle: u32, minor: u16) -> Message {
         let start = Start { sender_handle, major: VERSION_MAJOR, minor };
         Message::padded(0, ReplicationBody::StartRequest(start), codec::START_PADDING)
     }
 
-    /// The answer to a start request that carried `handle`.
+    /// Creates the response to a start request that carried `handle`.
     pub fn start_response(handle: u32, sender_handle: u32, minor: u16) -> Message {
         let start = Start { sender_handle, major: VERSION_MAJOR, minor };
         Message::padded(handle, ReplicationBody::StartResponse(start), codec::START_PADDING)
     }
 
-    /// The end of an association.
+    /// Creates a message that ends the association.
     pub fn stop(handle: u32, reason: StopReason) -> Message {
         Message::padded(handle, ReplicationBody::Stop(reason), codec::STOP_PADDING)
     }
 
-    /// An owner-version map request.
+    /// Creates a request for the owner-version map.
     pub fn map_request(handle: u32) -> Message {
         Message::padded(handle, ReplicationBody::MapRequest, 0)
     }
 
-    /// An owner-version map.
+    /// Creates a response that carries the owner-version map.
     pub fn map_response(handle: u32, owners: Vec<OwnerRecord>) -> Message {
         Message::padded(handle, ReplicationBody::MapResponse { owners, reserved: 0 }, 0)
     }
 
-    /// A request for the records of one owner with versions `wanted.version_min` to
+    /// Creates a request for one owner's records with versions from `wanted.version_min` to
     /// `wanted.version_max`.
     pub fn records_request(handle: u32, wanted: OwnerRecord) -> Message {
         Message::padded(handle, ReplicationBody::RecordsRequest(wanted), 0)
     }
 
-    /// Records, as asked for. Behind a count of 0 Windows leaves the room of one record (seen on a wire).
+    /// Creates the response to a records request.
+    ///
+    /// Like Windows (seen on the wire), pads an empty response with the space of one record.
     pub fn records_response(handle: u32, records: Vec<ReplicaRecord>) -> Message {
         let padding = if records.is_empty() { ReplicaRecord::LEN_MIN } else { 0 };
         Message::padded(handle, ReplicationBody::RecordsResponse(records), padding)
     }
 
-    /// An update notification.
+    /// Creates an update notification.
     pub fn notification(handle: u32, notification: Notification) -> Message {
         Message::padded(handle, ReplicationBody::Notification(notification), 0)
     }
 
-    /// Whether bits 11 to 14 of the reserved word are set, as in every WINS message.
+    /// Returns `true` if bits 11 to 14 of the reserved word are set, as in every WINS message.
     pub fn is_wins(&self) -> bool {
         self.reserved & HEADER_RESERVED == HEADER_RESERVED
     }
@@ -211,7 +214,6 @@ impl Message {
 }
 
 impl StopReason {
-    /// The reason with this number.
     pub const fn from_code(code: u32) -> StopReason {
         match code {
             0 => StopReason::Normal,
@@ -220,7 +222,7 @@ impl StopReason {
         }
     }
 
-    /// Its number.
+    /// Returns the numeric reason code used on the wire.
     pub const fn code(self) -> u32 {
         match self {
             StopReason::Normal => 0,
@@ -231,10 +233,10 @@ impl StopReason {
 }
 
 impl OwnerRecord {
-    /// Bytes on the wire.
+    /// The encoded length in bytes.
     pub const LEN: usize = 24;
 
-    /// An owner with its lowest and highest version.
+    /// Creates a record for `owner` with the given version range.
     pub const fn new(owner: Ipv4Addr, version_min: u64, version_max: u64) -> OwnerRecord {
         OwnerRecord { owner, version_max, version_min, reserved: 1 }
     }

@@ -1,4 +1,4 @@
-//! Writing `.reg` texts.
+//! Export of registry subtrees to `.reg` files.
 
 use super::super::error::RegistryError;
 use super::super::key::RegKey;
@@ -9,35 +9,40 @@ use super::{RegDialect, ansi};
 use std::fmt::Write;
 use thiserror::Error;
 
-/// Columns of a line of bytes, as the editors write them.
+/// Maximum width of a line of hexadecimal bytes, as in the registry editors.
 const COLUMNS: usize = 80;
-/// Where a line of a text ends.
 const LINE_END: &str = "\r\n";
 
-/// Why a subtree cannot be written.
+/// An error from exporting a subtree.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum ExportError {
-    /// There is no such key.
+    /// The key does not exist.
     #[error(transparent)]
     Registry(#[from] RegistryError),
-    /// `REGEDIT4` has no writing for it: something outside the ANSI code page, or half a character.
+    /// `REGEDIT4` cannot represent the text, because it has a character outside the ANSI code page
+    /// or an incomplete character.
     #[error("`{name}` of key `{path}` cannot be written in the ANSI code page; use version 5.00")]
     NotAnsi {
-        /// The key.
         path: KeyPath,
-        /// The value's name; empty for the default value, and for the key's own name.
+        /// The value's name; empty for the default value, or if the key's own name is at fault.
         name: String,
     },
 }
 
 impl Registry {
-    /// The bytes of a `.reg` file with everything below a key.
+    /// Returns the contents of a version 5.00 `.reg` file for the subtree at `key`, or `None` if
+    /// the key does not exist.
     pub fn reg_file(&self, key: &KeyPath) -> Option<Vec<u8>> {
         let text = self.export(key, RegDialect::Version5).ok()?;
         Some(RegDialect::Version5.file_bytes(&text))
     }
 
-    /// The text of a subtree: every key with its values, as a walk meets them. Descriptors are not in it.
+    /// Exports the subtree at `path` as `.reg` text, in depth-first order and without security
+    /// descriptors.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key does not exist or `dialect` cannot represent a name or value.
     pub fn export(&self, path: &KeyPath, dialect: RegDialect) -> Result<String, ExportError> {
         let mut out = String::from(dialect.header());
         out.push_str(LINE_END);
@@ -82,7 +87,8 @@ fn put_key(
     key.keys().try_for_each(|(name, key)| put_key(out, &path.child(name), key, dialect))
 }
 
-/// Whether the data could be written.
+/// Appends a value's data to the line that begins at `start`. Returns `false` if `dialect` cannot
+/// represent the data.
 fn put_data(out: &mut String, start: usize, value: &Value, dialect: RegDialect) -> bool {
     match value {
         Value::Sz(text) if !text.chars().any(char::is_control) => put_quoted(out, text),
@@ -111,7 +117,8 @@ fn put_data(out: &mut String, start: usize, value: &Value, dialect: RegDialect) 
     true
 }
 
-/// One byte for each UTF-16 unit, if all have one.
+/// Converts UTF-16 bytes to the ANSI code page, or returns `None` if any code unit has no
+/// equivalent.
 fn ansi_data(data: &[u8]) -> Option<Vec<u8>> {
     if !data.len().is_multiple_of(2) {
         return None;
@@ -126,7 +133,7 @@ fn put_bytes(out: &mut String, start: usize, data: &[u8]) {
         if index > 0 {
             out.push(',');
             column += 1;
-            // Room for a byte, its comma and the backslash.
+            // Leave room for a byte, its comma and the continuation backslash.
             if column + 4 > COLUMNS {
                 let _ = write!(out, "\\{LINE_END}  ");
                 column = 2;

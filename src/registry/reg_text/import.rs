@@ -1,4 +1,5 @@
-//! Reading `.reg` texts: all of a text first, with every mistake, and only then a change.
+//! Import of `.reg` files. The whole file is parsed, collecting all errors, before any change is
+//! applied.
 
 use super::super::path::{KeyPath, PathError, is_name};
 use super::super::tree::Registry;
@@ -8,14 +9,15 @@ use super::super::value::{
 use super::{RegDialect, ansi};
 use thiserror::Error;
 
-/// Lines a text may have: an export of a whole server of 30 MB has a million.
+/// Maximum number of lines in a file. A 30 MB export of a whole server has a million lines.
 pub const REG_LINES_MAX: usize = 2_000_000;
-/// Mistakes that are told; a text with more is something else altogether.
+/// Maximum number of errors reported. A file with more is assumed not to be a `.reg` file.
 pub const MISTAKES_MAX: usize = 1_000;
-/// Lines that one text in quotes may go over; what is longer lacks its closing quote.
+/// Maximum number of lines that a quoted string may span before its closing quote is considered
+/// missing.
 const QUOTED_LINES_MAX: usize = 100;
 
-/// A text that was understood.
+/// A successfully parsed `.reg` file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegFile {
     dialect: RegDialect,
@@ -23,21 +25,21 @@ pub struct RegFile {
     passed_over: Vec<PassedOver>,
 }
 
-/// Sections of a text that concern no machine.
+/// The sections of a file that were skipped because their root does not configure the host.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PassedOver {
-    /// Their root, such as HKEY_CURRENT_USER.
+    /// The root of the sections, such as HKEY_CURRENT_USER.
     pub root: String,
-    /// The line of the first, counted from 1.
+    /// The 1-based line number of the first section.
     pub line: u32,
-    /// How many there are.
+    /// The number of sections skipped.
     pub sections: u32,
 }
 
-/// One thing a text asks for. Names and data are within their limits.
+/// A single change requested by a `.reg` file, with validated names and data.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum TextChange {
-    /// A key, and the line that names it.
+    /// Creates a key. Holds the number of the line that names the key.
     Create(KeyPath, u32),
     DeleteTree(KeyPath),
     Set {
@@ -61,89 +63,89 @@ impl TextChange {
     }
 }
 
-/// A mistake and where it is.
+/// An error in a `.reg` file, with its line number.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("line {line}: {kind}")]
 pub struct RegMistake {
-    /// The line, counted from 1.
+    /// The 1-based line number.
     pub line: u32,
-    /// What is wrong there, and what to write instead.
+    /// The kind of error; its message suggests a correction.
     pub kind: RegMistakeKind,
 }
 
-/// What can be wrong with a line.
+/// The kinds of error in a `.reg` file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum RegMistakeKind {
-    /// The first line is no header.
+    /// The first line is not a valid header.
     #[error("the first line is `REGEDIT4` or `Windows Registry Editor Version 5.00`, not `{0}`")]
     Header(String),
-    /// A `[` without its `]`.
+    /// A `[` has no closing `]`.
     #[error("`]` is expected at the end of a key's line")]
     OpenBracket,
-    /// What stands between the brackets.
+    /// The key path between the brackets is invalid.
     #[error("{0}")]
     Path(#[from] PathError),
-    /// A key without the hive it is in, as `hivexregedit --export` writes them unless it is told.
+    /// A key path lacks its hive, as in the output of `hivexregedit --export` without `--prefix`.
     #[error(
         "`{0}` names no hive; hivexregedit writes one with `--prefix 'HKEY_LOCAL_MACHINE\\SYSTEM'`"
     )]
     NoHive(String),
-    /// HKEY_LOCAL_MACHINE itself is deleted.
+    /// The file attempts to delete HKEY_LOCAL_MACHINE.
     #[error("HKEY_LOCAL_MACHINE itself cannot be deleted")]
     RootDeleted,
-    /// A value before any key.
+    /// A value appears before the first key.
     #[error(
         "a value stands below no key; a line such as `[HKEY_LOCAL_MACHINE\\Software]` is expected first"
     )]
     NoKey,
-    /// A value below a key that is deleted.
+    /// A value appears in a section that deletes its key.
     #[error("a value stands below a key that is deleted")]
     DeletedKey,
-    /// A value in HKEY_LOCAL_MACHINE itself.
+    /// A value appears directly in HKEY_LOCAL_MACHINE.
     #[error("HKEY_LOCAL_MACHINE itself holds no values")]
     RootValue,
-    /// A line that is nothing.
+    /// A line starts with an unexpected character.
     #[error("`[`, `@`, `\"` or `;` is expected at the beginning of a line, not `{0}`")]
     Beginning(char),
-    /// A quote that does not end.
+    /// A string has no closing quote.
     #[error("`\"` is expected at the end of a text")]
     OpenQuote,
-    /// A backslash before anything but a backslash or a quote.
+    /// A backslash is followed by something other than a backslash or a quote.
     #[error("`\\\\` or `\\\"` is expected in a text, not `\\{0}`")]
     Escape(char),
-    /// No `=` after a value's name.
+    /// A value's name is not followed by `=`.
     #[error("`=` is expected after the name of a value")]
     NoEquals,
-    /// Data that are nothing known.
+    /// A value's data is in an unrecognised format.
     #[error("a text in quotes, `dword:`, `hex:`, `hex(N):` or `-` is expected, not `{0}`")]
     Data(String),
-    /// A number that is none.
+    /// The number after `dword:` is invalid.
     #[error("1 to 8 hexadecimal digits are expected after `dword:`, not `{0}`")]
     Dword(String),
-    /// A kind that is none.
+    /// The type code in parentheses is invalid.
     #[error(
         "the number of a kind in 1 to 8 hexadecimal digits is expected between the brackets, not `{0}`"
     )]
     Kind(String),
-    /// A byte that is none.
+    /// A hexadecimal byte is invalid.
     #[error("a byte in 1 or 2 hexadecimal digits is expected, not `{0}`")]
     Byte(String),
-    /// A line that goes on after a byte without a comma.
+    /// The comma before a line continuation is missing.
     #[error("`,` is expected before the `\\` that goes on in the next line")]
     NoComma,
-    /// A continuation with nothing to continue it.
+    /// A line continuation is not followed by a line of bytes.
     #[error("another line of bytes is expected after `\\`")]
     NoContinuation,
-    /// Something after the data.
+    /// Unexpected text follows the data.
     #[error("the end of the line or `;` is expected after the data, not `{0}`")]
     Trailing(String),
-    /// Name or data beyond their limits.
+    /// A value's name or data exceeds its limits.
     #[error("{0}")]
     Value(#[from] ValueError),
-    /// More lines than [`REG_LINES_MAX`].
+    /// The file has more than [`REG_LINES_MAX`] lines.
     #[error("the text has more than {REG_LINES_MAX} lines")]
     TooLong,
-    /// More mistakes than [`MISTAKES_MAX`].
+    /// The file has more than [`MISTAKES_MAX`] errors.
     #[error("there are more than {MISTAKES_MAX} mistakes; the rest is not read")]
     TooMany,
 }
@@ -151,10 +153,14 @@ pub enum RegMistakeKind {
 use RegMistakeKind as Kind;
 
 impl RegFile {
-    /// Reads a whole text: what it asks for, or every mistake in it.
+    /// Parses a whole `.reg` file.
+    ///
+    /// # Errors
+    ///
+    /// Returns all errors found in the file, stopping after [`MISTAKES_MAX`].
     pub fn parse(text: &str) -> Result<RegFile, Vec<RegMistake>> {
         let mut parser = Parser::new(text);
-        // Of a file that is none, nothing else is worth telling.
+        // Without a valid header this is not a `.reg` file, so further errors would be noise.
         let Some(dialect) = parser.header() else { return Err(parser.mistakes) };
         while let Some((line, text)) = parser.next_line() {
             if parser.mistakes.len() >= MISTAKES_MAX {
@@ -166,7 +172,7 @@ impl RegFile {
                 break;
             }
             if let Err(kind) = parser.line(text, dialect) {
-                // A mistake in bytes is in the line they stand in, not in the first of the value.
+                // Report an invalid byte on its own line, not on the first line of the value.
                 parser.mistakes.push(RegMistake { line: parser.last_line, kind });
                 parser.skip_continuation();
             }
@@ -180,12 +186,13 @@ impl RegFile {
         }
     }
 
-    /// Which of the two dialects it is in.
+    /// Returns the format version given by the file's header.
     pub fn dialect(&self) -> RegDialect {
         self.dialect
     }
 
-    /// The keys it makes, changes or deletes, in its order; one may come several times.
+    /// Returns the keys that the file creates, modifies or deletes, in file order and possibly with
+    /// duplicates.
     pub fn keys(&self) -> impl Iterator<Item = &KeyPath> {
         self.changes.iter().filter_map(|change| match change {
             TextChange::Create(path, _) | TextChange::DeleteTree(path) => Some(path),
@@ -193,13 +200,14 @@ impl RegFile {
         })
     }
 
-    /// The sections that were passed over, because their root belongs to users or is made anew by each boot.
+    /// Returns the sections that were skipped because their root is per-user or is rebuilt at each
+    /// boot.
     pub fn passed_over(&self) -> &[PassedOver] {
         &self.passed_over
     }
 
-    /// The line that sets a value, the last if there are several; for a value that is not set, the first that
-    /// names its key.
+    /// Returns the number of the last line that sets `value` in `key` or, if there is none, of the
+    /// first line that names `key`.
     pub fn line_of(&self, key: &KeyPath, value: &str) -> Option<u32> {
         let sets = self.changes.iter().rev().find_map(|change| match change {
             TextChange::Set { path, name, line, .. } if path == key && is_name(name, value) => {
@@ -217,12 +225,12 @@ impl RegFile {
 }
 
 impl Registry {
-    /// Does what a text asks for, in its order. Keys and values to delete that are not there are passed over.
+    /// Applies the file's changes in order. Deletions of missing keys and values are ignored.
     pub fn apply(&mut self, file: &RegFile) {
         self.apply_where(file, |_| true);
     }
 
-    /// The same for the keys that are wanted alone.
+    /// Applies the file's changes in order, but only to keys for which `wanted` returns `true`.
     pub fn apply_where(&mut self, file: &RegFile, wanted: impl Fn(&KeyPath) -> bool) {
         for change in file.changes.iter().filter(|change| wanted(change.key())) {
             let done = match change.clone() {
@@ -238,7 +246,11 @@ impl Registry {
         }
     }
 
-    /// Reads a text and does what it asks for, or nothing if it has a mistake.
+    /// Parses and applies a `.reg` file.
+    ///
+    /// # Errors
+    ///
+    /// Returns the parse errors, in which case nothing is changed.
     pub fn import(&mut self, text: &str) -> Result<(), Vec<RegMistake>> {
         let file = RegFile::parse(text)?;
         self.apply(&file);
@@ -246,13 +258,13 @@ impl Registry {
     }
 }
 
-/// Which key values belong to.
+/// The section being parsed, which determines the key that values belong to.
 enum Section {
     None,
-    /// A key that could not be read, which is told already.
+    /// A key whose line was invalid. The error has already been reported.
     Unread,
     Deleted,
-    /// Below a root that concerns no machine: nothing is read up to the next key.
+    /// A key under a root that does not configure the host. Lines are ignored until the next key.
     PassedOver,
     Key(KeyPath),
 }
@@ -260,12 +272,12 @@ enum Section {
 struct Parser<'a> {
     lines: std::iter::Peekable<std::iter::Enumerate<std::str::Split<'a, char>>>,
     last_line: u32,
-    /// Whether the line read last has bytes that go on in the next.
+    /// Whether the last line read ends with a continuation of a byte list.
     continues: bool,
     section: Section,
     changes: Vec<TextChange>,
     passed_over: Vec<PassedOver>,
-    /// What keys begin with that should begin with a root: one mistake, however many keys there are.
+    /// The first components of rootless key paths seen so far, so that each is reported only once.
     no_roots: Vec<&'a str>,
     mistakes: Vec<RegMistake>,
 }
@@ -273,7 +285,7 @@ struct Parser<'a> {
 impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Parser<'a> {
         let text = text.strip_prefix('\u{FEFF}').unwrap_or(text);
-        // An editor of the time may leave a ^Z at the end.
+        // DOS-era editors may end the file with ^Z.
         let text = text.strip_suffix('\u{1A}').unwrap_or(text);
         let line_end = if text.contains('\n') { '\n' } else { '\r' };
         Parser {
@@ -304,7 +316,7 @@ impl<'a> Parser<'a> {
         known
     }
 
-    /// After a mistake in bytes: the lines that go on with them say nothing.
+    /// Skips the remaining continuation lines of a byte list after an error.
     fn skip_continuation(&mut self) {
         while std::mem::take(&mut self.continues) {
             self.continues = self.next_line().is_some_and(|(_, text)| text.ends_with('\\'));
@@ -312,7 +324,7 @@ impl<'a> Parser<'a> {
     }
 
     fn line(&mut self, mut text: &'a str, dialect: RegDialect) -> Result<(), Kind> {
-        // A loop: a line may join more values than the stack has room for.
+        // Iterate rather than recurse: a line may join enough values to overflow the stack.
         while let Some((first, next)) = joined(text) {
             self.entry(first, dialect)?;
             text = next;
@@ -320,7 +332,7 @@ impl<'a> Parser<'a> {
         self.entry(text, dialect)
     }
 
-    /// A line that is one thing.
+    /// Parses a single key, value, comment or blank line.
     fn entry(&mut self, text: &'a str, dialect: RegDialect) -> Result<(), Kind> {
         match text.chars().next() {
             None | Some(';') => Ok(()),
@@ -339,14 +351,15 @@ impl<'a> Parser<'a> {
     }
 
     fn key(&mut self, text: &'a str) -> Result<(), Kind> {
-        // A name may have a bracket in it, so the last one counts; a comment after it may have none.
+        // A key name may contain `]`, so use the last one. As a result, a trailing comment must not
+        // contain `]`.
         let inner = text[1..].rsplit_once(']').ok_or(Kind::OpenBracket)?;
         end_of_line(inner.1)?;
         let (gone, key) = match inner.0.strip_prefix('-') {
             Some(gone) => (true, gone),
             None => (false, inner.0),
         };
-        // Some tools end the line of a hive's root with a backslash, and Windows takes it.
+        // Some tools write a hive's root with a trailing backslash, and Windows accepts it.
         let key = key.strip_suffix('\\').filter(|key| !key.ends_with('\\')).unwrap_or(key);
         let path = match KeyPath::parse_rooted(key) {
             Err(PathError::OtherRoot { root, .. }) => {
@@ -391,13 +404,13 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// What follows a value's name.
+    /// Parses the part of a value line that follows the name.
     fn value(&mut self, name: String, rest: &str, dialect: RegDialect) -> Result<(), Kind> {
         let data = rest.trim_start().strip_prefix('=').ok_or(Kind::NoEquals)?.trim_start();
         check_value_name(&name)?;
         let line = self.last_line;
         let value = self.data(data, dialect)?;
-        // A mistake in the data is worth telling even where no key is.
+        // The data was parsed first, so that its errors are reported even without a valid key.
         let path = match &self.section {
             Section::None => return Err(Kind::NoKey),
             Section::Unread | Section::PassedOver => return Ok(()),
@@ -412,20 +425,21 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// The data of a value; none where it is deleted.
+    /// Parses a value's data. Returns `None` for `-`, which deletes the value.
     fn data(&mut self, text: &str, dialect: RegDialect) -> Result<Option<Value>, Kind> {
         if let Some(text) = text.strip_prefix('"') {
             return Ok(Some(Value::Sz(self.text(text)?.into())));
         }
         if let Some(rest) = after_word(text, "str") {
-            // hivexregedit and Wine write strings of all kinds in quotes.
+            // hivexregedit and Wine write all string types in quotes.
             let (kind, text) = match rest.strip_prefix('(').and_then(|rest| rest.split_once("):")) {
                 Some((kind, text)) => (kind, Some(text)),
                 None => ("1", rest.strip_prefix(':')),
             };
             let text = text.and_then(|text| text.strip_prefix('"'));
             let text = text.ok_or_else(|| Kind::Data(shortened(rest)))?;
-            // Without escapes, as `hivexregedit --unsafe-printable-strings` has them, one ends with its line.
+            // `hivexregedit --unsafe-printable-strings` writes no escapes; such a string extends to
+            // the end of its line.
             let plain = text.strip_suffix('"').map(str::to_string);
             let text = self.text(text).or_else(|error| plain.ok_or(error))?;
             return match (hexadecimal(kind, 8), text) {
@@ -464,8 +478,8 @@ impl<'a> Parser<'a> {
         Ok(Some(Value::from_raw(kind, &bytes)))
     }
 
-    /// What follows the opening quote of a value's text. With line breaks in it, it goes on in the next
-    /// lines.
+    /// Parses a value's string, starting after the opening quote. A string that contains line
+    /// breaks continues on the following lines.
     fn text(&mut self, first: &str) -> Result<String, Kind> {
         let (error, mut ahead, mut all) = match quoted(first) {
             Ok((text, rest)) => return end_of_line(rest).map(|()| text),
@@ -488,7 +502,7 @@ impl<'a> Parser<'a> {
         Err(error)
     }
 
-    /// Bytes in hexadecimal, and those of the lines that go on with them.
+    /// Parses a list of hexadecimal bytes, including its continuation lines.
     fn bytes(&mut self, first: &str) -> Result<Vec<u8>, Kind> {
         let mut bytes = Vec::new();
         let mut text = first;
@@ -521,7 +535,8 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// A text in quotes, after the first: what it says, and what follows it.
+/// Parses a quoted string, starting after the opening quote. Returns the unescaped string and the
+/// remaining text.
 fn quoted(text: &str) -> Result<(String, &str), Kind> {
     let mut said = String::new();
     let mut chars = text.char_indices();
@@ -539,8 +554,9 @@ fn quoted(text: &str) -> Result<(String, &str), Kind> {
     Err(Kind::OpenQuote)
 }
 
-/// A value without data, written in bytes, and the next one: reged ends the line of the first only when it
-/// has written a byte.
+/// Splits a line in which an empty hexadecimal value is directly followed by the next value.
+///
+/// reged ends a value's line only if it has written at least one byte.
 fn joined(text: &str) -> Option<(&str, &str)> {
     let rest = match text.strip_prefix('"') {
         Some(text) => quoted(text).ok()?.1,
@@ -558,7 +574,7 @@ fn end_of_line(rest: &str) -> Result<(), Kind> {
     Err(Kind::Trailing(shortened(rest)))
 }
 
-/// What follows a word, in whatever case.
+/// Strips the prefix `word` from `text`, ignoring ASCII case.
 fn after_word<'a>(text: &'a str, word: &str) -> Option<&'a str> {
     let (start, rest) = text.split_at_checked(word.len())?;
     start.eq_ignore_ascii_case(word).then_some(rest)
@@ -570,7 +586,7 @@ fn hexadecimal(text: &str, digits_max: usize) -> Option<u32> {
     if sound { u32::from_str_radix(text, 16).ok() } else { None }
 }
 
-/// As much of a text as a message needs.
+/// Truncates `text` for use in an error message.
 fn shortened(text: &str) -> String {
     const CHARS_MAX: usize = 40;
     match text.char_indices().nth(CHARS_MAX) {

@@ -1,9 +1,9 @@
-//! `.reg` texts, as the registry editors write and read them.
+//! `.reg` files, as the registry editors read and write them.
 //!
 //! ```text
 //! Windows Registry Editor Version 5.00
 //!
-//! ; whole lines, or what follows a value
+//! ; a comment, on its own line or after a value
 //! [HKEY_LOCAL_MACHINE\System\CurrentControlSet\Services\Wins\Parameters]
 //! @="the default value"
 //! "RefreshInterval"=dword:0007e900
@@ -13,16 +13,19 @@
 //!
 //! [-HKEY_LOCAL_MACHINE\Software\Gone]
 //! ```
-//! `REGEDIT4` of NT 4.0 differs in one thing: the file is in the ANSI code page (1252 here), and so are the
-//! bytes of the string kinds hex(1), hex(2) and hex(7), which are UTF-16 in version 5.00.
 //!
-//! What other tools write beside this is read too: `str(2):"..."`, with escapes (Wine) or without
-//! (hivexregedit), the root of a hive with a backslash at its end, a value without data and the next one in
-//! one line (reged), `ControlSet001` for the current control set. Keys below roots that concern no machine,
-//! such as HKEY_CURRENT_USER, are passed over ([`RegFile::passed_over`]).
+//! The `REGEDIT4` format of NT 4.0 differs only in its encoding. The file is in the ANSI code page
+//! (1252 here), as are the bytes of the string types hex(1), hex(2) and hex(7), which are UTF-16 in
+//! version 5.00.
 //!
-//! A text with mistakes changes nothing, and every mistake is told with its line. What is exported gives the
-//! same keys and values when it is imported; descriptors are not part of these texts.
+//! The parser also accepts the output of other tools: `str(2):"..."` with escapes (Wine) or without
+//! (hivexregedit), a hive root with a trailing backslash, an empty value joined to the next value
+//! on one line (reged), and `ControlSet001` for the current control set. Keys under roots that do
+//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::passed_over`]).
+//!
+//! A file with errors changes nothing, and every error is reported with its line number. Importing
+//! an exported file reproduces the same keys and values. Security descriptors are not part of the
+//! format.
 
 mod ansi;
 mod export;
@@ -31,18 +34,19 @@ mod import;
 pub use export::ExportError;
 pub use import::{MISTAKES_MAX, PassedOver, REG_LINES_MAX, RegFile, RegMistake, RegMistakeKind};
 
-/// The first line of a text, and with it how string kinds are written in hexadecimal.
+/// The version of the `.reg` format, which determines the header line and how string types are
+/// encoded in hexadecimal.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum RegDialect {
-    /// NT 4.0.
+    /// The format of NT 4.0.
     Regedit4,
-    /// Windows 2000 and later.
+    /// The format of Windows 2000 and later.
     #[default]
     Version5,
 }
 
 impl RegDialect {
-    /// The first line.
+    /// Returns the first line of a file in this format.
     pub fn header(self) -> &'static str {
         match self {
             RegDialect::Regedit4 => "REGEDIT4",
@@ -50,8 +54,8 @@ impl RegDialect {
         }
     }
 
-    /// The bytes of a file with this text: UTF-16 with a byte order mark, or the ANSI code page, where what
-    /// has no place becomes `?`.
+    /// Encodes `text` as file contents: UTF-16 with a byte order mark for version 5.00, or the ANSI
+    /// code page with `?` for unrepresentable characters.
     pub fn file_bytes(self, text: &str) -> Vec<u8> {
         match self {
             RegDialect::Regedit4 => {
@@ -65,8 +69,11 @@ impl RegDialect {
     }
 }
 
-/// The text of a file: UTF-16 by its byte order mark or because its first letter has two bytes, else UTF-8 if
-/// it is that, else the ANSI code page. Every file has one; what is broken shows up as a mistake in its line.
+/// Decodes the contents of a `.reg` file.
+///
+/// The encoding is UTF-16 if there is a byte order mark or the first character takes two bytes,
+/// UTF-8 if the bytes are valid UTF-8, and otherwise the ANSI code page. Decoding never fails;
+/// corrupt input later causes a parse error on its line.
 pub fn reg_file_text(bytes: &[u8]) -> String {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let pairs = bytes.chunks(2).map(|pair| [pair[0], pair.get(1).copied().unwrap_or(0)]);

@@ -1,5 +1,6 @@
-//! Browsing: `...\Services\Browser\Parameters` (Q102878, Q134985), and what the server service announces:
-//! `...\Services\LanmanServer\Parameters` (Q102967, Q136712).
+//! Parameters of the browser service, in `...\Services\Browser\Parameters` (Q102878, Q134985), and
+//! of the server service's announcements, in `...\Services\LanmanServer\Parameters` (Q102967,
+//! Q136712).
 
 use super::unread::{ANY, ServiceKey};
 use super::{Parameter, Reading, SettingsReader, parameters};
@@ -7,40 +8,41 @@ use crate::{KeyPath, Registry, Value};
 
 /// The key of the browser's parameters.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Browser\Parameters";
-/// That of the server's.
+/// The key of the server service's parameters.
 pub const SERVER_PARAMETERS: &str = r"System\CurrentControlSet\Services\LanmanServer\Parameters";
 
 parameters! {
-    /// The values of the browser that have a meaning here.
+    /// The browser service's registry values that winstorm uses.
     BrowserParameters {
-        /// Whether it is a browser always, never, or when it is told to.
+        /// Whether the host is a browser always, never, or only when promoted.
         maintain_server_list: WrittenSwitch = MAINTAIN_SERVER_LIST "MaintainServerList";
-        /// Whether it is a preferred master; despite its name it makes no domain master (Q136712).
+        /// Whether the host is a preferred master. Despite its name, this value does not make the
+        /// host a domain master (Q136712).
         is_domain_master: WrittenSwitch = IS_DOMAIN_MASTER "IsDomainMaster";
-        /// Seconds between two exchanges of a master with the domain master.
+        /// Seconds between a master browser's list exchanges with the domain master.
         master_periodicity: u32 = MASTER_PERIODICITY "MasterPeriodicity";
-        /// Seconds between two fetches of a backup.
+        /// Seconds between a backup browser's list fetches.
         backup_periodicity: u32 = BACKUP_PERIODICITY "BackupPeriodicity";
     }
 }
 
 parameters! {
-    /// The values of the server that have a meaning here.
+    /// The server service's registry values that winstorm uses.
     AnnounceParameters {
-        /// Seconds between two announcements, once they have slowed down.
+        /// Seconds between announcements, once they have slowed to their steady rate.
         announce: u32 = ANNOUNCE "Announce";
-        /// Milliseconds by which one may come early.
+        /// Milliseconds by which an announcement may be sent early.
         announce_delta: u32 = ANNOUNCE_DELTA "AnnDelta";
-        /// Whether it announces itself to LAN Manager too.
+        /// Whether the server also announces itself to LAN Manager clients.
         lm_announce: bool = LM_ANNOUNCE "LMAnnounce";
-        /// Whether it does not announce itself.
+        /// Whether the server suppresses its announcements.
         hidden: bool = HIDDEN "Hidden";
-        /// What lists say beside its name.
+        /// The comment shown next to the server's name in browse lists.
         comment: String = COMMENT "SrvComment";
     }
 }
 
-/// What is read of the keys of the two services.
+/// The keys and values that are read for the browser and server services.
 pub static READS: [ServiceKey; 2] = [
     ServiceKey {
         name: "Browser",
@@ -54,7 +56,7 @@ pub static READS: [ServiceKey; 2] = [
     },
 ];
 
-/// A switch that is written as a text.
+/// A setting that is stored as a string such as `Yes`, `No` or `Auto`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum WrittenSwitch {
     /// `Yes` or `True`.
@@ -79,7 +81,7 @@ impl Parameter for WrittenSwitch {
     }
 }
 
-/// Reads both keys; what is missing is none.
+/// Reads the browser and server parameters. Missing values are `None`.
 pub fn read(registry: &Registry) -> Reading<(BrowserParameters, AnnounceParameters)> {
     let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
     let mut reader = SettingsReader::new(registry);

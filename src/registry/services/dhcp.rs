@@ -1,11 +1,13 @@
-//! The DHCP server: `...\Services\DHCPServer\Parameters`, and where its scopes and options are (KB 173396).
+//! The DHCP server's registry keys: `...\Services\DHCPServer\Parameters` and the location of its
+//! scopes and options (KB 173396).
 
-/// The name of the service.
 pub const SERVICE: &str = "DHCPServer";
-/// Paths and intervals.
+/// The key that holds the DHCP server's paths and intervals.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\DHCPServer\Parameters";
-/// Scopes and options from Windows 2000 on.
+/// The key that holds scopes and options in Windows 2000 and later.
 pub const CONFIGURATION_W2K: &str = r"Software\Microsoft\DhcpServer\Configuration";
-/// What a clustered DHCP server (Windows 2000 and later) carries from node to node. What its resource type
-/// registers is not published; these are where its configuration lives.
+/// The keys that are checkpointed for a clustered DHCP server (Windows 2000 and later).
+///
+/// The keys that its resource type registers are not published; these are the ones that hold its
+/// configuration.
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, CONFIGURATION_W2K];

@@ -1,32 +1,37 @@
-//! What the service controller knows of every service: `System\CurrentControlSet\Services\<name>`.
+//! The service controller's settings for each service, in
+//! `System\CurrentControlSet\Services\<name>`.
 //!
-//! This is the key whose checkpoint is a trap: it carries `Start`, so a service that was disabled while
-//! online can never start again (Q290651). Checkpoints belong on its subkeys.
+//! Checkpointing this key is a known pitfall: it contains `Start`, so a service that was disabled
+//! while online can never start again (Q290651). Only its subkeys should be checkpointed.
 
 use super::super::path::{KeyPath, PathError};
 use super::{Parameter, parameters};
 use crate::Value;
 
-/// The key above those of the services.
+/// The parent key of all service keys.
 pub const SERVICES: &str = r"System\CurrentControlSet\Services";
 
-/// The key of a service.
+/// Returns the path of the key for the service called `name`.
+///
+/// # Errors
+///
+/// Returns a [`PathError`] if `name` does not form a valid path.
 pub fn service_key(name: &str) -> Result<KeyPath, PathError> {
     KeyPath::parse(SERVICES)?.join(name)
 }
 
-/// When a service starts: the value `Start`.
+/// A service's start type, stored in the `Start` value.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum StartType {
-    /// 0: by the boot loader.
+    /// 0: started by the boot loader.
     Boot,
-    /// 1: while the kernel starts.
+    /// 1: started during kernel initialisation.
     System,
-    /// 2: when the host has booted.
+    /// 2: started once the host has booted.
     Automatic,
-    /// 3: when it is asked to; what a clustered service should be.
+    /// 3: started on demand. Clustered services should use this type.
     Manual,
-    /// 4: never.
+    /// 4: never started.
     Disabled,
 }
 
@@ -39,7 +44,7 @@ impl StartType {
         StartType::Disabled,
     ];
 
-    /// The number in the registry.
+    /// Returns the number stored in the registry.
     pub fn number(self) -> u32 {
         self as u32
     }
@@ -57,21 +62,22 @@ impl Parameter for StartType {
 }
 
 parameters! {
-    /// The key of one service.
+    /// The values in a service's own key.
     ServiceEntry {
-        /// When it starts.
+        /// The service's start type.
         start: StartType = START "Start";
-        /// Its program.
+        /// The path of the service's executable.
         image_path: String = IMAGE_PATH "ImagePath";
-        /// The name people see.
+        /// The name shown to users.
         display_name: String = DISPLAY_NAME "DisplayName";
-        /// The account it runs under.
+        /// The account that the service runs under.
         object_name: String = OBJECT_NAME "ObjectName";
-        /// 0x10 a program of its own, 0x20 a part of one that is shared.
+        /// The service type: 0x10 for its own process, 0x20 for a shared process.
         kind: u32 = KIND "Type";
-        /// What happens if it does not start: 0 nothing, 1 a message, 2 and 3 another configuration.
+        /// The reaction to a failed start: 0 does nothing, 1 shows a message, and 2 and 3 switch to
+        /// another configuration.
         error_control: u32 = ERROR_CONTROL "ErrorControl";
-        /// Services that must run first.
+        /// The services that must be running before this one starts.
         depend_on_service: Vec<String> = DEPEND_ON_SERVICE "DependOnService";
     }
 }

@@ -1,9 +1,10 @@
-//! Where services keep their parameters, under the documented names.
+//! Service parameters in the registry, under their documented names.
 //!
-//! Readers give plain structs: every field is what the registry says, or none where it says nothing.
-//! Defaults, ranges and meaning are the service's own. A value that cannot be used counts as missing, as it
-//! does to a service that then takes its default, and is told as a [`ParameterMistake`]. Writers make the
-//! registry say what the struct says, and leave what is already so, and what they do not know, alone.
+//! Readers return plain structs in which each field holds the registry value, or `None` if the
+//! value is absent. Defaults, ranges and interpretation are left to the service. An unusable value
+//! is treated as absent, as a real service falls back to its default, and is reported as a
+//! [`ParameterMistake`]. Writers update the registry to match a struct, leaving matching and
+//! unknown values untouched.
 
 pub mod browser;
 pub mod dhcp;
@@ -23,29 +24,30 @@ use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;
 
-/// What was read, with everything in it that could not be used.
+/// Settings read from the registry, with diagnostics for anything that was unusable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reading<T> {
-    /// What the registry says.
+    /// The settings that were read.
     pub is: T,
     /// Values and keys that could not be used.
     pub mistakes: Vec<ParameterMistake>,
 }
 
-/// What is expected where a partner's key has another name than its address.
+/// The `expected` text of the diagnostic for a partner key whose name is not an address.
 pub const ADDRESS_KEY: &str = "a key named after an address";
 
-/// A value, or a key named after an address, that a service cannot use.
+/// A diagnostic for a value, or a subkey that should be named after an address, that a service
+/// cannot use.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("`{name}` of key `{path}` is {found}, where {expected} is expected")]
 pub struct ParameterMistake {
-    /// The key.
+    /// The key that contains the value or subkey.
     pub path: KeyPath,
-    /// The value's name, or that of a subkey.
+    /// The name of the value or subkey.
     pub name: String,
-    /// What a service can use.
+    /// A description of the data that the service expects.
     pub expected: &'static str,
-    /// What is there.
+    /// A description of the data that was found.
     pub found: String,
 }
 
@@ -56,19 +58,19 @@ pub struct TimeOfDay {
 }
 
 impl TimeOfDay {
-    /// So many seconds after midnight; none for a day or more.
+    /// Creates a time from seconds since midnight, or returns `None` if `seconds` is a day or more.
     pub fn from_seconds(seconds: u32) -> Option<TimeOfDay> {
         (seconds < 86_400).then_some(TimeOfDay { seconds })
     }
 
-    /// Seconds after midnight.
+    /// Returns the seconds since midnight.
     pub fn seconds(self) -> u32 {
         self.seconds
     }
 }
 
 impl FromStr for TimeOfDay {
-    /// What is expected.
+    /// A description of the expected format.
     type Err = &'static str;
     fn from_str(text: &str) -> Result<TimeOfDay, &'static str> {
         const EXPECTED: &str = "a time of day such as 02:00:00";
@@ -94,9 +96,9 @@ impl fmt::Display for TimeOfDay {
     }
 }
 
-/// A type a value can be read as.
+/// A type that can be converted to and from a registry value.
 trait Parameter: Sized {
-    /// The value, or what is expected instead.
+    /// Converts `value`, or returns a description of the expected data.
     fn from_value(value: &Value) -> Result<Self, &'static str>;
     fn to_value(&self) -> Value;
 }
@@ -110,7 +112,7 @@ impl Parameter for u32 {
     }
 }
 
-/// Everything but zero is yes.
+/// Any non-zero number is `true`.
 impl Parameter for bool {
     fn from_value(value: &Value) -> Result<bool, &'static str> {
         value.as_dword().map(|number| number != 0).ok_or("a REG_DWORD")
@@ -120,7 +122,7 @@ impl Parameter for bool {
     }
 }
 
-/// With a `%` in it, it is written as a `REG_EXPAND_SZ`.
+/// A string that contains `%` is written as a `REG_EXPAND_SZ`.
 impl Parameter for String {
     fn from_value(value: &Value) -> Result<String, &'static str> {
         value.as_text().map(String::from).ok_or("a REG_SZ or REG_EXPAND_SZ")
@@ -149,7 +151,7 @@ impl Parameter for TimeOfDay {
     }
 }
 
-/// Reads the values of one key, and remembers what could not be used.
+/// A reader of typed parameters that collects diagnostics for unusable values.
 struct SettingsReader<'a> {
     registry: &'a Registry,
     mistakes: Vec<ParameterMistake>,
@@ -181,7 +183,7 @@ impl<'a> SettingsReader<'a> {
     }
 }
 
-/// A value as a message shows it.
+/// Describes `value` for use in a diagnostic.
 fn shown(value: &Value) -> String {
     match value {
         Value::Sz(text) | Value::ExpandSz(text) => format!("the text `{text}`"),
@@ -190,7 +192,8 @@ fn shown(value: &Value) -> String {
     }
 }
 
-/// Makes a value say this, or not be there.
+/// Sets a value to `wanted`, or deletes it if `wanted` is `None`. Does nothing if the registry
+/// already matches.
 fn put<T: Parameter>(
     registry: &mut Registry,
     path: &KeyPath,
@@ -205,8 +208,10 @@ fn put<T: Parameter>(
     }
 }
 
-/// A struct whose fields are values of one key: each with its name, optional, read and written alike. The
-/// names are constants of the struct.
+/// Defines a struct whose optional fields correspond to the values of one key, with methods to read
+/// and write them.
+///
+/// The value names become associated constants.
 macro_rules! parameters {
     (
         $(#[$meta:meta])*
@@ -221,7 +226,7 @@ macro_rules! parameters {
         }
 
         impl $type {
-            /// The names of all values.
+            /// The registry names of all fields.
             pub const NAMES: &'static [&'static str] = &[$($name),*];
 
             $(
@@ -229,7 +234,7 @@ macro_rules! parameters {
                 pub const $constant: &'static str = $name;
             )*
 
-            /// Reads the values of this key.
+            /// Reads the values from the key at `path`.
             pub fn read(
                 registry: &$crate::Registry,
                 path: &$crate::KeyPath,
@@ -247,17 +252,21 @@ macro_rules! parameters {
                 Self { $( $field ),* }
             }
 
-            /// These values; what is missing comes from `other`.
+            /// Fills the missing values from `other`.
             pub fn or(self, other: Self) -> Self {
                 Self { $( $field: self.$field.or(other.$field), )* }
             }
 
-            /// Only those of these values that `other` has too.
+            /// Keeps only the values that are also present in `other`.
             pub fn only(self, other: &Self) -> Self {
                 Self { $( $field: self.$field.filter(|_| other.$field.is_some()), )* }
             }
 
-            /// Makes the values of this key say the same. The key is made if it is missing.
+            /// Updates the key at `path` to match these values, creating the key if necessary.
+            ///
+            /// # Errors
+            ///
+            /// Fails if the registry rejects a value.
             pub fn write(
                 &self,
                 registry: &mut $crate::Registry,

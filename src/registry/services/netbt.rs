@@ -1,4 +1,5 @@
-//! The NetBIOS client: `...\Services\NetBT\Parameters` (Q314053, Q120642). Times are in milliseconds.
+//! Parameters of the NetBIOS client, in `...\Services\NetBT\Parameters` (Q314053, Q120642). Times
+//! are in milliseconds.
 
 use super::unread::{ANY, ServiceKey};
 use super::{Reading, SettingsReader, parameters};
@@ -6,78 +7,79 @@ use crate::{KeyPath, Registry};
 use std::net::Ipv4Addr;
 use winstorm_wire::{NameError, ScopeId};
 
-/// The name of the service.
 pub const SERVICE: &str = "NetBT";
-/// Timers, tries and switches.
+/// The key that holds NetBT's timers, retry counts and switches.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\NetBT\Parameters";
-/// Below it, from Windows 2000 on: a key for each adapter, with lists of servers.
+/// The subkey of `Parameters` that holds a key with server lists for each adapter, in Windows 2000
+/// and later.
 const INTERFACES: &str = "Interfaces";
-/// Under Windows NT: a key for each adapter, with a primary and a secondary server.
+/// The key that holds a subkey with a primary and a secondary server for each adapter, in Windows
+/// NT.
 const ADAPTERS: &str = r"System\CurrentControlSet\Services\NetBT\Adapters";
 
 parameters! {
-    /// The values of `Parameters` that have a meaning for a client of this program.
+    /// The values in NetBT's `Parameters` key that winstorm's client uses.
     NetBtParameters {
-        /// Broadcasts of one request.
+        /// The number of times that a request is broadcast.
         broadcast_tries: u32 = BROADCAST_TRIES "BcastNameQueryCount";
-        /// Wait after a broadcast.
+        /// Milliseconds to wait after each broadcast.
         broadcast_timeout: u32 = BROADCAST_TIMEOUT "BcastQueryTimeout";
-        /// Life of a cached answer.
+        /// The lifetime of a cached answer in milliseconds.
         cache_timeout: u32 = CACHE_TIMEOUT "CacheTimeout";
-        /// Refresh timeout until a server has granted one.
+        /// The refresh timeout in milliseconds, used until a server grants one.
         initial_refresh: u32 = INITIAL_REFRESH "InitialRefreshT.O.";
-        /// Requests before a server counts as silent.
+        /// The number of requests sent before a server is considered unresponsive.
         server_tries: u32 = SERVER_TRIES "NameSrvQueryCount";
-        /// Wait for a server.
+        /// Milliseconds to wait for a server's response.
         server_timeout: u32 = SERVER_TIMEOUT "NameSrvQueryTimeout";
-        /// Pause after all servers were silent.
+        /// Milliseconds to pause after all servers have failed to respond.
         wins_down: u32 = WINS_DOWN "WinsDownTimeout";
-        /// 1 B, 2 P, 4 M, 8 H.
+        /// The node type: 1 for B, 2 for P, 4 for M and 8 for H.
         node_type: u32 = NODE_TYPE "NodeType";
-        /// The same from a DHCP server: it counts where the other is missing.
+        /// The node type supplied by DHCP, used if `NodeType` is absent.
         dhcp_node_type: u32 = DHCP_NODE_TYPE "DhcpNodeType";
-        /// 8 or 9.
+        /// The opcode of refresh requests, 8 or 9.
         refresh_opcode: u32 = REFRESH_OPCODE "RefreshOpCode";
-        /// Whether demands of strangers are ignored (Q269239).
+        /// Whether name release demands from other hosts are ignored (Q269239).
         no_release_on_demand: bool = NO_RELEASE_ON_DEMAND "NoNameReleaseOnDemand";
         /// Whether LMHOSTS is read.
         enable_lmhosts: bool = ENABLE_LMHOSTS "EnableLMHOSTS";
-        /// Wait for LMHOSTS.
+        /// Milliseconds to wait for an LMHOSTS lookup.
         lmhosts_timeout: u32 = LMHOSTS_TIMEOUT "LmhostsTimeout";
-        /// Whether it is a proxy agent.
+        /// Whether the host is a WINS proxy agent.
         enable_proxy: bool = ENABLE_PROXY "EnableProxy";
-        /// Whether that refuses names which WINS has.
+        /// Whether the proxy agent rejects registrations of names that WINS already has.
         proxy_checks: bool = PROXY_CHECKS "EnableProxyRegCheck";
-        /// The NetBIOS scope; `*` for none, empty for that of a lease.
+        /// The NetBIOS scope: `*` for none, or empty to use the scope from the DHCP lease.
         scope_id: String = SCOPE_ID "ScopeId";
     }
 }
 
 parameters! {
-    /// The servers of an adapter under Windows NT.
+    /// An adapter's WINS servers in Windows NT.
     AdapterServers {
-        /// The primary server.
+        /// The statically configured primary server.
         primary: String = PRIMARY "NameServer";
-        /// The secondary.
+        /// The statically configured secondary server.
         secondary: String = SECONDARY "NameServerBackup";
-        /// The primary as a DHCP server says.
+        /// The primary server supplied by DHCP.
         dhcp_primary: String = DHCP_PRIMARY "DhcpNameServer";
-        /// The secondary as a DHCP server says.
+        /// The secondary server supplied by DHCP.
         dhcp_secondary: String = DHCP_SECONDARY "DhcpNameServerBackup";
     }
 }
 
 parameters! {
-    /// The servers of an adapter from Windows 2000 on.
+    /// An adapter's WINS servers in Windows 2000 and later.
     ServerLists {
-        /// The servers.
+        /// The statically configured servers.
         own: Vec<String> = OWN "NameServerList";
-        /// The same as a DHCP server says.
+        /// The servers supplied by DHCP.
         dhcp: Vec<String> = DHCP "DhcpNameServerList";
     }
 }
 
-/// What a client reads of its key.
+/// The keys and values that a NetBT client reads.
 pub const READS: ServiceKey = ServiceKey {
     name: SERVICE,
     values: &[ANY],
@@ -99,27 +101,29 @@ pub const READS: ServiceKey = ServiceKey {
     ],
 };
 
-/// The whole configuration of a client.
+/// The complete registry configuration of a NetBT client.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct NetBtSettings {
-    /// `Parameters`.
+    /// The values in the `Parameters` key.
     pub parameters: NetBtParameters,
-    /// The name servers of all adapters, in the order of these, each once.
+    /// The name servers of all adapters, in adapter order and without duplicates.
     pub servers: Vec<Ipv4Addr>,
-    /// The scope, if one is said or that there is none.
+    /// The configured scope, which may be explicitly empty; `None` if the registry does not specify
+    /// one.
     pub scope: Option<ScopeId>,
 }
 
-/// The scope that a text stands for: `*` is none.
+/// Parses the `ScopeId` registry value, in which `*` means no scope.
 ///
 /// # Errors
-/// It is no scope.
+///
+/// Returns [`NameError::BadScope`] if `text` is not a valid scope.
 pub fn scope_of(text: &str) -> Result<ScopeId, NameError> {
     if text == "*" { Ok(ScopeId::none()) } else { ScopeId::new(text.as_bytes()) }
 }
 
 impl NetBtSettings {
-    /// Reads everything; what is missing is none, or empty.
+    /// Reads the client's configuration. Missing values are `None` or empty.
     pub fn read(registry: &Registry) -> Reading<NetBtSettings> {
         let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
         let mut reader = SettingsReader::new(registry);
@@ -132,6 +136,7 @@ impl NetBtSettings {
         for adapter in below(&path(ADAPTERS)) {
             let servers = AdapterServers::read_with(&mut reader, &adapter);
             let is = |text: &String| !text.trim().is_empty();
+            // Static settings take precedence over those supplied by DHCP.
             let own = servers.primary.filter(is);
             let (first, second) = match own.is_some() {
                 true => (own, servers.secondary),

@@ -1,46 +1,49 @@
-//! What a registry says where a service does not look: misspelt names, and right ones in the wrong key.
+//! Detection of registry entries that a service never reads: misspelt names, and valid names in the
+//! wrong key.
 //!
-//! Nothing is wrong with such a value for the registry, which keeps it. Who wrote it believes that it counts.
+//! The registry accepts such values, so their author may wrongly believe that they take effect.
 
 use super::super::key::RegKey;
 use super::super::path::{KeyPath, is_name};
 use super::super::tree::Registry;
 use super::generic::SERVICES;
 
-/// Of a key's values: the service or the service controller reads whatever is there, unless it belongs
-/// elsewhere.
+/// A wildcard list of value names: the service or the service controller may read any value in the
+/// key, except one that belongs in another key.
 pub const ANY: &[&str] = &["*"];
 
-/// Keys that Windows itself keeps below that of a service.
+/// Subkeys that Windows itself maintains under a service's key.
 const OF_WINDOWS: [&str; 6] =
     ["Enum", "Linkage", "Performance", "Security", "Setup", "TriggerInfo"];
 
-/// A key that a service reads.
+/// The schema of a registry key that a service reads.
 #[derive(Debug)]
 pub struct ServiceKey {
-    /// Its name; in `<>` what it stands for, where every name will do.
+    /// The key's name, or a placeholder in angle brackets that matches any name.
     pub name: &'static str,
-    /// The names of the values that are read there.
+    /// The names of the values that the service reads in this key.
     pub values: &'static [&'static [&'static str]],
-    /// The keys that are read below it.
+    /// The subkeys that the service reads.
     pub keys: &'static [ServiceKey],
 }
 
-/// A value, or a key with all in it, that the service does not read.
+/// A value, or a whole subtree, that the service does not read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unread {
-    /// The key.
+    /// The unread key, or the key that contains the unread value.
     pub path: KeyPath,
-    /// The value; none if nothing of the key is read.
+    /// The value's name, or `None` if the whole key is unread.
     pub value: Option<String>,
-    /// What is read there instead.
+    /// The names that the service does read at this location.
     pub known: Vec<&'static str>,
-    /// The key, below that of the service, where a value of this name is read.
+    /// The key in which the service reads a value of this name, relative to the service's key, if
+    /// there is one.
     pub belongs_in: Option<String>,
 }
 
 impl ServiceKey {
-    /// All that `registry` has below the key of this service and the service does not read, in its order.
+    /// Returns the entries under this service's key that the service does not read, in registry
+    /// order.
     pub fn unread(&'static self, registry: &Registry) -> Vec<Unread> {
         let mut found = Vec::new();
         let services = KeyPath::parse(SERVICES).expect("a constant of this program");
@@ -82,7 +85,8 @@ impl ServiceKey {
         }
     }
 
-    /// Where a value of this name is read; of several keys in the last, which is that of a partner.
+    /// Returns the relative path of the key in which `value` is read. Of several sibling keys,
+    /// picks the last, which is a partner's key.
     fn place_of(&self, value: &str, above: &str) -> Option<String> {
         let here = self.values.iter().flat_map(|names| names.iter());
         let below = self.keys.iter().rev();

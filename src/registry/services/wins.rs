@@ -1,7 +1,8 @@
-//! The WINS server: `...\Services\Wins\Parameters` and `\Partners` (Q135922 unless said otherwise).
+//! Parameters of the WINS server, in `...\Services\Wins\Parameters` and `\Partners` (Q135922 unless
+//! noted otherwise).
 //!
-//! A clustered WINS checkpoints these two keys. What its resource type registers is not published; these are
-//! where its configuration lives.
+//! A clustered WINS server checkpoints these two keys. The keys that its resource type registers
+//! are not published; these are the ones that hold its configuration.
 
 use super::super::error::RegistryError;
 use super::super::path::KeyPath;
@@ -12,79 +13,81 @@ use crate::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// The name of the service.
 pub const SERVICE: &str = "Wins";
-/// Intervals, paths and switches.
+/// The key that holds the WINS server's intervals, paths and switches.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Wins\Parameters";
-/// Replication partners.
+/// The key that holds the replication partners.
 pub const PARTNERS: &str = r"System\CurrentControlSet\Services\Wins\Partners";
-/// What a clustered WINS carries from node to node.
+/// The keys that are checkpointed for a clustered WINS server.
 pub const CHECKPOINT_KEYS: [&str; 2] = [PARAMETERS, PARTNERS];
-/// Below [`PARAMETERS`]: the consistency check; without the key there is none (Q154410).
+/// The subkey of [`PARAMETERS`] that configures the consistency check, which is disabled if the key
+/// is absent (Q154410).
 pub const CONSISTENCY_CHECK: &str = "ConsistencyCheck";
-/// Below [`PARAMETERS`]: files of static mappings, one value each, of whatever name.
+/// The subkey of [`PARAMETERS`] that lists static mapping files, one per value. The value names are
+/// arbitrary.
 pub const DATAFILES: &str = "Datafiles";
-/// Below [`PARTNERS`]: the servers this one pulls from.
+/// The subkey of [`PARTNERS`] that lists the servers from which this server pulls.
 pub const PULL: &str = "Pull";
-/// Below [`PARTNERS`]: the servers that pull from this one.
+/// The subkey of [`PARTNERS`] that lists the servers that pull from this server.
 pub const PUSH: &str = "Push";
 
 parameters! {
-    /// The values of `Parameters`.
+    /// The values in the WINS server's `Parameters` key.
     WinsParameters {
         /// Renewal interval, in seconds.
         refresh_interval: u32 = REFRESH_INTERVAL "RefreshInterval";
         /// Extinction interval, in seconds.
         tombstone_interval: u32 = TOMBSTONE_INTERVAL "TombStoneInterval";
-        /// Extinction time-out, in seconds.
+        /// Extinction timeout, in seconds.
         tombstone_timeout: u32 = TOMBSTONE_TIMEOUT "TombStoneTimeOut";
         /// Verification interval, in seconds.
         verify_interval: u32 = VERIFY_INTERVAL "VerifyInterval";
-        /// The database, with its file name.
+        /// The path of the database file.
         db_file: String = DB_FILE "DbFileNm";
-        /// Where backups go; without it there are none.
+        /// The backup directory. No backups are made if the value is absent.
         backup_path: String = BACKUP_PATH "BackupDirPath";
         /// Whether a backup is made when the service stops (Q167806).
         backup_on_termination: bool = BACKUP_ON_TERMINATION "DoBackupOnTerm";
-        /// Where the database writes its logs.
+        /// The directory for the database's log files.
         log_file_path: String = LOG_FILE_PATH "LogFilePath";
         /// Whether the database writes logs.
         logging_on: bool = LOGGING_ON "LoggingOn";
-        /// Whether everything goes to the event log.
+        /// Whether detailed events are written to the event log.
         log_detailed_events: bool = LOG_DETAILED_EVENTS "LogDetailedEvents";
-        /// Whether the files of `Datafiles` are read at start.
+        /// Whether the files listed under `Datafiles` are imported at startup.
         static_data_init: bool = STATIC_DATA_INIT "DoStaticDataInit";
-        /// Whether nothing is answered before the first replication.
+        /// Whether the server answers no requests until its first replication.
         init_time_pause: bool = INIT_TIME_PAUSE "InitTimePause";
-        /// Whether static unique names give way to dynamic ones.
+        /// Whether dynamic registrations may replace static unique names.
         migrate_on: bool = MIGRATE_ON "MigrateOn";
-        /// Seconds between announcements by multicast.
+        /// Seconds between multicast announcements.
         multicast_interval: u32 = MULTICAST_INTERVAL "McastIntvl";
-        /// How many routers an announcement crosses.
+        /// The number of routers that a multicast announcement may cross.
         multicast_ttl: u32 = MULTICAST_TTL "McastTtl";
         /// Whether partners found by multicast are used.
         use_self_found_partners: bool = USE_SELF_FOUND_PARTNERS "UseSelfFndPnrs";
         /// Whether only configured partners may replicate.
         only_configured_partners: bool = ONLY_CONFIGURED_PARTNERS "RplOnlyWCnfPnrs";
-        /// Threads that answer queries.
+        /// The number of threads that answer queries.
         worker_threads: u32 = WORKER_THREADS "NoOfWrkThds";
-        /// Whether the process has a high priority.
+        /// Whether the process runs at high priority.
         priority_class_high: bool = PRIORITY_CLASS_HIGH "PriorityClassHigh";
-        /// The port of replication, on both sides.
+        /// The replication port, used on both sides.
         port: u32 = PORT "PortNo";
-        /// Whether registrations above the threshold are answered at once (Q154410, Q184693).
+        /// Whether registrations beyond the burst threshold are acknowledged immediately (Q154410,
+        /// Q184693).
         burst_handling: bool = BURST_HANDLING "BurstHandling";
-        /// That threshold (Q184693).
+        /// The queue length at which burst handling starts (Q184693).
         burst_queue_size: u32 = BURST_QUEUE_SIZE "BurstQueSize";
-        /// Whether the holder of 1B stands first in the answer for 1C.
+        /// Whether the holder of the `<1B>` name is listed first in responses to `<1C>` queries.
         prepend_1b_to_1c: bool = PREPEND_1B_TO_1C "Prepend1BTo1CQueries";
-        /// Whether the members of 1C are answered in a random order (Q231305).
+        /// Whether the members of a `<1C>` group are returned in random order (Q231305).
         randomize_1c_list: bool = RANDOMIZE_1C_LIST "Randomize1cList";
-        /// Queries that a holder gets in a challenge (Q173519).
+        /// The number of queries sent to a name's holder during a challenge (Q173519).
         challenge_tries: u32 = CHALLENGE_TRIES "ChlMaxNoOfRetries";
-        /// Milliseconds after the first of them (Q173519).
+        /// Milliseconds to wait after the first challenge query (Q173519).
         challenge_interval: u32 = CHALLENGE_INTERVAL "InitChlRetryInterval";
-        /// Where version numbers begin at least (Q135405).
+        /// The minimum starting value of the version counter (Q135405).
         version_start: u32 = VERSION_START "VersCounterStartVal";
     }
 }
@@ -92,39 +95,42 @@ parameters! {
 parameters! {
     /// The values of `Parameters\ConsistencyCheck` (Q154410).
     ConsistencyCheck {
-        /// Seconds between two checks.
+        /// Seconds between consistency checks.
         time_interval: u32 = TIME_INTERVAL "TimeInterval";
-        /// When the first is.
+        /// The time of day of the first check.
         start_time: TimeOfDay = START_TIME "SpTime";
-        /// Records after which a check stops.
+        /// The number of records after which a check stops.
         records_max: u32 = RECORDS_MAX "MaxRecsAtATime";
-        /// Whether a partner is asked in place of the owner. Q187555 has it in `Parameters`.
+        /// Whether a partner is queried instead of the owner. Q187555 places this value in
+        /// `Parameters`.
         use_partners: bool = USE_PARTNERS "UseRplPnrs";
     }
 }
 
 parameters! {
-    /// The values of `Partners` itself.
+    /// The values directly in the `Partners` key.
     PartnerRules {
-        /// Owners never to be pulled.
+        /// The owners whose records are never pulled.
         persona_non_grata: Vec<String> = PERSONA_NON_GRATA "PersonaNonGrata";
-        /// The only owners that are accepted, if [`PartnerRules::persona_mode`] says so (Q312964).
+        /// The only owners whose records are accepted, if [`PartnerRules::persona_mode`] selects
+        /// this list (Q312964).
         persona_grata: Vec<String> = PERSONA_GRATA "PersonaGrata";
-        /// Which of the two lists counts.
+        /// Selects whether `PersonaGrata` or `PersonaNonGrata` applies.
         persona_mode: u32 = PERSONA_MODE "PersonaMode";
-        /// Which records are sent: 0 all, 1 those of domains (Q251221).
+        /// The records to replicate: 0 for all, 1 for domain records only (Q251221).
         replication_type: u32 = REPLICATION_TYPE "ReplicationType";
     }
 }
 
 parameters! {
-    /// The values of `Partners\Pull` itself.
+    /// The values directly in the `Partners\Pull` key.
     PullRules {
-        /// Whether it pulls at start.
+        /// Whether the server pulls at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
-        /// Retries after a failed pull.
+        /// The number of retries after a failed pull.
         retries: u32 = RETRIES "CommRetryCount";
-        /// As in [`PartnerRules`], for all of these.
+        /// The records to replicate with all pull partners, encoded as in
+        /// [`PartnerRules::replication_type`].
         replication_type: u32 = REPLICATION_TYPE "ReplicationType";
     }
 }
@@ -132,27 +138,29 @@ parameters! {
 parameters! {
     /// The values of `Partners\Pull\<address>`.
     PullPartner {
-        /// Seconds between pulls; zero is only at start.
+        /// Seconds between pulls; zero means only at startup.
         time_interval: u32 = TIME_INTERVAL "TimeInterval";
-        /// When the first is.
+        /// The time of day of the first pull.
         start_time: TimeOfDay = START_TIME "SpTime";
-        /// Whether it pulls at start.
+        /// Whether the server pulls from this partner at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
-        /// 1: members of 1C that come from here stand before those of other partners.
+        /// If 1, `<1C>` members from this partner take precedence over those from other partners.
         member_precedence: u32 = MEMBER_PRECEDENCE "MemberPrec";
-        /// As in [`PartnerRules`], for this one.
+        /// The records to replicate with this partner, encoded as in
+        /// [`PartnerRules::replication_type`].
         replication_type: u32 = REPLICATION_TYPE "ReplicationType";
     }
 }
 
 parameters! {
-    /// The values of `Partners\Push` itself.
+    /// The values directly in the `Partners\Push` key.
     PushRules {
-        /// Whether partners are notified at start.
+        /// Whether partners are notified at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
         /// Whether partners are notified when an owned name changes its address.
         on_address_change: bool = ON_ADDRESS_CHANGE "RplOnAddressChg";
-        /// As in [`PartnerRules`], for all of these.
+        /// The records to replicate with all push partners, encoded as in
+        /// [`PartnerRules::replication_type`].
         replication_type: u32 = REPLICATION_TYPE "ReplicationType";
     }
 }
@@ -160,18 +168,19 @@ parameters! {
 parameters! {
     /// The values of `Partners\Push\<address>`.
     PushPartner {
-        /// Changes after which the partner is notified.
+        /// The number of changes after which the partner is notified.
         update_count: u32 = UPDATE_COUNT "UpdateCount";
-        /// Whether it is notified at start.
+        /// Whether the partner is notified at startup.
         init_time_replication: bool = INIT_TIME_REPLICATION "InitTimeReplication";
-        /// Whether static records are kept back (Q229897).
+        /// Whether static records are withheld from the partner (Q229897).
         only_dynamic_records: bool = ONLY_DYNAMIC_RECORDS "OnlyDynRecs";
-        /// As in [`PartnerRules`], for this one.
+        /// The records to replicate with this partner, encoded as in
+        /// [`PartnerRules::replication_type`].
         replication_type: u32 = REPLICATION_TYPE "ReplicationType";
     }
 }
 
-/// What a WINS server reads of its key.
+/// The keys and values that a WINS server reads.
 pub const READS: ServiceKey = ServiceKey {
     name: SERVICE,
     values: &[ANY],
@@ -215,28 +224,28 @@ pub const READS: ServiceKey = ServiceKey {
     ],
 };
 
-/// The whole configuration of a WINS server.
+/// The complete registry configuration of a WINS server.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WinsSettings {
-    /// `Parameters`.
+    /// The values in `Parameters`.
     pub parameters: WinsParameters,
-    /// `Parameters\ConsistencyCheck`, if there is that key.
+    /// The values in `Parameters\ConsistencyCheck`, if that key exists.
     pub consistency_check: Option<ConsistencyCheck>,
-    /// The files of `Parameters\Datafiles`, in the order of their values' names.
+    /// The files listed in `Parameters\Datafiles`, ordered by value name.
     pub datafiles: Vec<String>,
-    /// `Partners`.
+    /// The values in `Partners`.
     pub partners: PartnerRules,
-    /// `Partners\Pull`.
+    /// The values in `Partners\Pull`.
     pub pull: PullRules,
-    /// `Partners\Pull\<address>`.
+    /// The pull partners, from the `Partners\Pull\<address>` keys.
     pub pull_from: BTreeMap<Ipv4Addr, PullPartner>,
-    /// `Partners\Push`.
+    /// The values in `Partners\Push`.
     pub push: PushRules,
-    /// `Partners\Push\<address>`.
+    /// The push partners, from the `Partners\Push\<address>` keys.
     pub push_to: BTreeMap<Ipv4Addr, PushPartner>,
 }
 
-/// The paths of the keys above.
+/// The parsed paths of the WINS server's registry keys.
 struct Paths {
     parameters: KeyPath,
     consistency_check: KeyPath,
@@ -262,7 +271,7 @@ impl Paths {
 }
 
 impl WinsSettings {
-    /// Reads everything; what is missing is none, or empty.
+    /// Reads the server's configuration. Missing values are `None` or empty.
     pub fn read(registry: &Registry) -> Reading<WinsSettings> {
         let paths = Paths::new();
         let mut reader = SettingsReader::new(registry);
@@ -286,7 +295,11 @@ impl WinsSettings {
         reader.done(settings)
     }
 
-    /// Writes everything; partners that are not among these are deleted.
+    /// Writes the configuration to the registry, deleting any partners that it does not list.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the registry rejects a value.
     pub fn write(&self, registry: &mut Registry) -> Result<(), RegistryError> {
         let paths = Paths::new();
         self.parameters.write(registry, &paths.parameters)?;
@@ -313,7 +326,8 @@ impl WinsSettings {
     }
 }
 
-/// What the subkeys named after addresses say.
+/// Reads each subkey of `path` that is named after an address, and reports the other subkeys as
+/// diagnostics.
 fn addresses<T>(
     reader: &mut SettingsReader<'_>,
     path: &KeyPath,
@@ -335,7 +349,7 @@ fn addresses<T>(
     partners
 }
 
-/// Deletes the subkeys of addresses that are not wanted.
+/// Deletes the subkeys of `path` that are named after addresses for which `wanted` returns `false`.
 fn drop_others(
     registry: &mut Registry,
     path: &KeyPath,
@@ -353,7 +367,7 @@ fn read_datafiles(reader: &mut SettingsReader<'_>, path: &KeyPath) -> Vec<String
     names.filter_map(|(name, _)| reader.get(path, name)).collect()
 }
 
-/// Values named so that their order is that of the files.
+/// Writes `files` as values whose names sort in the same order as the files.
 fn write_datafiles(
     registry: &mut Registry,
     path: &KeyPath,

@@ -1,4 +1,5 @@
-//! Bytes that are not what they were: an error each, or a torn tree where nobody checks. Never a panic.
+//! Tests with corrupt bytes, which must yield an error, or a partial tree if checks are disabled,
+//! but never a panic.
 
 use super::*;
 use proptest::prelude::*;
@@ -13,7 +14,7 @@ fn unchecked() -> Restore<'static> {
     Restore { checks: Checks::None, ..Restore::by(CLUSTER) }
 }
 
-/// Restores over something else; whatever is refused must leave that alone.
+/// Restores over existing content, and checks that a failed restore leaves that content unchanged.
 fn restore(bytes: &[u8], how: &Restore<'_>) -> Result<(Restored, Registry), RegistryError> {
     let mut registry = Registry::with_hives();
     registry.set(&path(r"Software\App\Old"), "x", Value::Dword(1)).expect("set");
@@ -80,7 +81,7 @@ fn without_checks_a_cut_file_gives_what_came_before_the_cut() {
         assert!(!restored.complete);
         let torn = registry.key(&path(APP)).expect("the key");
         assert!(!registry.exists(&path(r"Software\App\Old")));
-        // Everything there is as it was saved.
+        // Every value that survived matches the saved one.
         let values = torn.values().filter(|(name, value)| key.value(name) == Some(value)).count();
         assert_eq!(values, torn.values().len());
         sizes.push(torn.values().len() + torn.count());
@@ -95,7 +96,8 @@ fn without_checks_a_cut_file_gives_what_came_before_the_cut() {
 
 #[test]
 fn without_checks_a_torn_file_gives_a_mixture() {
-    // Two states of one key, written over one another: the first half is new, the second old.
+    // Simulate a torn write over an older state of the key: the first half is new, the second half
+    // old.
     let state = |text: &str| {
         let mut registry = Registry::new();
         for name in ["a", "b", "c", "d"] {
@@ -130,7 +132,7 @@ fn a_hive_is_checked_as_a_saved_key_is() {
     assert!(registry.exists(&path(APP)));
 }
 
-/// Puts the right length and checksum into bytes.
+/// Writes the correct length and checksum into the header of `bytes`.
 fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
     let length = bytes.len() as u32;
     bytes[8..12].copy_from_slice(&length.to_le_bytes());
@@ -141,7 +143,7 @@ fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-/// A header without flags, followed by these records, with the right length and checksum.
+/// Builds an image from a header without flags and `records`, with the correct length and checksum.
 fn forged(records: &[&[u8]]) -> Vec<u8> {
     let mut bytes = saved()[..24].to_vec();
     records.iter().for_each(|record| bytes.extend_from_slice(record));
@@ -189,7 +191,7 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
-    /// Whatever reads with all checks is what the tree it gives would be saved as.
+    /// Any bytes that pass all checks are exactly what saving the resulting tree produces.
     #[test]
     fn what_reads_is_canonical(
         changes in proptest::collection::vec((24usize..2_000, 0u8..=255), 0..4),
@@ -204,7 +206,7 @@ proptest! {
             let everybody = Caller { process: "x", account: "x" };
             let saved = registry.save(&path(APP), everybody);
             if let Ok(saved) = saved {
-                // The name of the saved key itself is not kept.
+                // The saved key's own name is not preserved.
                 prop_assert_eq!(&saved[24..29], &bytes[24..29]);
                 prop_assert_eq!(&saved[32..], &bytes[32..]);
             }
@@ -225,7 +227,7 @@ proptest! {
         let _ = restore(&damaged, &Restore::by(CLUSTER));
         let torn = restore(&damaged, &unchecked());
         if let Ok((restored, registry)) = torn {
-            // A torn tree is a tree: it is saved and restored like any other.
+            // A partial tree can be saved and restored like any other.
             let everybody = Caller { process: "x", account: EVERYONE };
             if let Ok(again) = registry.save(&path(APP), everybody) {
                 prop_assert!(restore(&again, &Restore::by(CLUSTER)).is_ok());

@@ -1,4 +1,4 @@
-//! Hives: what is dirty, what reaches the disk, what a crash leaves.
+//! Tests of hives: dirty tracking, flushing and the state after a crash.
 
 use super::*;
 
@@ -15,11 +15,11 @@ fn the_first_change_makes_a_hive_dirty() {
     assert!(registry.is_dirty(system) && !registry.is_dirty(software));
     assert_eq!(registry.take_dirtied(), [system]);
     registry.set(&key, "Start", Value::Dword(4)).expect("set");
-    // The write that is due takes this change too.
+    // The pending flush covers this change too.
     assert_eq!(registry.take_dirtied(), []);
     registry.flush(system).expect("flush");
     assert!(!registry.is_dirty(system));
-    // What is as it was is not written again.
+    // Writing unchanged content does not make the hive dirty.
     registry.set(&key, "Start", Value::Dword(4)).expect("set");
     registry.create(&key).expect("create");
     assert!(!registry.is_dirty(system));
@@ -92,7 +92,7 @@ fn a_hive_comes_and_goes() {
     assert!(!registry.exists(&path("Cluster")));
     assert_eq!(registry.hive("Cluster"), None);
     assert!(matches!(registry.flush(cluster), Err(RegistryError::NoSuchHive(_))));
-    // What is written there meanwhile belongs to no hive.
+    // While the hive is unloaded, keys under its name belong to no hive.
     registry.set(&path("Cluster"), "x", Value::Dword(1)).expect("set");
     assert!(!registry.has_dirtied());
     registry.delete_tree(&path("Cluster")).expect("delete");

@@ -1,4 +1,4 @@
-//! What a registry promises, rule by rule, and against a small model.
+//! Tests of the registry's guarantees, individually and against a small model.
 
 mod damage;
 mod hives;
@@ -16,7 +16,7 @@ fn path(text: &str) -> KeyPath {
 
 const CLUSTER: Caller<'static> = Caller { process: "ClusSvc", account: r"CORP\cluster" };
 
-/// A service's key with something of every kind.
+/// Returns a registry with a service key that holds a value of every type.
 fn sample() -> Registry {
     let mut registry = Registry::new();
     let key = path(r"Software\App");

@@ -1,13 +1,15 @@
-//! The registry beside a model so small that it can be seen to be right: one map from whole paths.
+//! Property tests of the registry against an obviously correct model: a single map keyed by full
+//! path.
 
 use super::*;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 
-/// Names that meet: two writings of one name, one that continues another, one outside ASCII.
+/// Names chosen to collide: two spellings of one name, one that extends another, and non-ASCII
+/// names.
 const NAMES: [&str; 6] = ["a", "A", "ab", "ä", "Ä", "b c"];
 
-/// A key of the model: how its last name is written, and its values by their upper-case names.
+/// A key in the model: the spelling of its last component, and its values by upper-case name.
 #[derive(Clone, Default, PartialEq, Debug)]
 struct ModelKey {
     writing: String,
@@ -87,7 +89,7 @@ impl Model {
         true
     }
 
-    /// Puts what is below one key in the place of what is below another.
+    /// Replaces the subtree at `to` with a copy of the subtree at `from`.
     fn copy(&mut self, from: &[String], to: &[String]) {
         let (from, target) = (upper(from), upper(to));
         let source = self.keys.iter().filter(|(path, _)| path.starts_with(&from));
@@ -104,7 +106,7 @@ impl Model {
     }
 }
 
-/// Everything there is, as the model has it.
+/// Flattens the subtree of `key` into the model's representation.
 fn flat(key: &RegKey, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>) {
     for (name, key) in key.keys() {
         let path = [path, &[name.to_uppercase()]].concat();
@@ -247,7 +249,7 @@ impl Pair {
     }
 }
 
-/// Every tree below the root can be saved, and comes back on another host.
+/// Checks that every subtree of the root can be saved and then restored on another host.
 fn through_bytes(registry: &Registry) {
     let mut other = Registry::new();
     let root = KeyPath::root();

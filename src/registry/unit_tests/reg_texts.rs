@@ -1,4 +1,4 @@
-//! `.reg` texts: what they do, what they say of mistakes, and that they come back.
+//! Tests of `.reg` files: their effects, their error messages and round trips.
 
 use super::*;
 use proptest::prelude::*;
@@ -21,7 +21,7 @@ fn an_export_comes_back() {
     two.import(&text).expect("import");
     assert_eq!(one, two);
     assert!(text.split("\r\n").all(|line| line.chars().count() <= 80), "{text}");
-    // Again over what is there changes nothing.
+    // Importing the same text again changes nothing.
     two.import(&text).expect("import");
     assert_eq!(one, two);
     let file = RegDialect::Version5.file_bytes(&text);
@@ -39,7 +39,7 @@ fn regedit4_writes_strings_in_the_code_page() {
     let mut two = Registry::new();
     two.import(&reg_file_text(&RegDialect::Regedit4.file_bytes(&text))).expect("import");
     assert_eq!(one, two);
-    // What the code page lacks is refused, not garbled.
+    // Characters outside the code page are rejected, not garbled.
     let key = path(APP);
     for value in [Value::sz("\u{3B1}"), Value::multi_sz(["\u{3B1}"])] {
         one.set(&key, "Greek", value).expect("set");
@@ -169,13 +169,13 @@ line 41: `\\` or `\"` is expected in a text, not `\u`
         assert_eq!(found, expected);
     }
     assert_eq!(found.len(), expected.len());
-    // Nothing of it is done.
+    // A file with errors changes nothing.
     let mut registry = sample();
     assert!(registry.import(text).is_err());
     assert_eq!(registry, sample());
 }
 
-/// The same registry from this file, whatever wrote it.
+/// Imports `file`, in any encoding, into a new registry.
 fn read(file: &[u8]) -> Registry {
     let mut registry = Registry::new();
     registry.import(&reg_file_text(file)).unwrap_or_else(|mistakes| panic!("{mistakes:?}"));
@@ -234,7 +234,7 @@ fn what_other_tools_write_is_read() {
 
 #[test]
 fn values_without_data_share_their_line_with_the_next() {
-    // So reged 0.1 of the package chntpw writes them.
+    // reged 0.1, from the chntpw package, writes empty values this way.
     let text = "Windows Registry Editor Version 5.00\r\n\r\n[HKEY_LOCAL_MACHINE\\Software\\App]\r\n\
         \"None\"=hex(0):\"Empty\"=hex:@=hex(0):\"Raw\"=hex:01,02,\\\r\n  03\r\n\"Last\"=dword:00000007\r\n";
     let registry = read(text.as_bytes());
@@ -244,7 +244,7 @@ fn values_without_data_share_their_line_with_the_next() {
     assert_eq!(data(""), Some((0, Vec::new())));
     assert_eq!(data("Raw"), Some((3, vec![1, 2, 3])));
     assert_eq!(data("Last"), Some((4, vec![7, 0, 0, 0])));
-    // However many they are, the stack is enough.
+    // Any number of joined values must parse without overflowing the stack.
     let many = format!("REGEDIT4\n[HKLM\\{APP}]\n{}\"b\"=dword:1\n", "\"a\"=hex:".repeat(100_000));
     let key = read(many.as_bytes()).key(&path(APP)).map(|key| key.values().count());
     assert_eq!(key, Some(2));
@@ -252,7 +252,7 @@ fn values_without_data_share_their_line_with_the_next() {
 
 #[test]
 fn strings_with_their_kind_may_lack_escapes() {
-    // `hivexregedit --export --unsafe-printable-strings`, and the same as Wine has it.
+    // The output of `hivexregedit --export --unsafe-printable-strings`, and Wine's equivalent.
     for folder in [r"C:\WINNT\wins", r"C:\\WINNT\\wins"] {
         let text = format!(
             "Windows Registry Editor Version 5.00\n\n[HKEY_LOCAL_MACHINE\\SOFTWARE\\]\n\n\
@@ -277,7 +277,7 @@ fn sections_of_users_are_passed_over_and_told() {
 
 #[test]
 fn keys_without_their_hive_are_one_mistake() {
-    // As `hivexregedit --export` writes them without `--prefix`.
+    // The output of `hivexregedit --export` without `--prefix`.
     let text = "Windows Registry Editor Version 5.00\n\n[\\ControlSet001\\Services]\n\n\
         [\\ControlSet001\\Services\\Wins]\n\"a\"=dword:00000001\n\n[\\ControlSet001\\Enum]\n";
     let said = messages(text);

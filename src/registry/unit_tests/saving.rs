@@ -1,4 +1,4 @@
-//! Save and restore, with everything that refuses them.
+//! Tests of save and restore, including every way in which they can fail.
 
 use super::*;
 
@@ -32,7 +32,7 @@ fn a_subtree_goes_to_another_host() {
     assert_eq!(one.key(&key), two.key(&key));
     assert_eq!(one.digest(&key), two.digest(&key));
     assert_eq!(two.take_dirtied(), [two.hive("software").expect("a hive")]);
-    // Equal trees give equal bytes, however they came to be.
+    // Equal trees save to equal bytes, regardless of how they were built.
     assert_eq!(two.save(&key, CLUSTER), Ok(saved));
 }
 
@@ -50,7 +50,7 @@ fn the_order_of_writing_is_not_saved() {
         two.set(&key, name, Value::sz(name)).expect("set");
     }
     assert_eq!(one.save(&key, CLUSTER), two.save(&key, CLUSTER));
-    // Case is content.
+    // The case of a name is part of the content.
     two.delete_value(&key, "C").expect("delete");
     two.set(&key, "c", Value::sz("C")).expect("set");
     assert_ne!(one.save(&key, CLUSTER), two.save(&key, CLUSTER));
@@ -70,7 +70,7 @@ fn an_open_handle_of_somebody_else_blocks_a_restore() {
     let refused = registry.restore(&key, &saved, &Restore::by(CLUSTER));
     let error = RegistryError::HandleOpen { path: deep.clone(), process: "Winlogon".into() };
     assert_eq!(refused, Err(error));
-    // The old local content stays (Q316772); saving is not hindered.
+    // The old local content remains (Q316772), and saving still works.
     assert_eq!(registry, before);
     assert!(registry.save(&key, CLUSTER).is_ok());
     registry.close(leak).expect("close");
@@ -86,7 +86,7 @@ fn a_handle_to_a_deleted_key_blocks_nothing() {
     let handle = registry.open(&path(r"Software\App\Empty"), "app").expect("open");
     registry.delete_tree(&path(r"Software\App\Empty")).expect("delete");
     registry.restore(&key, &saved, &Restore::by(CLUSTER)).expect("restore");
-    // The key is back; the handle is not.
+    // Recreating the key does not make the handle valid again.
     assert!(matches!(registry.opened(handle), Err(RegistryError::KeyDeleted(_))));
 }
 
@@ -108,7 +108,7 @@ fn an_account_without_rights_neither_saves_nor_restores() {
         registry.set_security(place, Some(security)).expect("set");
         let before = registry.clone();
         let denied = RegistryError::AccessDenied {
-            // A descriptor above is felt at the key itself.
+            // Denial by an inherited descriptor is reported at the requested key.
             path: if key.is_within(place) { key.clone() } else { place.clone() },
             account: CLUSTER.account.into(),
         };
@@ -120,7 +120,7 @@ fn an_account_without_rights_neither_saves_nor_restores() {
         assert_eq!(refused, Err(denied));
         assert_eq!(registry, before);
     }
-    // A key that is not there yet is refused by the one above it.
+    // A key that does not exist yet is protected by its parent's descriptor.
     registry.set_security(&path("Software"), Some(Security::default())).expect("set");
     let refused = registry.restore(&path(r"Software\New"), &saved, &Restore::by(CLUSTER));
     assert!(matches!(refused, Err(RegistryError::AccessDenied { .. })));
@@ -129,7 +129,8 @@ fn an_account_without_rights_neither_saves_nor_restores() {
 
 #[test]
 fn a_saved_subtree_carries_the_descriptor_that_locks_it() {
-    // Q192493: saved while the account had rights by the key above, refused on the node where it has none.
+    // Q192493: the account could save because of rights inherited from the parent key, but is
+    // denied on a node where it has none.
     let (mut one, mut two) = (sample(), sample());
     let key = path(APP);
     let only_system = Security::of([("SYSTEM", Rights::FULL)]);
@@ -161,7 +162,7 @@ fn storage_lost_by_restores_corrupts_the_hive() {
     let corrupt = RegistryError::HiveCorrupt("Software".into());
     assert_eq!(registry.save(&long, CLUSTER), Err(corrupt.clone()));
     assert_eq!(registry.restore(&long, &saved, &trap), Err(corrupt.clone()));
-    // A host that starts with this hive does not get it.
+    // A host that boots with this hive fails to load it.
     let image = registry.flush(hive).expect("flush");
     let mut next = Registry::with_hives();
     let before = next.clone();

@@ -1,4 +1,4 @@
-//! Parameters of services, read and written.
+//! Tests of reading and writing service parameters.
 
 use super::*;
 use crate::services::wins::{
@@ -117,14 +117,14 @@ fn what_wins_writes_it_reads_again() {
     settings.write(&mut registry).expect("write");
     let reading = WinsSettings::read(&registry);
     assert_eq!(reading.is, settings);
-    // What it does not know stays.
+    // Unknown values are preserved.
     let key = path(wins::PARAMETERS);
     assert_eq!(registry.get(&key, "SomethingElse").and_then(Value::as_dword), Some(7));
     assert!(registry.exists(&path(wins::PARTNERS).join(r"Pull\wins-2").expect("a path")));
     assert!(!registry.exists(&path(wins::PARTNERS).join(r"Pull\10.1.0.2").expect("a path")));
     let backup = registry.get(&key, "BackupDirPath");
     assert_eq!(backup, Some(&Value::expand_sz(r"%SystemRoot%\wins\backup")));
-    // Writing it again is no change: nobody is told.
+    // Writing the same settings again signals no watches.
     let watches = wins::CHECKPOINT_KEYS
         .map(|key| registry.watch(&path(key), true, WatchFilter::ALL).expect("watch"));
     settings.write(&mut registry).expect("write");
@@ -132,7 +132,7 @@ fn what_wins_writes_it_reads_again() {
     settings.consistency_check = None;
     settings.write(&mut registry).expect("write");
     assert_eq!(registry.take_signals(), [watches[0]]);
-    // The registry still has `UseRplPnrs` in `Parameters`; without the other key it says nothing.
+    // `UseRplPnrs` is still in `Parameters`, but has no effect without the `ConsistencyCheck` key.
     assert_eq!(WinsSettings::read(&registry).is, settings);
 }
 

@@ -1,4 +1,4 @@
-//! RegNotifyChangeKeyValue, rule by rule.
+//! Tests of each rule of RegNotifyChangeKeyValue.
 
 use super::*;
 
@@ -22,7 +22,7 @@ fn a_watch_tells_once() {
     assert!(!registry.is_armed(id));
     registry.set(&key, "x", Value::Dword(3)).expect("set");
     assert_eq!(registry.take_signals(), []);
-    // What changed before it was armed again stays untold.
+    // Changes made before the watch is rearmed are not reported.
     registry.rearm(id).expect("arm");
     assert_eq!(registry.take_signals(), []);
     registry.set(&key, "x", Value::Dword(4)).expect("set");
@@ -47,7 +47,7 @@ fn a_value_set_to_what_it_was_is_told() {
     assert_eq!(registry.take_signals(), [id]);
 }
 
-/// A change below the sample's key, with what it is.
+/// A function that changes something under the sample key.
 type Change = fn(&mut Registry);
 
 #[test]
@@ -98,11 +98,11 @@ fn a_deep_key_made_at_once_is_told_where_it_begins() {
     let (mut registry, id) = watched(false, WatchFilter::NAME);
     registry.create(&path(r"Software\App\a\b\c")).expect("create");
     assert_eq!(registry.take_signals(), [id]);
-    // Making what is there changes nothing.
+    // Creating an existing key changes nothing.
     registry.rearm(id).expect("arm");
     registry.create(&path(r"Software\App\a\b\c")).expect("create");
     assert_eq!(registry.take_signals(), []);
-    // A new key is a change of the key above it, not of the one above that.
+    // A new key counts as a change to its parent, but not to its grandparent.
     registry.create(&path(r"Software\App\a\x")).expect("create");
     assert_eq!(registry.take_signals(), []);
 }

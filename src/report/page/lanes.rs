@@ -1,15 +1,17 @@
-//! Lanes over time, with faults, steps and the failure as marks above them.
+//! Draws the timeline lanes of a report page, with faults, steps and failures marked above them.
 
 use crate::format::{clock, escape, grouped};
 use crate::html::Html;
 use winstorm_scenario::metrics::{By, LaneTone, RunResult, TimeLane};
 
-/// Bars that all lanes share; what a lane has beyond its part is one bar that says so.
+/// The maximum number of bars, divided among the lanes. A lane's excess is drawn as one bar
+/// labelled as such.
 const BARS_MAX: usize = 8_000;
-/// Faults and steps that get a mark, and rows for faults that overlap.
+/// The maximum number of faults, and of steps, that get a mark. `FAULT_ROWS` is the number of rows
+/// for overlapping faults.
 const MARKS_MAX: usize = 500;
 const FAULT_ROWS: usize = 6;
-/// Bars that the text of a lane tells of.
+/// The maximum number of bars that a lane's accessible label describes.
 const TOLD_MAX: usize = 12;
 
 const TONES: [(LaneTone, &str); 6] = [
@@ -47,7 +49,7 @@ pub(super) fn lanes(page: &mut Html, result: &RunResult, hosts: usize) {
     page.more(result.faults.len(), MARKS_MAX, "faults");
 }
 
-/// The attributes that put something at its time.
+/// Returns the HTML attributes that position an element at its time span.
 fn placed(class: &str, (from, until): (f64, f64), end: f64, says: &str) -> String {
     let (left, width, title) = (from / end * 100.0, (until - from) / end * 100.0, escape(says));
     format!(

@@ -1,4 +1,4 @@
-//! The message diagram: its rows as data, which `page.js` draws as far as they are in sight.
+//! Serializes the rows of the message diagram, of which `page.js` draws the visible ones.
 
 use crate::command::again;
 use crate::format::{clock, escape};
@@ -9,7 +9,7 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, Letter, RunResult};
 use winstorm_scenario::{HostRef, Plan};
 
-/// Values by the order in which they came first: rows have their numbers.
+/// An interner that numbers values in order of first appearance. Rows refer to values by number.
 struct Numbering<T>(BTreeMap<T, usize>);
 
 impl<T: Ord> Numbering<T> {
@@ -23,7 +23,7 @@ struct DiagramData<'a> {
     plan: &'a Plan,
     texts: Numbering<String>,
     transactions: Numbering<Option<u64>>,
-    /// Of those that take part: the name, and that of its entry.
+    /// For each participating host, its name and the text number of its entry's name.
     hosts: BTreeMap<u32, (&'a str, usize)>,
     rows: Vec<Value>,
     micros: u64,
@@ -33,7 +33,7 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     let mut excerpts: Vec<&Excerpt> =
         result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts)).collect();
     excerpts.sort_by_key(|excerpt| excerpt.from);
-    // Number 0 is no text, and no transaction.
+    // Number 0 stands for no text and for no transaction.
     let (texts, transactions) =
         (Numbering([(String::new(), 0)].into()), Numbering([(None, 0)].into()));
     let mut data = DiagramData {
@@ -74,18 +74,18 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     let all = json!({
         "end": result.sim_time.as_secs_f64(), "hosts": data.hosts, "texts": Vec::from_iter(texts.into_values()), "rows": data.rows,
     });
-    // No text can end the script.
+    // Escape `<`, so that no text can close the script element.
     let all = all.to_string().replace('<', "\\u003c");
     page.markup(&format!("<script id=\"data\" type=\"application/json\">{all}</script>"));
 }
 
 impl DiagramData<'_> {
-    /// Microseconds since the row before.
+    /// Advances to `at`, and returns the microseconds since the previous row.
     fn step_to(&mut self, at: SimTime) -> u64 {
         (at.0 / 1000).saturating_sub(std::mem::replace(&mut self.micros, at.0 / 1000))
     }
 
-    /// -1 for nobody, a fault or the operator.
+    /// Registers a host and returns its index, or -1 for no actor, a fault or the operator.
     fn host(&mut self, actor: Option<ActorId>) -> i64 {
         let Some(host) =
             actor.map(|actor| HostRef(actor.0)).filter(|host| host.index() < self.plan.hosts.len())
@@ -99,8 +99,8 @@ impl DiagramData<'_> {
         host.0.into()
     }
 
-    /// `[step, host, kind, says, about]`, and of a message also `label, transaction, to, [[taker,
-    /// microseconds]], [[cause, who missed it]]`.
+    /// Adds the row `[step, host, kind, says, about]`. A message also has `label, transaction, to,
+    /// [[receiver, microseconds]], [[cause, host that missed it]]`.
     fn add(&mut self, incident: &Incident, letter: Option<&Letter>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();

@@ -1,5 +1,5 @@
-//! `report.html`: the whole run on one page that opens offline, light or dark as the reader's system is. Only
-//! zoom and the message diagram need its script.
+//! Generates `report.html`: the whole run on one page that works offline and follows the system's
+//! light or dark theme. Only zooming and the message diagram need JavaScript.
 
 mod lanes;
 mod messages;
@@ -16,13 +16,14 @@ use winstorm_scenario::metrics::{
     Explanation, FaultSpan, LaneTone, Measure, Reason, RunResult, TimeLane,
 };
 
-/// More rows of the timeline than this are in `timeline.txt`.
+/// The maximum number of timeline rows on the page; `timeline.txt` has all.
 const ENTRIES_MAX: usize = 500;
 
-/// Bytes of a scenario that are shown.
+/// The maximum number of bytes of the scenario text that are shown.
 const TEXT_MAX: usize = 200_000;
 
-/// The page. `charts` are drawn into it; with the `plan` also network, lanes, messages and the scenario.
+/// Renders the report page with `charts` embedded. If `plan` is given, the page also shows the
+/// network, lanes, messages and scenario text.
 pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String {
     let RunResult { scenario, seed, digest, .. } = result;
     let begins = match result.epoch_unix_s {
@@ -79,12 +80,12 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     page.end()
 }
 
-/// A link to the messages of a moment.
+/// Returns a link to the given time in the message diagram.
 fn link(seconds: f64, more: &str, text: &str) -> String {
     format!("<a href=\"#messages\" data-at=\"{seconds}\"{more}>{}</a>", escape(text))
 }
 
-/// A cell with a time that is such a link.
+/// Returns a table cell with a time that links to the message diagram.
 fn time_cell(seconds: f64, more: &str, text: &str) -> String {
     format!("<td class=\"t\">{}</td>", link(seconds, more, text))
 }
@@ -105,7 +106,7 @@ fn cause(page: &mut Html, why: &Explanation) {
     page.markup("</details></section><br>");
 }
 
-/// The story with which the scenario's file opens.
+/// Appends the description from the opening comment of the scenario file.
 fn about(page: &mut Html, plan: &Plan) {
     page.heading("What this is");
     page.paragraph("soft", "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.");
@@ -170,8 +171,7 @@ fn faults(page: &mut Html, result: &RunResult) {
     page.more(result.faults.len(), ENTRIES_MAX, "in timeline.txt");
 }
 
-/// For how long things that move between hosts were out of service from the beginning of a fault, or during
-/// it.
+/// Describes, for each resource that moves between hosts, the outage that began during `fault`.
 fn outages(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     let outage = |lane: &TimeLane| {
         let serves = |n: usize| matches!(lane.spans[n].1, LaneTone::Serving | LaneTone::FailedOver);

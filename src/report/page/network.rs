@@ -1,5 +1,5 @@
-//! The plan of the network: a card for each subnet and router, and beside them a rail for each connection. It
-//! is laid out by the browser, so that it fits any width and no text covers another.
+//! Draws the network diagram: a card for each subnet and router, with a rail beside them for each
+//! connection. The browser lays it out, so it fits any width and no texts overlap.
 
 use crate::format::{escape, grouped, so_many};
 use crate::html::Html;
@@ -7,11 +7,12 @@ use petgraph::graph::{NodeIndex, UnGraph};
 use petgraph::visit::{Dfs, EdgeRef};
 use winstorm_scenario::{Plan, amounts};
 
-/// More cards than this, and more entries on one, are left to `winstorm explain`.
+/// The maximum number of cards; `ENTRIES_MAX` limits the entries on each. `winstorm explain` lists
+/// the rest.
 const CARDS_MAX: usize = 60;
 const ENTRIES_MAX: usize = 24;
 
-/// A subnet or router: its name, what it is, and its hosts as markup.
+/// The card of a subnet or router: its name, a short description, and its hosts as markup.
 struct PlaceCard {
     name: String,
     facts: String,
@@ -20,7 +21,7 @@ struct PlaceCard {
 
 pub(super) fn network(page: &mut Html, plan: &Plan) {
     let graph = graph(plan);
-    // Neighbours stand near each other.
+    // Order the cards depth-first, so that neighbours are close together.
     let (mut order, mut walk) = (Vec::new(), Dfs::empty(&graph));
     for start in graph.node_indices() {
         walk.move_to(start);
@@ -70,7 +71,8 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
     page.more(graph.node_count(), CARDS_MAX, "subnets and routers, which `winstorm explain` lists");
 }
 
-/// Edges that are links have those in words. A router that a link implies is drawn as its subnet.
+/// Builds the graph of subnets and routers. An edge that is a link carries its description. A
+/// router implied by a link is merged with its subnet.
 fn graph(plan: &Plan) -> UnGraph<PlaceCard, Option<String>> {
     let mut graph = UnGraph::default();
     for (place, subnet) in plan.subnets.iter().enumerate() {

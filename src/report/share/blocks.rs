@@ -1,33 +1,34 @@
-//! What the names in the folder of blocks say: which seeds are wanted, which runs are done or begun, and so
-//! which block comes next.
+//! Interprets the file names in the blocks folder: which seeds are requested, which runs are
+//! finished or claimed, and therefore which block to run next.
 
 use std::fmt;
 use std::ops::RangeInclusive;
 use winstorm_base::hash_bytes;
 
-/// Runs of one combination with seeds that follow each other.
+/// A range of consecutive seeds of one combination.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SeedBlock {
-    /// Index of the combination.
+    /// The index of the combination.
     pub combination: usize,
     /// The first seed.
     pub from: u64,
-    /// The last seed.
+    /// The last seed, inclusive.
     pub until: u64,
 }
 
 impl SeedBlock {
-    /// How many runs it has.
+    /// Returns the number of runs in the block.
     pub fn runs(self) -> u64 {
         (self.until - self.from).saturating_add(1)
     }
 
-    /// The name that says: somebody has begun it, as the n-th.
+    /// Returns the file name of the `nth` claim on the block.
     pub(super) fn claim_name(self, nth: usize) -> String {
         format!("{self}.{nth}.claim")
     }
 
-    /// The name of its rows. Equal rows get one name whoever made them, and others never take their place.
+    /// Returns the file name for the block's rows. Identical rows get the same name from every
+    /// process, and different rows never overwrite them.
     pub(super) fn rows_name(self, rows: &[u8]) -> String {
         format!("{self}.{:016x}.jsonl", hash_bytes(rows))
     }
@@ -55,7 +56,7 @@ impl fmt::Display for SeedBlock {
     }
 }
 
-/// The name that says: these seeds were asked for.
+/// Returns the name of the file that marks `seeds` as requested.
 pub(super) fn wanted_name(seeds: &RangeInclusive<u64>) -> String {
     format!("{}-{}.wanted", seeds.start(), seeds.end())
 }
@@ -65,13 +66,13 @@ fn range(text: &str) -> Option<RangeInclusive<u64>> {
     Some(from.parse().ok()?..=until.parse().ok()?).filter(|range| !range.is_empty())
 }
 
-/// The folder of blocks at one moment.
+/// A snapshot of the blocks folder.
 #[derive(Default, Debug)]
 pub struct BlockList {
     wanted: Vec<RangeInclusive<u64>>,
-    /// Blocks that are done, with their files, in order.
+    /// The finished blocks with their file names, sorted.
     pub(super) done: Vec<(SeedBlock, String)>,
-    /// Claims, and rows that have not got their name, of the living and the dead alike.
+    /// The claims and temporary row files, of both live and dead processes.
     begun: Vec<(SeedBlock, String)>,
 }
 
@@ -91,7 +92,8 @@ impl BlockList {
         list
     }
 
-    /// From the lowest to the highest seed that anybody has asked for, these among them.
+    /// Returns the smallest range that contains `seeds` and every seed that has been requested or
+    /// run.
     pub fn seeds_with(&self, seeds: &RangeInclusive<u64>) -> RangeInclusive<u64> {
         let wanted = self.wanted.iter().map(|seeds| (*seeds.start(), *seeds.end()));
         let all = wanted.chain(self.done.iter().map(|(block, _)| (block.from, block.until)));
@@ -100,16 +102,17 @@ impl BlockList {
         from..=until
     }
 
-    /// The seeds of the sweep. Those of its head count only until any are asked for, so that the first range
-    /// can be taken back like any other.
+    /// Returns the seeds of the sweep. The range in the header applies only until any seeds are
+    /// requested, so that the first range can be withdrawn like any other.
     pub(super) fn seeds_or(&self, head: &RangeInclusive<u64>) -> RangeInclusive<u64> {
         self.seeds_with(self.wanted.first().unwrap_or(head))
     }
 
-    /// The runs with these seeds that are not done, in blocks.
+    /// Returns the unfinished runs within `seeds`, divided into blocks.
     ///
-    /// A block has about a quarter of the root of all runs: it is what a kill loses, and the folder is read
-    /// once for each. Blocks end at multiples of a power of two, so those of different ranges fit together.
+    /// A block has about a quarter of the square root of the total number of runs. This balances
+    /// the work lost when a process is killed against reading the folder once per block. Blocks end
+    /// at multiples of a power of two, so that those of different ranges align.
     pub fn open(&self, combinations: usize, seeds: &RangeInclusive<u64>) -> Vec<SeedBlock> {
         let (from, until) = (*seeds.start(), *seeds.end());
         let runs = (until - from).saturating_add(1).saturating_mul(combinations as u64);
@@ -125,7 +128,7 @@ impl BlockList {
         all.flat_map(|whole| self.gaps(whole)).flat_map(cut).collect()
     }
 
-    /// What is not done of a block.
+    /// Returns the unfinished parts of a block.
     fn gaps(&self, mut rest: SeedBlock) -> Vec<SeedBlock> {
         let mut gaps = Vec::new();
         let first = self.done.partition_point(|(done, _)| done.combination < rest.combination);
@@ -146,19 +149,20 @@ impl BlockList {
         gaps
     }
 
-    /// How many have begun a block, or a part of it.
+    /// Returns the number of claims and temporary files that overlap `block`.
     pub(super) fn claims(&self, block: SeedBlock) -> usize {
         self.begun.iter().filter(|(begun, _)| begun.overlaps(block)).count()
     }
 
-    /// The name of the next claim of a block: those who saw the same list try the same, and one gets it.
+    /// Returns the name for the next claim on `block`. Processes that saw the same list try the
+    /// same name, and only one succeeds.
     pub(super) fn free_claim(&self, block: SeedBlock) -> String {
         let names = (self.claims(block) + 1..).map(|nth| block.claim_name(nth));
         let mut free = names.filter(|name| self.begun.iter().all(|(_, taken)| taken != name));
         free.next().expect("there are more numbers than files")
     }
 
-    /// The files of those who have begun what is done by now.
+    /// Returns the claims and temporary files of blocks that are now finished.
     pub(super) fn outdone(&self) -> impl Iterator<Item = &str> {
         let outdone = self.begun.iter().filter(|(block, _)| self.gaps(*block).is_empty());
         outdone.map(|(_, name)| name.as_str())

@@ -1,11 +1,14 @@
-//! A folder in which any number of programs make one sweep, knowing nothing of each other but its files.
+//! A shared folder in which any number of processes run one sweep, communicating only through its
+//! files.
 //!
-//! `blocks/` comes into being whole, with a head that says what is simulated, so of two that begin at the
-//! same moment one is first. Rows get their name there when they are complete; it holds their digest.
+//! `blocks/` is created atomically, with a header that describes the sweep, so exactly one of two
+//! simultaneous starters wins. A file of rows gets its final name, which contains its digest, when
+//! it is complete.
 //!
-//! A claim only says "try another block first". Nobody has to know whether its owner lives: when nothing
-//! else is left the block is done once more, and whoever ends first takes all its claims away. So no clock,
-//! process id or lock decides what is run. One lock lets those who write the results take turns.
+//! A claim only means "try another block first". No process needs to know whether a claim's owner
+//! is alive: when no other work is left, the block is run again, and the first process to finish it
+//! removes all its claims. No clock, process ID or lock therefore decides what is run. A single
+//! lock serializes the writing of the results.
 
 mod blocks;
 
@@ -27,56 +30,56 @@ use winstorm_scenario::metrics::Catalogue;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
 
-/// The lock of whoever writes the results.
+/// The name of the lock file held while the results are written.
 const TURN: &str = "merging.lock";
-/// Says of which blocks the results are.
+/// The name of the stamp file that identifies the blocks from which the results were merged.
 const MERGED: &str = "merged.txt";
 
-/// Why a shared folder is not joined, or not put together.
+/// An error in joining or merging a shared sweep.
 #[derive(Debug, thiserror::Error)]
 pub enum ShareError {
-    /// A file could not be read or written, or the folder is somebody else's.
+    /// A file could not be read or written, or the folder has foreign contents.
     #[error(transparent)]
     Output(#[from] OutputError),
-    /// It is of another scenario or version, or holds a block that is.
+    /// The folder, or a block in it, belongs to another scenario or version.
     #[error("`{}` {why}", path.display())]
     Other {
-        /// The folder or file.
+        /// The path of the folder or file.
         path: PathBuf,
-        /// What it is, and what to do.
+        /// A description of the mismatch, with advice.
         why: String,
     },
-    /// A run was made twice and came out differently.
+    /// A run was executed twice with different results.
     #[error("seed {seed} is in two blocks with different rows; the digests are {:016x} and {:016x}", .digests[0], .digests[1])]
     Differs {
-        /// Its seed.
+        /// The seed of the run.
         seed: u64,
-        /// The digests of the two histories.
+        /// The digests of the two executions.
         digests: [u64; 2],
     },
 }
 
-/// A shared folder.
+/// A handle to a sweep in a shared folder.
 #[derive(Debug)]
 pub struct Share {
     dir: PathBuf,
     blocks: PathBuf,
-    /// The sweep without runs, as the first one named it.
+    /// The sweep without any runs, as the first process defined it.
     begun: Sweep,
-    /// What the threads of this program are at: of them it is known that they live.
+    /// The blocks that this process's threads are running. Only these claims are known to be live.
     held: Mutex<Vec<SeedBlock>>,
 }
 
-/// A block that this program is at, until this is dropped.
+/// This process's claim on a block, which is released on drop.
 #[derive(Debug)]
 pub struct BlockClaim<'a> {
     share: &'a Share,
     path: PathBuf,
-    /// The block.
+    /// The claimed block.
     pub block: SeedBlock,
 }
 
-/// The right to write the results, until it is dropped or the program dies.
+/// The exclusive right to write the results, held until it is dropped or the process exits.
 #[derive(Debug)]
 pub struct MergeTurn<'a> {
     share: &'a Share,
@@ -84,20 +87,24 @@ pub struct MergeTurn<'a> {
 }
 
 impl Share {
-    /// The shared sweep in `dir`, if there is one.
+    /// Opens the shared sweep in `dir`, or returns `None` if there is none.
     ///
     /// # Errors
-    /// Its head cannot be read, or is of another version of the program, whose rows may mean something else.
+    ///
+    /// Returns an error if the header cannot be read, or was written by another version of
+    /// winstorm, whose rows may have a different meaning.
     pub fn find(catalogue: &Catalogue, dir: &Path) -> Result<Option<Share>, ShareError> {
         is_shared(dir).then(|| Share::read(catalogue, dir)).transpose()
     }
 
-    /// Joins the sweep in `dir`, or begins it there; `begun` is the sweep without runs.
+    /// Joins the sweep in `dir`, or starts it there. `begun` is the sweep without any runs.
     ///
     /// # Errors
-    /// The folder cannot be written to, is somebody else's, or holds other results or another sweep.
+    ///
+    /// Returns an error if the folder is not writable, or contains foreign files, other results or
+    /// another sweep.
     pub fn join(dir: &Path, begun: &Sweep) -> Result<Share, ShareError> {
-        // Whatever went wrong does not matter if somebody else was faster.
+        // Ignore the error if another process has created the sweep first.
         if !is_shared(dir)
             && let Err(error) = begin(dir, begun)
             && !is_shared(dir)
@@ -114,7 +121,8 @@ impl Share {
             );
             return Err(ShareError::Other { path: share.dir, why });
         }
-        // Before any run is made. Only in doubt is it worth waiting for one who writes the results.
+        // Check the folder before running anything. Wait for a process that is writing the results
+        // only if the quick check fails.
         if !is_replaceable(dir) {
             let _turn = share.take_turn()?;
             Folder::open_shared(dir)?;
@@ -125,28 +133,32 @@ impl Share {
         Ok(share)
     }
 
-    /// What is there now.
+    /// Lists the current contents of the blocks folder.
     ///
     /// # Errors
-    /// The folder cannot be read.
+    ///
+    /// Returns an error if the folder cannot be read.
     pub fn list(&self) -> Result<BlockList, OutputError> {
         names(&self.blocks).map(BlockList::of)
     }
 
-    /// Makes these seeds a part of the sweep: from now on it is not complete without them.
+    /// Adds `seeds` to the sweep, which is then incomplete until they have been run.
     ///
     /// # Errors
-    /// The folder cannot be written to.
+    ///
+    /// Returns an error if the folder is not writable.
     pub fn want(&self, seeds: &RangeInclusive<u64>) -> Result<(), OutputError> {
         let path = self.blocks.join(blocks::wanted_name(seeds));
         create_empty(&path).map(drop)
     }
 
-    /// Takes the block with these seeds that the fewest have begun, and says how many runs are not done.
-    /// `None` if other threads of this program are at all that is left.
+    /// Claims the unfinished block within `seeds` that has the fewest claims, and returns it with
+    /// the number of runs left. Returns `None` if other threads of this process hold all remaining
+    /// blocks.
     ///
     /// # Errors
-    /// The folder cannot be read or written to.
+    ///
+    /// Returns an error if the folder cannot be read or written.
     pub fn claim(
         &self,
         seeds: &RangeInclusive<u64>,
@@ -174,10 +186,11 @@ impl Share {
         }
     }
 
-    /// Waits until nobody else writes the results.
+    /// Blocks until no other process is writing the results, and acquires the right to write them.
     ///
     /// # Errors
-    /// The folder cannot be written to, or has no locks.
+    ///
+    /// Returns an error if the folder is not writable or does not support locks.
     pub fn take_turn(&self) -> Result<MergeTurn<'_>, OutputError> {
         let path = self.blocks.join(TURN);
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
@@ -185,10 +198,13 @@ impl Share {
         Ok(MergeTurn { share: self, _lock: lock.map_err(failed("lock", &path))? })
     }
 
-    /// The sweep of all these blocks, and the files among them that are damaged and were left out.
+    /// Merges the finished blocks of `list` into a sweep. Also returns the damaged files, which are
+    /// skipped.
     ///
     /// # Errors
-    /// A file cannot be read or is another sweep's; or a run is there twice, and not the same.
+    ///
+    /// Returns an error if a file cannot be read or belongs to another sweep, or if a run appears
+    /// twice with different results.
     pub fn gather(&self, list: &BlockList) -> Result<(Sweep, Vec<PathBuf>), ShareError> {
         let (mut sweep, mut damaged) = (self.begun.clone(), Vec::new());
         sweep.seeds = list.seeds_or(&sweep.seeds);
@@ -209,7 +225,8 @@ impl Share {
                 return Err(ShareError::Other { path, why });
             }
         }
-        // Who began at a higher seed has kept the lines of runs that are not the first ones any more.
+        // Only the first seeds keep their series. A process that started at a higher seed kept
+        // those of runs that are no longer among the first.
         let first = *sweep.seeds.start();
         for row in sweep.rows.iter_mut().filter(|row| row.seed - first >= LINES_SEEDS_MAX) {
             row.lines.clear();
@@ -245,7 +262,7 @@ impl Share {
         Ok(Share { dir: dir.to_path_buf(), blocks, begun, held: Mutex::default() })
     }
 
-    /// How the rows of a block begin: a block that is copied into another sweep is known by it.
+    /// Returns the first line of a block's rows, which exposes a block copied from another sweep.
     fn first_line(&self, block: SeedBlock) -> String {
         let plan = self.begun.combinations.get(block.combination).and_then(|c| c.plan);
         format!("{{\"version\":\"{VERSION}\",\"plan\":\"{:016x}\"}}\n", plan.unwrap_or_default())
@@ -253,15 +270,16 @@ impl Share {
 }
 
 impl BlockClaim<'_> {
-    /// Whether somebody else has finished the block meanwhile.
+    /// Returns whether another process has finished the block in the meantime.
     pub fn is_outdone(&self) -> bool {
         matches!(self.path.try_exists(), Ok(false))
     }
 
-    /// Keeps the rows of the first runs of the block, which may be all of them or none.
+    /// Stores the rows of the block's first runs, which may be all of them or none.
     ///
     /// # Errors
-    /// They cannot be written; nothing of them is left then.
+    ///
+    /// Returns an error if the rows cannot be written. No partial file is left behind.
     pub fn finish(self, rows: &[String]) -> Result<(), OutputError> {
         let Some(last) = (rows.len() as u64).checked_sub(1) else { return Ok(()) };
         let block = SeedBlock { until: self.block.from + last, ..self.block };
@@ -270,7 +288,7 @@ impl BlockClaim<'_> {
         let part = self.share.blocks.join(format!("{block}.{}.part", own_word()));
         let written = RealDisk.write_new(&part, text.as_bytes()).and_then(|()| {
             match fs::rename(&part, &path) {
-                // Taken away by one who has finished these runs too.
+                // Another process has finished these runs too, and removed the temporary file.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
                 renamed => renamed,
             }
@@ -291,25 +309,29 @@ impl Drop for BlockClaim<'_> {
 }
 
 impl MergeTurn<'_> {
-    /// Whether the results are all there and are those of these blocks, with charts of these measures.
+    /// Returns whether the results are complete, and were merged from the blocks of `list` with
+    /// charts of `measures`.
     pub fn is_merged(&self, list: &BlockList, measures: &[String]) -> bool {
         let stamp = fs::read_to_string(self.share.blocks.join(MERGED));
         stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures)) && is_complete(&self.share.dir)
     }
 
-    /// The folder, for new results. Until [`MergeTurn::merged`] the next one who comes writes them again.
+    /// Opens the folder for new results. Until [`MergeTurn::merged`] is called, the next process
+    /// will write them again.
     ///
     /// # Errors
-    /// As [`Folder::open`].
+    ///
+    /// Fails under the same conditions as [`Folder::open`].
     pub fn folder(&self) -> Result<Folder, OutputError> {
         remove(&self.share.blocks.join(MERGED))?;
         Folder::open_shared(&self.share.dir)
     }
 
-    /// Notes that the results are written.
+    /// Records that the results have been written.
     ///
     /// # Errors
-    /// The note cannot be written.
+    ///
+    /// Returns an error if the stamp file cannot be written.
     pub fn merged(self, list: &BlockList, measures: &[String]) -> Result<(), OutputError> {
         let path = self.share.blocks.join(MERGED);
         fs::write(&path, self.stamp(list, measures)).map_err(failed("write", &path))
@@ -321,10 +343,12 @@ impl MergeTurn<'_> {
     }
 }
 
-/// Makes the folder of blocks. No system renames a folder over one that has a file in it.
+/// Creates the blocks folder atomically. This relies on no system renaming a folder over one that
+/// is not empty.
 fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
     let ours = Folder::open_shared(dir)?;
-    // Results of a faster sharer come after its blocks: who has seen them here finds those, and joins.
+    // A faster process writes its results only after its blocks. If these results are from one, the
+    // caller finds the blocks and joins.
     if ours.has_results() {
         return Err(ours.refused(
             "it holds results that were not made with `--share`; name another folder \
@@ -343,7 +367,8 @@ fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
     })
 }
 
-/// In what the sweep of a folder differs from the one that is to join it.
+/// Describes how the sweep in a folder (`theirs`) differs from the one that tries to join it
+/// (`mine`).
 fn difference(theirs: &Sweep, mine: &Sweep) -> String {
     let settings = |sweep: &Sweep| {
         Vec::from_iter(sweep.combinations.iter().map(|c| {
@@ -373,10 +398,11 @@ fn difference(theirs: &Sweep, mine: &Sweep) -> String {
     }
 }
 
-/// Drops runs that are there twice, of rows in order. Equal digests are not enough: all of a row must agree.
+/// Removes duplicate runs from sorted `rows`. Duplicates must agree in every field, not only in
+/// their digests.
 fn keep_equal_runs_once(rows: &mut Vec<Row>) -> Result<(), ShareError> {
     let run = |row: &Row| (row.combination, row.seed);
-    // As text, since the gaps in lines are not a number, and so not equal to themselves.
+    // Compare as text, because gaps in a series are NaN, which is not equal to itself.
     let differ = |a: &Row, b: &Row| run(a) == run(b) && format!("{a:?}") != format!("{b:?}");
     if let Some([a, b]) = rows.windows(2).find(|pair| differ(&pair[0], &pair[1])) {
         return Err(ShareError::Differs { seed: a.seed, digests: [a.digest, b.digest] });
@@ -385,13 +411,14 @@ fn keep_equal_runs_once(rows: &mut Vec<Row>) -> Result<(), ShareError> {
     Ok(())
 }
 
-/// A word for a temporary name that nobody else has: process ids are all 1 in containers, and machines that
-/// start together have the same time. The standard library takes these keys from the system's chance.
+/// Returns a random token for a temporary name. Process IDs are all 1 in containers, and computers
+/// that start together have the same time. The standard library seeds `RandomState` from the
+/// operating system.
 fn own_word() -> String {
     format!("{:016x}", RandomState::new().hash_one(0))
 }
 
-/// Creates an empty file; whether this call did.
+/// Creates an empty file. Returns `false` if it already exists.
 fn create_empty(path: &Path) -> Result<bool, OutputError> {
     match File::create_new(path) {
         Ok(_) => Ok(true),

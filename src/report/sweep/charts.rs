@@ -1,5 +1,5 @@
-//! The charts of a sweep: how each measure that matters spreads over the seeds, setting by setting, and how
-//! what changes over time goes in the middle of all runs.
+//! The charts of a sweep: the distribution of each important metric over the seeds, per setting,
+//! and the median of each time series over all runs.
 
 use super::contrasts::difference_charts;
 use super::losses;
@@ -13,14 +13,14 @@ use winstorm_scenario::metrics::sampled::{CELLS, Sampled, close_up};
 use winstorm_scenario::metrics::sweep::{Faults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue};
 
-/// No more charts of measures than this, unless they were asked for.
+/// The maximum number of metric charts, unless metrics are chosen explicitly.
 const MEASURES_MAX: usize = 10;
-/// No more charts over time than this.
+/// The maximum number of time charts.
 const LINES_MAX: usize = 10;
-/// With more lines than this in a chart their bands would cover each other.
+/// The maximum number of lines with bands in a chart. More bands would cover each other.
 const BANDS_MAX: usize = 4;
 
-/// All charts of a sweep.
+/// Returns all charts of a sweep.
 pub fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let beside = losses::chart(sweep, subtitle(sweep));
     let mut all: Vec<Chart> = beside.into_iter().collect();
@@ -40,7 +40,7 @@ fn subtitle(sweep: &Sweep) -> String {
     format!("{} · {}{settings}", sweep.title, so_many(seeds, "seed"))
 }
 
-/// One chart for each measure wanted: what the seeds gave, by combination.
+/// Returns a strip chart for each selected metric, with the values of the seeds by combination.
 fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     let wanted = |s: &&Subject| {
         if chosen.is_empty() {
@@ -55,7 +55,7 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     all.iter().filter(wanted).take(most).map(|s| strip(sweep, s)).collect()
 }
 
-/// Whether any run has something to draw for what `--measure` names.
+/// Returns whether any run has data for the `--measure` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
     subjects(sweep).iter().any(|subject| is_meant(sweep, subject, wanted))
 }
@@ -65,7 +65,8 @@ fn is_meant(sweep: &Sweep, subject: &Subject, wanted: &str) -> bool {
     names.chain([&subject.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 
-/// Whether a measure is meant: by its name, by a beginning of it that ends in `*`, or as it is printed.
+/// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or
+/// by its display name.
 fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
     match wanted.strip_suffix('*') {
         Some(start) => name.starts_with(start) || slug(name).starts_with(&slug(start)),
@@ -76,7 +77,7 @@ fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
     }
 }
 
-/// The name of a measure as tables and charts print it, without the words that say which figure of it.
+/// Strips the suffix that names the statistic from a metric's display name.
 pub fn printed_name(text: &str) -> &str {
     let figures = ["median", "worst", "highest"].map(|which| format!(", {which} of a run"));
     figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
@@ -110,10 +111,11 @@ fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
     chart
 }
 
-/// The median over the runs at every moment: a chart for each line if settings are compared, else one for
-/// all lines of a chart.
+/// Returns charts of the median over the runs at each time. Each series gets its own chart if
+/// settings are compared; otherwise the series of a run's chart stay together.
 fn over_time(sweep: &Sweep) -> Vec<Chart> {
-    // In the order of the runs, so that a line has the colour that it has in the charts of one run.
+    // Keep the order of the runs, so that each line has the same colour as in the charts of a
+    // single run.
     let lines = sweep.rows.iter().flat_map(|row| &row.lines);
     let mut keys = in_order_once(lines.map(|s| (&*s.chart, &*s.line, &*s.unit)));
     let several = (0..sweep.combinations.len()).any(|c| sweep.rows_of(c).len() > 1);
@@ -149,7 +151,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
             let end = sweep.combinations[c].duration.as_secs_f64();
             let fault = all[place].1.told_by.and_then(|fault| faults.get(fault));
             let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
-            // An empty line keeps the others' colours.
+            // Add an empty line, so that the other lines keep their colours.
             let whole =
                 drawn((0.0, end)).unwrap_or(ChartLine::new(String::new(), true, Vec::new()));
             all[place].1.close.push(close.unwrap_or_else(|| whole.clone()));
@@ -157,7 +159,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
         }
     }
     all.retain(|(_, chart)| !is_flat(chart));
-    // What is about all comes before what is about one site or server.
+    // Put overall charts before those of a single site or server.
     let first = catalogue::FIRST_CHARTS[0].0;
     all.sort_by_key(|(chart, made)| (*chart != first, !made.title.contains("all sites")));
     all.truncate(LINES_MAX);
@@ -174,7 +176,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     finish(all.into_iter().map(|(_, chart)| chart).collect(), until)
 }
 
-/// Whether nothing is to be seen: one value, in all settings, all the time, from close by too.
+/// Returns whether a chart has a single constant value in all settings, including its close-up.
 fn is_flat(chart: &Chart) -> bool {
     let lines = || chart.lines.iter().chain(&chart.close);
     let points =
@@ -185,7 +187,7 @@ fn is_flat(chart: &Chart) -> bool {
     values.all(|v| Some(v) == first)
 }
 
-/// The faults, if all runs had the same.
+/// Returns the faults if all runs had the same ones, and nothing otherwise.
 fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
     let mut known = Faults::Unknown;
     for combination in &sweep.combinations {
@@ -198,8 +200,8 @@ fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
     if let Faults::Same(spans) = known { spans } else { Vec::new() }
 }
 
-/// The last fault around which all runs have values of a chart: the first one, or that which told most in
-/// each of them.
+/// Returns the index of the last fault for which every run has close-up values of `chart`. This is
+/// either the first fault or the one that was most informative in every run.
 fn seen_closely(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
     let is_seen = |fault: &FaultSpan| {
         sweep.rows.iter().all(|row| {
@@ -212,8 +214,8 @@ fn seen_closely(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
     faults.iter().rposition(is_seen).unwrap_or(0)
 }
 
-/// The median over the runs of a combination, of the whole run or of the time around a fault; `None` if there
-/// is nothing to draw.
+/// Returns the median series over the runs of a combination within `span`, which is the whole run
+/// or a close-up. Returns `None` if there is nothing to draw.
 fn median_line(
     sweep: &Sweep,
     combination: usize,
@@ -231,7 +233,7 @@ fn median_line(
         let mut values: Vec<f64> =
             runs.iter().map(|run| f64::from(run.values[cell])).filter(|v| v.is_finite()).collect();
         values.sort_by(f64::total_cmp);
-        // What fewer than half of the runs have is no middle of them.
+        // A median is not representative if fewer than half of the runs have a value.
         let [low, middle, high] = match values.len() * 2 >= runs.len() && !values.is_empty() {
             true => [100, 500, 900].map(|q| quantile(&values, q)),
             false => [f64::NAN; 3],
@@ -244,7 +246,7 @@ fn median_line(
     line.points.iter().any(|p| p.1.is_finite()).then_some(line)
 }
 
-/// How long each run is, if all are the same.
+/// Formats the duration of the runs, joining different durations with "or".
 pub fn run_length(sweep: &Sweep) -> String {
     let mut lengths: BTreeMap<u64, String> = BTreeMap::new();
     for c in &sweep.combinations {
@@ -261,12 +263,12 @@ mod tests {
     use winstorm_scenario::metrics::sweep::{Combination, Finished};
     use winstorm_scenario::metrics::{PacketsHit, RunResult, Series};
 
-    /// Two runs with the lines of one.
+    /// Returns a sweep of two runs with the same series.
     fn swept(series: &[Series]) -> Sweep {
         with_faults(series, &[vec![], vec![]], 240)
     }
 
-    /// Runs with these lines, and with these faults each.
+    /// Returns a sweep with the given series, and one run for each list of faults.
     fn with_faults(series: &[Series], runs: &[Vec<FaultSpan>], secs: u64) -> Sweep {
         let duration = SimDuration::from_secs(secs);
         let combination = Combination {
@@ -310,7 +312,7 @@ mod tests {
             packets: Some(PacketsHit { how: "stopped", count }),
             ..FaultSpan::default()
         };
-        // One that takes half of the run is seen well enough.
+        // A fault that lasts half of the run needs no close-up.
         let long = FaultSpan { until: 36_000.0, ..fault(18_000.0, 1) };
         let run = |stopped: [u64; 2]| {
             vec![fault(3600.0, stopped[0]), fault(7200.0, stopped[1]), long.clone()]

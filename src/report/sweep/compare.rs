@@ -1,19 +1,20 @@
-//! Several sweeps or runs in one comparison.
+//! Combines several sweeps or runs into one comparison.
 
 use crate::format::in_order_once;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep, distinct};
 
-/// What the first axis of a comparison is called, if nothing that varies is: each sweep has the name of its
-/// folder there.
+/// The name of a comparison's first axis, unless a varied parameter has that name. Its values are
+/// the folder names of the sweeps.
 const FOLDER: &str = "folder";
 
-/// Puts sweeps together: the parts of one whole become that whole; different ones stand beside each other,
-/// each under the name of its folder, and those of a comparison under its name and theirs. What one of them
-/// lacks is missing in the comparison too.
+/// Combines sweeps. Parts of one sweep are merged into the whole. Different sweeps are placed side
+/// by side, each under its folder name; the members of an earlier comparison get its name and their
+/// own. Runs missing from an input remain missing.
 ///
 /// # Errors
-/// Why parts do not make a whole.
+///
+/// Returns a [`MergeError`] if the parts do not belong to the same sweep.
 pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError> {
     let is_part = |s: &Sweep| s.shard.is_some() || s.missing() > 0;
     let alike = sweeps.windows(2).all(|pair| pair[0].1.is_of_one_with(&pair[1].1));
@@ -50,7 +51,7 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
     Ok(whole)
 }
 
-/// How many axes tell folders apart, and are nothing that varies.
+/// Returns the number of leading axes that identify folders rather than varied parameters.
 fn folders(sweep: &Sweep) -> usize {
     usize::from(sweep.compared.is_some())
 }
@@ -91,7 +92,7 @@ mod tests {
     use winstorm_scenario::metrics::Verdict;
     use winstorm_scenario::metrics::sweep::{Faults, Finished};
 
-    /// A sweep over an axis that is called `folder`, with runs of these seeds.
+    /// Returns a sweep over an axis called `folder`, with runs for the seeds `run`.
     fn swept(seeds: RangeInclusive<u64>, run: &[u64]) -> Sweep {
         let combination = |value: &str| Combination {
             scenario: "a.toml".into(),

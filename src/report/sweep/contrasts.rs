@@ -1,5 +1,5 @@
-//! What stands out in a sweep: differences between settings seed by seed, runs far from the others, and heat
-//! maps over two settings.
+//! Highlights of a sweep: per-seed differences between settings, outliers, and heat maps over two
+//! axes.
 
 use super::json::tally;
 use super::stats::{Subject, telling};
@@ -10,15 +10,16 @@ use crate::html::{Html, td};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// Measures that get a chart of differences, and a heat map.
+/// The maximum number of metrics that get a difference chart or a heat map.
 const MEASURES_MAX: usize = 4;
 const OUTLIERS_MAX: usize = 20;
-/// Of fewer runs none is an outlier.
+/// The minimum number of runs needed to identify an outlier.
 const RUNS_MIN: usize = 8;
-/// Pairs of settings that get heat maps.
+/// The maximum number of axis pairs that get heat maps.
 const PAIRS_MAX: usize = 3;
 
-/// What matters, those first of which the settings' medians lie furthest apart; one figure of each measure.
+/// Returns the important metrics that depend on the setting, with one statistic each. Those whose
+/// medians differ most come first.
 fn most_swayed(sweep: &Sweep) -> Vec<Subject> {
     let mut all = telling(sweep);
     all.retain(|subject| subject.is_swayed(sweep));
@@ -34,13 +35,14 @@ fn most_swayed(sweep: &Sweep) -> Vec<Subject> {
     all
 }
 
-/// `+3 s`, `-12 %`.
+/// Formats a difference with its sign, such as `+3 s` or `-12 %`.
 pub fn signed(difference: f64, unit: &str) -> String {
     let sign = if difference < 0.0 { "-" } else { "+" };
     format!("{sign}{}", value(difference.abs(), unit))
 }
 
-/// For the measures that matter most: by how much each setting differs from the first, a dot for each seed.
+/// Returns charts of how each setting differs from the first in the most sensitive metrics, with a
+/// dot for each seed.
 pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
     let chart = |subject: &Subject| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
@@ -68,7 +70,7 @@ pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
     most_swayed(sweep).iter().filter_map(chart).take(MEASURES_MAX).collect()
 }
 
-/// A run far from the others of its setting.
+/// A run whose value is far from those of the other runs with the same setting.
 pub struct Outlier {
     pub subject: Subject,
     pub combination: usize,
@@ -77,14 +79,15 @@ pub struct Outlier {
     pub median: f64,
 }
 
-/// For each measure and setting the farthest run beyond Tukey's outer fences: three times the distance
-/// between the quartiles from them.
+/// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
+/// three interquartile ranges outside the quartiles.
 pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let farthest = |subject: &Subject, combination| {
         let values = subject.values(sweep, combination);
         let [low, median, high] =
             (values.len() >= RUNS_MIN).then(|| [250, 500, 750].map(|q| quantile(&values, q)))?;
-        // Where most runs are the same to the last digit, not every other one is far out.
+        // Enforce a minimum distance: if most runs are identical, not every other run is an
+        // outlier.
         let reach = (3.0 * (high - low)).max(median.abs() / 100.0);
         let beyond = |figure: f64| (low - figure).max(figure - high) - reach;
         let runs = subject.by_seed(sweep, combination).into_iter().rev();
@@ -101,12 +104,13 @@ pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
     let all = subjects
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
-    // A run that is far out by one measure mostly is by others.
+    // List each run once, because an outlier in one metric is usually one in others too.
     let mut runs = std::collections::BTreeSet::new();
     all.filter(|it| runs.insert((it.combination, it.seed))).take(OUTLIERS_MAX).collect()
 }
 
-/// For each two things that vary: the share of runs that fail, and the medians of what matters most.
+/// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of
+/// the most sensitive metrics.
 pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
     let axes: Vec<usize> =
         (0..sweep.axes.len()).filter(|&axis| values_on(sweep, axis).len() > 1).collect();
@@ -137,7 +141,8 @@ fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
     in_order_once(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
 }
 
-/// A table with its figures in it, so that it is read without colours too.
+/// Appends one heat map, as a table that includes the values, so that it is readable without
+/// colour.
 fn heat_map(
     page: &mut Html,
     sweep: &Sweep,

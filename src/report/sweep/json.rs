@@ -1,5 +1,7 @@
-//! `summary.json` of a sweep: what it was, how it came out, and figures over the seeds. Its beginning
-//! ([`SweepHeader`]) heads the rows too; times are whole nanoseconds there, which survive any reader.
+//! The `summary.json` of a sweep: its definition, its outcome, and statistics over the seeds.
+//!
+//! The first part ([`SweepHeader`]) is also the header of the rows. Its times are whole
+//! nanoseconds, which every parser preserves.
 
 use super::again;
 use super::reach::{Reached, reached};
@@ -23,21 +25,21 @@ struct SweepSummary<'a> {
     events: u64,
     results: Vec<TallyJson>,
     failures: Vec<FailureJson>,
-    /// Expectations that were judged in no run.
+    /// The expectations that were inconclusive in every run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     never_judged: Vec<Open<'a>>,
-    /// What is counted or expected, with in how many runs it happened or held.
+    /// The counters and expectations, each with the number of runs in which it occurred or held.
     reached: Vec<Reached>,
-    /// Who cannot reach what, if the scenario asks.
+    /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
-    /// By name, each with a list of figures by combination.
+    /// The statistics of each metric by name, as a list with one item per combination.
     measures: InOrder<SubjectJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
 
-/// What a sweep was.
+/// The serialized definition of a sweep.
 #[derive(Serialize, Deserialize)]
 pub struct SweepHeader {
     pub scenario: String,
@@ -54,11 +56,11 @@ pub struct SweepHeader {
     compared: Option<u64>,
 }
 
-/// A combination.
+/// A serialized combination of varied values.
 #[derive(Serialize, Deserialize)]
 pub struct Tried {
     scenario: String,
-    /// Sixteen hex digits, as digests are everywhere.
+    /// The digest of the plan, as sixteen hex digits like every digest.
     plan: Option<String>,
     version: String,
     values: Vec<String>,
@@ -71,19 +73,20 @@ pub struct Tried {
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
 enum Known {
-    /// The same in all runs.
+    /// The faults, which were the same in all runs.
     Spans(Vec<KeptFault>),
-    /// Why they are not told: `different` in the runs, or there was `no run`.
+    /// The reason why no faults are listed: they were `different` between runs, or there was
+    /// `no run`.
     Word(String),
 }
 
-/// A fault as it was, with times that survive any reader.
+/// A serialized fault occurrence, with times in whole nanoseconds, which every parser preserves.
 #[derive(Serialize, Deserialize)]
 pub struct KeptFault {
     name: String,
     from_ns: u64,
     until_ns: u64,
-    /// Whom it hit, if that was the same in all runs.
+    /// The affected hosts, if they were the same in all runs.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     hit: String,
 }
@@ -133,19 +136,19 @@ fn figures(sweep: &Sweep, subject: Subject) -> (String, SubjectJson) {
     (subject.key + which, SubjectJson { unit: subject.unit, better: subject.better, combinations })
 }
 
-/// How many runs of a combination passed, failed, and were not judged.
+/// Returns the numbers of passed, failed and inconclusive runs of a combination, in that order.
 pub fn tally(sweep: &Sweep, combination: usize) -> [u64; 3] {
     let rows = sweep.rows_of(combination);
     let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
     [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count)
 }
 
-/// The summary as one line of JSON; `wall_s` is how many seconds the sweep took.
+/// Returns the summary as one line of JSON. `wall_s` is the wall time of the sweep in seconds.
 pub fn sweep_json(sweep: &Sweep, wall_s: Option<f64>) -> String {
     compact(&summary(sweep, wall_s))
 }
 
-/// What `summary.json` holds: nothing that depends on the machine.
+/// Returns the contents of `summary.json`, which do not depend on the computer that ran the sweep.
 pub fn pretty(sweep: &Sweep) -> String {
     indented(&summary(sweep, None))
 }
@@ -202,7 +205,7 @@ impl SweepHeader {
         }
     }
 
-    /// A sweep of this kind without runs.
+    /// Creates a sweep with this definition and no runs.
     pub fn sweep(self, catalogue: Catalogue) -> Sweep {
         let combinations = self.combinations.into_iter().map(Tried::combination).collect();
         let seeds = self.seeds.0..=self.seeds.1;

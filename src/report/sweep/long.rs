@@ -1,8 +1,8 @@
-//! The long tables of `docs/tables.md`, for DuckDB, polars and their like.
+//! The long-format tables of `docs/tables.md`, for DuckDB, polars and similar tools.
 //!
-//! Their columns depend on nothing, and each table is written even without a row: the files of any runs,
-//! sweeps and parts can be read as one. Every row names its run, so that parts have no row in common. Counts
-//! are signed, since people subtract them; only a seed needs all 64 bits.
+//! The columns are fixed, and each table is written even if it is empty, so the files of any runs,
+//! sweeps and shards can be read together. Every row identifies its run, so shards have no row in
+//! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
 use super::tables::{failed_in, verdict_of};
 use crate::parquet::ParquetCell::{Bins, Double, Float, Integer, Null, Text};
@@ -21,10 +21,10 @@ const RUN: &str = "
     optional binary plan (STRING);
     required int64 seed (INTEGER(64, false));";
 
-/// Takes the further cells of a row.
+/// A callback that appends a row, given the cells after the common columns.
 type AddRow<'a> = &'a mut dyn FnMut(&[ParquetCell<'_>]);
 
-/// A table.
+/// The definition of one long-format table.
 struct LongTable {
     file: &'static str,
     /// The columns after [`RUN`].
@@ -100,7 +100,7 @@ const TABLES: [LongTable; 5] = [
     },
 ];
 
-/// The names and bytes of the files.
+/// Renders all long-format tables as (file name, contents).
 pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     let write = |long: &LongTable| {
         let mut table = ParquetTable::new(&[RUN, long.columns].concat());

@@ -1,5 +1,6 @@
-//! What settings cost those who look names up, side by side: one table and one chart of the three losses
-//! (see [`winstorm_scenario::metrics::losses`]), drawn for every sweep that compares settings and measured them.
+//! Compares what each setting costs the clients that look up names: one table and one chart of the
+//! three loss metrics (see [`winstorm_scenario::metrics::losses`]). Both are produced for every
+//! sweep that compares settings and recorded these metrics.
 
 use super::stats::{Statistic, Subject};
 use crate::Chart;
@@ -9,19 +10,19 @@ use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// The measures: name, what it is called, and what stands under that in the chart.
+/// The loss metrics, as (name, display name, chart subtitle).
 const LOSSES: [(&str, &str, &str); 3] = [
     ("loss.unresolved_time", "unresolved time", "of all clients together"),
     ("loss.stale_answers", "stale answers", "with an address that led to no live holder"),
     ("loss.lost_registrations", "lost registrations", "of live hosts, known to no server"),
 ];
 
-/// Whether a measure is one of the losses.
+/// Returns whether `name` is one of the loss metrics.
 pub fn is_loss(name: &str) -> bool {
     LOSSES.iter().any(|(loss, ..)| *loss == name)
 }
 
-/// The losses that were measured, if settings are compared.
+/// Returns the loss metrics that were recorded, or nothing unless settings are compared.
 fn subjects(sweep: &Sweep) -> Vec<(Subject, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
@@ -39,7 +40,8 @@ fn subjects(sweep: &Sweep) -> Vec<(Subject, &'static str)> {
     measured.collect()
 }
 
-/// The head and the rows of the table: a setting, then each loss as its median and where most runs lie.
+/// Returns the header and rows of the loss table, or `None` if it does not apply. A row has the
+/// setting, then each loss as its median and 10th to 90th percentile.
 pub fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
     let subjects = subjects(sweep);
     if subjects.is_empty() {
@@ -54,7 +56,7 @@ pub fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
         let cells = subjects.iter().map(|(subject, _)| match subject.spread(sweep, c) {
             None => "-".to_string(),
             Some(s) => {
-                // The heading says what is counted.
+                // The column heading already names what is counted.
                 let unit = if subject.unit == "s" { "s" } else { "1" };
                 let [low, middle, high] = [s.p10, s.median, s.p90].map(|v| value(v, unit));
                 format!("{middle} ({low} to {high})")
@@ -65,7 +67,8 @@ pub fn table(sweep: &Sweep) -> Option<(Vec<String>, Vec<Vec<String>>)> {
     Some((head.collect(), (0..sweep.combinations.len()).map(row).collect()))
 }
 
-/// The chart.
+/// Returns the panel chart of the losses, or `None` if it does not apply or there are too many
+/// settings.
 pub fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     let subjects = subjects(sweep);
     let count = sweep.combinations.len();

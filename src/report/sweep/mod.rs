@@ -1,7 +1,7 @@
-//! What people read of a sweep: tables, one page, charts, and the text on the terminal.
+//! Reports on a sweep: tables, an HTML page, charts and the terminal summary.
 //!
-//! Everything is a function of [`winstorm_scenario::metrics::sweep::Sweep`] alone, and `rows.jsonl` holds all of it: what
-//! is read back from there gives the same files again, byte for byte.
+//! Everything is a function of [`winstorm_scenario::metrics::sweep::Sweep`] alone, all of which is
+//! stored in `rows.jsonl`. Reading that file back reproduces the same files byte for byte.
 
 mod charts;
 mod compare;
@@ -32,9 +32,11 @@ use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished, Sweep, VERSION, distinct};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
-/// The files of a sweep as names relative to its folder, and their bytes. `chosen` are the measures that
-/// get a chart: names, or beginnings of names that end in `*`; those that matter most if there are none.
-/// `completing` are the commands that make what the sweep lacks.
+/// Renders the files of a sweep as (relative name, contents).
+///
+/// `chosen` selects the metrics to chart, by name or by a prefix followed by `*`; if it is empty,
+/// the most important ones are charted. `completing` lists the commands that execute the missing
+/// runs.
 pub fn sweep_files(
     sweep: &Sweep,
     chosen: &[String],
@@ -52,12 +54,12 @@ pub fn sweep_files(
     files
 }
 
-/// The tables of a run, which are those of a sweep.
+/// Renders the tables of a single run, which have the same format as those of a sweep.
 pub(super) fn run_files(result: &RunResult) -> Vec<(String, Vec<u8>)> {
     tables_of(&whole_run(result))
 }
 
-/// The files that runs and sweeps have alike.
+/// Renders the files common to runs and sweeps.
 fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     let mut files = long::long_tables(sweep);
     files.push((rows::ROWS.to_string(), rows::all_rows(sweep).into_bytes()));
@@ -65,7 +67,7 @@ fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     files
 }
 
-/// A run as the sweep of its seed.
+/// Converts a run to a sweep over its single seed.
 fn whole_run(result: &RunResult) -> Sweep {
     let combination = Combination {
         scenario: result.scenario.clone(),
@@ -95,20 +97,20 @@ fn whole_run(result: &RunResult) -> Sweep {
     sweep
 }
 
-/// What an incomplete sweep lacks.
+/// Describes how many runs are missing, or returns `None` if the sweep is complete.
 fn missing(sweep: &Sweep) -> Option<String> {
     let (missing, planned) = (sweep.missing(), so_many(sweep.planned(), "run"));
     let are = if missing == 1 { "is" } else { "are" };
     (missing > 0).then(|| format!("not complete: {} of {planned} {are} missing", grouped(missing)))
 }
 
-/// The command that repeats a run.
+/// Returns the command that replays one run of a sweep.
 fn again(sweep: &Sweep, combination: usize, seed: u64) -> String {
     let combination = &sweep.combinations[combination];
     run_command(&combination.scenario, seed, &combination.overrides, None)
 }
 
-/// The command that says why the first run of a group failed that way.
+/// Returns the `why` command for the first run of a failure group.
 fn why(sweep: &Sweep, group: &FailureGroup) -> String {
     let (c, seed) = (group.combination as usize, group.first_seed);
     let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);

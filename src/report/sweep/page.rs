@@ -1,5 +1,5 @@
-//! `report.html` of a sweep: verdict, settings, failures with the commands that repeat them, charts, and the
-//! table that compares the settings.
+//! Generates the `report.html` of a sweep: the verdict, the settings, the failures with their
+//! replay commands, the charts, and the table that compares the settings.
 
 use super::charts::run_length;
 use super::contrasts::{heat_maps, outliers, signed};
@@ -15,10 +15,11 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep};
 
-/// More failed runs than this are in `failures.csv`.
+/// The maximum number of failed runs on the page; `failures.csv` has all.
 const FAILED_MAX: usize = 200;
 
-/// The page. `charts` are drawn into it; `completing` are the commands that make what is missing.
+/// Renders the report page with `charts` embedded. `completing` lists the commands that execute the
+/// missing runs.
 pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     let mut page = Html::begin(
         Some(sweep.outcome()).filter(|_| !sweep.only_asks()),
@@ -51,7 +52,7 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     page.end()
 }
 
-/// What the settings cost, in one table.
+/// Appends the table of losses by setting.
 fn side_by_side(page: &mut Html, sweep: &Sweep) {
     let Some((titles, rows)) = losses::table(sweep) else { return };
     page.heading("What the failure costs");
@@ -68,7 +69,7 @@ fn side_by_side(page: &mut Html, sweep: &Sweep) {
     );
 }
 
-/// What was run, in a line.
+/// Describes in one line what was run.
 pub fn facts(sweep: &Sweep) -> String {
     let scenarios = in_order_once(sweep.combinations.iter().map(|c| c.scenario.as_str()));
     let runs = sweep.rows.len() as u64;
@@ -97,17 +98,17 @@ pub fn facts(sweep: &Sweep) -> String {
     )
 }
 
-/// The cell that names a setting.
+/// Returns the table cell that names a setting.
 fn setting(sweep: &Sweep, combination: usize) -> String {
     td("", sweep.combinations[combination].label(&sweep.axes))
 }
 
-/// The cell with the command that repeats a run.
+/// Returns the table cell with the command that replays a run.
 fn command(sweep: &Sweep, combination: usize, seed: u64) -> String {
     format!("<td><code>{}</code></td>", escape(&again(sweep, combination, seed)))
 }
 
-/// The cells of how many passed, failed, and were not judged.
+/// Returns the table cells for the numbers of passed, failed and inconclusive runs.
 fn verdicts([passed, failed, open]: [u64; 3]) -> String {
     let failed = td(if failed > 0 { "n fail" } else { "n" }, grouped(failed));
     [td("n", grouped(passed)), failed, td("n", grouped(open))].concat()
@@ -126,7 +127,8 @@ fn settings(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-/// What is set, with what an alternative's name stands for.
+/// Describes the overrides of a combination, including the changes that its named alternatives
+/// make.
 fn what_is_set(combination: &Combination) -> String {
     let set = combination.overrides.join(" · ");
     match combination.changes.is_empty() {
@@ -163,8 +165,8 @@ fn failures(page: &mut Html, sweep: &Sweep) {
     page.table(&head, rows);
 }
 
-/// Per measure and setting: median over the seeds, where most lie, the worst, and how often it was better
-/// than the first setting on the same seed.
+/// Appends a table with a row per metric and setting: the median over the seeds, the 10th and 90th
+/// percentiles, the worst value, and how often the setting beat the first on the same seed.
 fn comparison(page: &mut Html, sweep: &Sweep) {
     let compared = sweep.combinations.len() > 1;
     let heading = match (compared, sweep.seeds_run().1) {

@@ -1,23 +1,24 @@
-//! What the runs of a sweep have come to at all, and what none of them has: a sweep that passes says little
-//! of what it never tried.
+//! The coverage of a sweep: what its runs reached, and what none did. A passing sweep says little
+//! about situations that it never produced.
 
 use crate::format::{called, grouped};
 use serde::Serialize;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::Sweep;
 
-/// Something that runs count or expect.
+/// The coverage of one counter or expectation.
 #[derive(Serialize)]
 pub struct Reached {
     pub what: String,
-    /// In how many runs it happened, or held.
+    /// The number of runs in which it occurred or held.
     pub runs: u64,
-    /// The first of them: combination and seed.
+    /// The first such run, as (combination, seed).
     #[serde(skip)]
     pub first: Option<(usize, u64)>,
 }
 
-/// All of it: families of faults, expectations, then what is counted, each the rarest first.
+/// Returns the coverage of the fault families, the expectations and the counters, in that order,
+/// with the rarest first in each group.
 pub fn reached(sweep: &Sweep) -> Vec<Reached> {
     let new = |what| Reached { what, runs: 0, first: None };
     let mut counted: Vec<Reached> =
@@ -47,7 +48,8 @@ pub fn reached(sweep: &Sweep) -> Vec<Reached> {
     all.into_iter().map(|(_, it)| it).collect()
 }
 
-/// What some runs have reached and others not, with in how many; and what none has.
+/// Returns two lists: the items that were reached, each with its number of runs, and the items that
+/// never were.
 pub fn in_words(sweep: &Sweep) -> [Vec<String>; 2] {
     let (never, some): (Vec<_>, Vec<_>) = reached(sweep).into_iter().partition(|it| it.runs == 0);
     let (all, some): (Vec<_>, Vec<_>) =

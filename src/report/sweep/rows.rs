@@ -1,8 +1,10 @@
-//! The rows of a sweep as they come, a line of JSON each, so that whatever ends the program leaves what is
-//! done; and all of them in [`ROWS`] at its end, which is what `winstorm chart` reads.
+//! Reads and writes the rows of a sweep, one line of JSON per run.
 //!
-//! The first line says what the sweep is; rows of another one are never taken for its own. Measures are
-//! numbered in the order in which the lines first name them.
+//! Rows are written as runs finish, so completed work survives however the program ends. At the end
+//! all rows are written to [`ROWS`], which `winstorm chart` reads.
+//!
+//! The first line identifies the sweep, so rows of another sweep are never accepted by accident.
+//! Metrics are numbered in the order in which the lines first name them.
 
 use super::json::{KeptFault, SweepHeader};
 use crate::command::sweep_command;
@@ -16,15 +18,16 @@ use winstorm_scenario::metrics::sampled::{CELLS, Sampled};
 use winstorm_scenario::metrics::sweep::{Figures, Row, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
 
-/// The file that holds all of a finished sweep or run.
+/// Name of the file that holds all rows of a finished sweep or run.
 pub(super) const ROWS: &str = "rows.jsonl";
 
-/// Why a folder holds no sweep.
+/// The error returned when a folder does not contain a readable sweep.
 #[derive(Debug, thiserror::Error)]
 #[error("{ROWS}: {0}")]
 pub struct ReadError(String);
 
-/// Number of the measure; values; smallest, median, 90th and 99th percentile, largest; and the rest.
+/// A stored distribution: metric index, sample count, `[min, median, p90, p99, max]` and
+/// dispersion.
 type KeptDistribution = (u32, u64, [f64; 5], Option<Box<Dispersion>>);
 
 #[derive(Serialize, Deserialize)]
@@ -34,37 +37,40 @@ struct RowJson {
     verdict: Verdict,
     digest: String,
     events: u64,
-    /// Measures named here for the first time, with their units.
+    /// Name and unit of each metric that first appears in this row.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     measures: Vec<(String, String)>,
     judged: Vec<(u32, Verdict)>,
     failures: Vec<(Option<u32>, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     open: Vec<(u32, String)>,
-    /// Number of the measure, and its value.
+    /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
     distributions: Vec<KeptDistribution>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     faults: Vec<KeptFault>,
-    /// Chart, line, unit, from when until when in seconds, and values as [`packed`] writes them.
+    /// Time series as `(chart, line, unit, start, end, values)`. Times are in seconds, and values
+    /// are encoded by [`packed`].
     series: Vec<(String, String, String, f64, f64, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
 }
 
-/// Writes down the rows of one sweep.
+/// Serializes the rows of one sweep incrementally.
 #[derive(Default)]
 pub struct RowWriter {
+    /// Number of metrics that earlier lines have already named.
     measures: usize,
 }
 
 impl RowWriter {
-    /// The first line, for a sweep without runs.
+    /// Returns the header line for a sweep that has no runs yet.
     pub fn head(sweep: &Sweep) -> String {
         compact(&SweepHeader::of(sweep)) + "\n"
     }
 
-    /// The line of the latest run of a sweep that goes on; `faults` are those of the run.
+    /// Returns the line for the latest run of a sweep in progress. `faults` are the faults of that
+    /// run.
     pub fn row(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> String {
         let Some(row) = sweep.rows.last() else { return String::new() };
         let measures = sweep.measures[self.measures..].to_vec();
@@ -73,16 +79,18 @@ impl RowWriter {
     }
 }
 
-/// [`ROWS`]. Measures and faults stand in its first line.
+/// Returns the contents of [`ROWS`]. The header line lists all metrics and faults.
 pub(super) fn all_rows(sweep: &Sweep) -> String {
     let lines = sweep.rows.iter().map(|row| line(row, Vec::new(), &[]));
     lines.fold(RowWriter::head(sweep), |all, line| all + &line)
 }
 
-/// Reads a sweep from its folder, or the run that is there; `read` gives the text of a file in it.
+/// Reads a sweep, or a single run, from its output folder. `read` returns the contents of a file in
+/// that folder.
 ///
 /// # Errors
-/// Its rows are missing, or are not what they should be.
+///
+/// Returns an error if the rows file is missing or malformed.
 pub fn read_sweep(
     catalogue: &Catalogue,
     read: &dyn Fn(&'static str) -> Result<String, String>,
@@ -107,11 +115,13 @@ pub fn read_sweep(
     Ok(sweep)
 }
 
-/// Takes the rows of an unfinished sweep into one that begins as `head` says. A last line that was cut off is
-/// no row.
+/// Adds the rows of an unfinished sweep, given as `text`, to `sweep`, whose header line is `head`.
+/// A truncated last line is ignored.
 ///
 /// # Errors
-/// They are another sweep's: what to do about it. `folder` is where they are.
+///
+/// If the rows belong to another sweep, returns a message that explains what to do with `folder`,
+/// which holds them.
 pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
     let Some((first, lines)) = text.split_once('\n') else {
         return Ok(()); // it was killed before it had written anything
@@ -130,7 +140,8 @@ pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Re
     Ok(())
 }
 
-/// Why a folder with these rows is not taken, and how their sweep goes on: from their first line.
+/// Returns a message explaining that `folder` holds an unfinished sweep and how to resume it.
+/// `first` is the header line of that sweep.
 pub fn unfinished(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) => {
@@ -177,7 +188,8 @@ fn line(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> Str
 
 type ReadRow = (Row, Vec<(String, String)>, Vec<FaultSpan>);
 
-/// `named` is how many measures the lines before have named.
+/// Parses one row, or returns `None` if the line is malformed. `named` is the number of metrics
+/// that earlier lines have named.
 fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let line: RowJson = serde_json::from_str(line).ok()?;
     let expected = |id: u32| (id as usize) < sweep.expectations.len();
@@ -218,7 +230,8 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     Some((row, line.measures, line.faults.into_iter().map(KeptFault::span).collect()))
 }
 
-/// Values parted by spaces; `v*n` is n times v, `-` is no value.
+/// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and
+/// `-` for a missing value.
 fn packed(values: &[f32]) -> String {
     let mut out = String::new();
     for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {

@@ -1,4 +1,4 @@
-//! Figures over the seeds of a combination.
+//! Statistics across the seeds of each combination of a sweep.
 
 use crate::format::{called, grouped, quantile, so_many};
 use serde::Serialize;
@@ -7,51 +7,51 @@ use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::{Figures, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Rank};
 
-/// A figure of every run that settings are compared by.
+/// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
 pub struct Subject {
-    /// Indexes of its measures: of a fault that repeats there is one for each time.
+    /// Indexes of the underlying metrics. A repeating fault has one for each occurrence.
     pub measures: Vec<u32>,
-    /// The name of the measure; of a fault that repeats without the number.
+    /// The metric name, without the occurrence number of a repeating fault.
     pub key: String,
-    /// Which of its figures.
+    /// The statistic that is taken from the metric in each run.
     pub of: Statistic,
-    /// What it is called: `lookup time, worst in the run`.
+    /// The display name, such as `lookup time, worst in the run`.
     pub name: String,
-    /// Its unit.
     pub unit: String,
-    /// Which direction is good: where more is, the worst is the smallest; where neither is, there is none.
+    /// The direction that counts as better. If more is better, the worst value is the minimum; if
+    /// neither is, there is no worst value.
     pub better: Better,
 }
 
-/// Which figure of a measure.
+/// The statistic that reduces a metric to one number per run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Statistic {
-    /// The one there is.
+    /// The metric's only value.
     Value,
-    /// The median within a run, of all times that a fault was.
+    /// The median within a run, across all occurrences of a fault.
     Median,
-    /// The worst within a run.
+    /// The worst value within a run.
     Worst,
 }
 
-/// A figure over the seeds of a combination.
+/// Summary of a statistic across the seeds of one combination.
 #[derive(Copy, Clone, PartialEq, Debug, Serialize)]
 pub struct Spread {
-    /// In how many runs it was measured.
+    /// Number of runs that recorded the metric.
     pub n: u64,
     pub median: f64,
     pub p10: f64,
     pub p90: f64,
-    /// `None` where neither direction is good.
+    /// The worst value, or `None` if neither direction is better.
     pub worst: Option<f64>,
 }
 
-/// Everything that can be compared, what matters most first.
+/// Returns every statistic by which settings can be compared, most important first.
 pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     let better: Vec<Better> =
         sweep.measures.iter().map(|(name, _)| better(&sweep.catalogue, name)).collect();
-    // Where the median is the worst in every run, one of them says it all.
+    // If the median equals the worst value in every run, one statistic is enough.
     let mut single = vec![true; sweep.measures.len()];
     for (id, f) in sweep.rows.iter().flat_map(|row| &row.figures) {
         let worst = if better[*id as usize] == Better::More { f.min } else { f.max };
@@ -61,7 +61,7 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     for (id, (name, _)) in (0..).zip(&sweep.measures) {
         groups.entry(each_time(name)).or_default().push(id);
     }
-    // What has a good direction says more than what has none.
+    // Metrics with a preferred direction are more informative, so they come first.
     let mut order: Vec<(String, Vec<u32>)> = groups.into_iter().collect();
     order.sort_by_key(|(key, ids)| {
         (
@@ -89,7 +89,7 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     all
 }
 
-/// Those that are no details, and not the same in all runs.
+/// Returns the compared metrics that are not details and that differ between runs.
 pub fn telling(sweep: &Sweep) -> Vec<Subject> {
     subjects(sweep)
         .into_iter()
@@ -97,9 +97,10 @@ pub fn telling(sweep: &Sweep) -> Vec<Subject> {
         .collect()
 }
 
-/// The name that a measure has for all times that its fault was: `fault.outage.2.recover_time` is one of
-/// `fault.outage.recover_time`. Whoever compares settings asks what a fault does, not what its second time
-/// did.
+/// Removes the occurrence number from a fault's metric name: `fault.outage.2.recover_time` becomes
+/// `fault.outage.recover_time`.
+///
+/// A comparison of settings is about a fault's overall effect, not that of one occurrence.
 fn each_time(name: &str) -> String {
     let parts = name.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
     let numbered = parts.and_then(|(label, rest)| Some((label, rest.split_once('.')?)));
@@ -111,23 +112,24 @@ fn each_time(name: &str) -> String {
     }
 }
 
-/// Whether a measure is of use to who looks into a machine only.
+/// Returns whether the metric is useful only for inspecting the internals of a host.
 pub fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
     matches!(catalogue.rank(name), Rank::Detail(_))
 }
 
-/// Which direction of it is good; of what no run of this version records, nobody knows.
+/// Returns the preferred direction of a metric, or `Better::Neither` if this version does not know
+/// the metric.
 fn better(catalogue: &Catalogue, name: &str) -> Better {
     catalogue.find(name).map_or(Better::Neither, |definition| definition.better)
 }
 
 impl Subject {
-    /// Whether on some seed a setting has another figure than the first.
+    /// Returns whether any combination differs from the first one on some seed.
     pub fn is_swayed(&self, sweep: &Sweep) -> bool {
         (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
     }
 
-    /// The figure of a run.
+    /// Selects this statistic from the figures of one run.
     pub fn value(&self, figures: &Figures) -> f64 {
         match (self.of, self.better) {
             (Statistic::Value | Statistic::Median, _) => figures.p50,
@@ -136,7 +138,7 @@ impl Subject {
         }
     }
 
-    /// The figures of a combination's runs by seed, in the order of the seeds.
+    /// Returns `(seed, value)` for each run of a combination, in seed order.
     pub fn by_seed(&self, sweep: &Sweep, combination: usize) -> Vec<(u64, f64)> {
         let rows = sweep.rows_of(combination).iter();
         rows.filter_map(|row| {
@@ -156,7 +158,7 @@ impl Subject {
         .collect()
     }
 
-    /// The figures of a combination's runs, ascending.
+    /// Returns the values of a combination's runs in ascending order.
     pub fn values(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
         let mut values: Vec<f64> =
             self.by_seed(sweep, combination).into_iter().map(|(_, v)| v).collect();
@@ -164,7 +166,8 @@ impl Subject {
         values
     }
 
-    /// What they are like; `None` if no run measured it.
+    /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
+    /// metric.
     pub fn spread(&self, sweep: &Sweep, combination: usize) -> Option<Spread> {
         let values = self.values(sweep, combination);
         let (first, last) = (*values.first()?, *values.last()?);
@@ -181,7 +184,8 @@ impl Subject {
         })
     }
 
-    /// `3 of 12 runs`, if not all runs of a combination have a figure: what never happened has none.
+    /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
+    /// has no value if the measured event never occurred.
     pub fn runs_with_it(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let all = sweep.rows_of(combination).len();
         let with_it = self.by_seed(sweep, combination).len();
@@ -189,7 +193,8 @@ impl Subject {
             .then(|| format!("{} of {}", grouped(with_it as u64), so_many(all as u64, "run")))
     }
 
-    /// How much more a combination has than the first, on each seed that both have; ascending.
+    /// Returns the differences from the first combination on each seed that both have, in ascending
+    /// order.
     pub fn differences(&self, sweep: &Sweep, combination: usize) -> Vec<f64> {
         let (first, own) =
             (BTreeMap::from_iter(self.by_seed(sweep, 0)), self.by_seed(sweep, combination));
@@ -199,7 +204,7 @@ impl Subject {
         all
     }
 
-    /// Whether all runs have the same figure.
+    /// Returns whether all runs have the same value.
     pub fn is_constant(&self, sweep: &Sweep) -> bool {
         let mut all = (0..sweep.combinations.len()).flat_map(|c| self.by_seed(sweep, c));
         let first = all.next().map(|(_, value)| value);
@@ -253,7 +258,7 @@ mod tests {
         let measures = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { measures, ..RunResult::default() };
         sweep.add(0, 1, Finished::Result(Box::new(run), Vec::new()));
-        // The second never recovered.
+        // The second occurrence never recovered.
         sweep.add(
             0,
             2,

@@ -1,9 +1,9 @@
-//! The tables of a sweep for spreadsheets, whose columns are those of its scenario.
+//! CSV tables of a sweep. The columns depend on the scenario.
 //!
-//! `runs.csv` has a row for each run: combination, what was varied, seed, verdict, digest, events, what
-//! failed, the verdict of each expectation and the figures of each measure, one column for a plain number
-//! and six for a distribution. Numbers are written so that they are read as the same number. `failures.csv`
-//! has a row for each expectation that failed in a run.
+//! `runs.csv` has a row for each run: combination, varied values, seed, verdict, digest, events,
+//! failures, the verdict of each expectation, and each metric (one column for a scalar, six for a
+//! distribution). Numbers are written so that they round-trip exactly. `failures.csv` has a row for
+//! each expectation that failed in a run.
 
 use crate::summary::verdict_key;
 use winstorm_base::csv_row;
@@ -11,10 +11,10 @@ use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::failures::what_failed;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
 
-/// The six figures of a distribution, as columns are called.
+/// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
 
-/// Which measures are a plain number in all runs.
+/// Returns, for each metric, whether it is a scalar in every run.
 fn singles(sweep: &Sweep) -> Vec<bool> {
     let mut single = vec![true; sweep.measures.len()];
     for (id, figures) in sweep.rows.iter().flat_map(|row| &row.figures) {
@@ -23,7 +23,7 @@ fn singles(sweep: &Sweep) -> Vec<bool> {
     single
 }
 
-/// The columns of the measures.
+/// Returns the headings of the metric columns.
 fn measure_columns(sweep: &Sweep) -> Vec<String> {
     let columns = |((name, _), single): (&(String, String), bool)| match single {
         true => vec![name.clone()],
@@ -32,7 +32,8 @@ fn measure_columns(sweep: &Sweep) -> Vec<String> {
     sweep.measures.iter().zip(singles(sweep)).flat_map(columns).collect()
 }
 
-/// The figures of a row in those columns; nothing where the run did not measure it.
+/// Returns a row's cells for the metric columns, with `None` where the run did not record the
+/// metric.
 fn measure_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
     let mut cells = Vec::new();
     for (id, single) in singles.iter().enumerate() {
@@ -50,12 +51,12 @@ fn measure_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
     cells
 }
 
-/// How a run came out, in a word.
+/// Returns the verdict of a run as a single word, or `panic` if the run panicked.
 pub fn verdict_of(row: &Row) -> &'static str {
     if row.panicked() { "panic" } else { verdict_key(row.verdict) }
 }
 
-/// What failed in a run, in words: each expectation with what was seen.
+/// Describes the failures of a run: each failed expectation and what was observed.
 pub fn failed_in(sweep: &Sweep, row: &Row) -> String {
     let one = |(expectation, detail): &(Option<u32>, String)| {
         format!("{}: {}", sweep.expectation_name(*expectation), what_failed(detail))
@@ -63,7 +64,7 @@ pub fn failed_in(sweep: &Sweep, row: &Row) -> String {
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }
 
-/// `runs.csv`.
+/// Returns the contents of `runs.csv`.
 pub fn runs_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let fixed = ["combination"].map(String::from).into_iter();
@@ -98,7 +99,7 @@ pub fn runs_csv(sweep: &Sweep) -> String {
     out
 }
 
-/// `failures.csv`.
+/// Returns the contents of `failures.csv`.
 pub fn failures_csv(sweep: &Sweep) -> String {
     let mut out = String::new();
     let head = ["combination", "seed", "expectation", "what", "detail", "again", "verdict"];
@@ -124,7 +125,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
     out
 }
 
-/// `impact.csv`, of a scenario that asks what breaks.
+/// Returns the contents of `impact.csv`, or `None` if the scenario has no impact analysis.
 pub fn impact_csv(sweep: &Sweep) -> Option<String> {
     let all = Some(sweep.impacts()).filter(|all| !all.is_empty())?;
     let mut out = String::new();

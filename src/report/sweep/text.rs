@@ -1,5 +1,5 @@
-//! The text a sweep ends with on the terminal: the verdict, how each setting came out, what failed and how to
-//! repeat it, the measures that differ, and where the files are.
+//! The terminal summary of a sweep: the verdict, the result of each setting, the failures and how
+//! to reproduce them, the metrics that differ, and the output files.
 
 use super::json::tally;
 use super::page::facts;
@@ -12,21 +12,22 @@ use crate::summary::{
 use winstorm_base::text::{columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::sweep::{PROGRAM, Sweep};
 
-/// More kinds of failures than this are in the files.
+/// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
-/// More things that were reached, or never, are in the files.
+/// Maximum number of entries printed under "reached" and under "never reached".
 const REACHED_MAX: usize = 16;
-/// More lines of measures than this are in the files, as long as a few measures are shown.
+/// Maximum number of metric lines printed, unless more are needed to show `MEASURES_MIN` metrics.
 const LINES_MAX: usize = 42;
 const MEASURES_MIN: usize = 4;
-/// More settings than this are compared in the files only.
+/// Maximum number of settings compared on the terminal. Larger sweeps are compared only in the
+/// output files.
 const SETTINGS_MAX: usize = 24;
-/// The column of names is no narrower than this.
+/// Minimum width of the name column, in terminal columns.
 const FIRST_MIN: usize = 16;
-/// A longer name of a setting is cut.
+/// Width at which the name of a setting is truncated, in terminal columns.
 const NAME_MAX: usize = 40;
 
-/// The text of a sweep, ending in a line end.
+/// Renders the terminal summary of a sweep. The text ends with a newline.
 pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
@@ -43,7 +44,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     for line in missing(sweep).iter().flat_map(|text| wrap(text.split(' '), " ", style.width - 6)) {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &line)));
     }
-    // In one line each, however long: a broken one cannot be pasted.
+    // Commands are never wrapped, because a wrapped command cannot be pasted.
     for line in &extras.completing {
         out.push_str(&format!("      {line}\n"));
     }
@@ -53,7 +54,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     failures(&mut out, sweep, style);
     never_judged(&mut out, sweep, style);
     let impacts = sweep.impacts();
-    // Who asks what breaks finds the measures on the page.
+    // An impact analysis shows its metrics on the report page only.
     if impacts.is_empty() {
         compared(&mut out, sweep, style);
         measures(&mut out, sweep, style);
@@ -75,7 +76,7 @@ fn name(sweep: &Sweep, combination: usize) -> String {
     }
 }
 
-/// Whether a table has room beside the shortest column of names.
+/// Returns whether a table fits the terminal when its name column has the minimum width.
 fn has_room(head: &[&str], rows: &[Vec<String>], style: Style) -> bool {
     let wide = |i: usize| {
         rows.iter().map(|row| columns(&row[i])).max().unwrap_or(0).max(columns(head[i])) + 2
@@ -84,8 +85,8 @@ fn has_room(head: &[&str], rows: &[Vec<String>], style: Style) -> bool {
     columns(head[0]).max(FIRST_MIN) + 2 + figures <= style.width
 }
 
-/// Rows under a heading with their columns aligned, the first to the left, the others to the right. A name
-/// that is too long for the width has a line of its own.
+/// Appends a table with the first column left-aligned and the others right-aligned. A name that is
+/// too long gets a line of its own.
 fn table(out: &mut String, head: &[&str], rows: &[Vec<String>], style: Style) {
     let head: Vec<String> = head.iter().map(|h| (*h).to_string()).collect();
     let mut wide: Vec<usize> = (0..head.len())
@@ -96,7 +97,7 @@ fn table(out: &mut String, head: &[&str], rows: &[Vec<String>], style: Style) {
     wide[0] = wide[0].min(style.width.saturating_sub(figures + 2)).max(least);
     out.push('\n');
     for (n, row) in [&head].into_iter().chain(rows).enumerate() {
-        // The heading begins where the names do, less the indent.
+        // The heading is not indented, so its first column is wider by the indent.
         let first = if n == 0 { wide[0] + 2 } else { wide[0] };
         let mut name = row[0].as_str();
         if columns(name) > first {
@@ -161,14 +162,14 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
     }
 }
 
-/// A verdict, beside it what it is about, and below that what was seen.
+/// Appends a verdict with its subject beside it and the observation below it.
 fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], style: Style) {
     let indent = verdict.len() + 4;
     let [what, seen] = texts.map(|text| hanging(text, indent, style.width));
     out.push_str(&format!("  {}  {what}\n{:indent$}{seen}\n", style.paint(paint, verdict), ""));
 }
 
-/// Which expectations no run could judge, and why.
+/// Lists the expectations that were inconclusive in every run, with the reasons.
 fn never_judged(out: &mut String, sweep: &Sweep, style: Style) {
     let open = sweep.never_judged();
     if open.is_empty() {
@@ -197,7 +198,7 @@ fn reached(out: &mut String, sweep: &Sweep, style: Style) {
     }
 }
 
-/// What the settings cost, side by side.
+/// Appends a table that compares the losses under each setting.
 fn compared(out: &mut String, sweep: &Sweep, style: Style) {
     let Some((head, mut rows)) = losses::table(sweep) else { return };
     if rows.len() > SETTINGS_MAX {
@@ -211,7 +212,7 @@ fn compared(out: &mut String, sweep: &Sweep, style: Style) {
         what = "median of the runs; time: of all clients together";
     }
     if !has_room(&head, &rows, style) {
-        // `unresolved`, `stale` and `lost` say enough.
+        // Shorten the headings to `unresolved`, `stale` and `lost`.
         head.iter_mut().skip(1).for_each(|name| *name = name.split(' ').next().unwrap_or(name));
     }
     table(out, &head, &rows, style);
@@ -224,7 +225,7 @@ fn measures(out: &mut String, sweep: &Sweep, style: Style) {
     let matters = |s: &Subject| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
     let (constant, differing): (Vec<Subject>, Vec<Subject>) =
         subjects(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
-    // Where all runs came out alike, that is the news.
+    // If no metric differs between runs, show the constant ones instead.
     let all = if differing.is_empty() { constant } else { differing };
     let each = if compared { sweep.combinations.len() + 1 } else { 1 };
     let most = (LINES_MAX / each).max(MEASURES_MIN).min(all.len());
@@ -241,7 +242,7 @@ fn measures(out: &mut String, sweep: &Sweep, style: Style) {
             let figures = match subject.spread(sweep, c) {
                 None => ["-"; 4].map(String::from),
                 Some(s) => {
-                    // A word that stands with the median need not stand four times in a row.
+                    // Print a unit that is a word only once, with the median.
                     let bare = seconds_per(&subject.unit).is_none() && subject.unit != "%";
                     let unit = if bare { "1" } else { &subject.unit };
                     let rest = [Some(s.p10), Some(s.p90), s.worst];

@@ -1,4 +1,4 @@
-//! What must hold of hosts whatever protocols run: measures, events, registries, services.
+//! Protocol-independent conditions on metrics, event logs, registries and services.
 
 use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
@@ -12,7 +12,7 @@ use crate::{
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::{Host, ProgramState, What};
 
-/// Of hosts and of the whole run.
+/// The conditions on hosts and on the whole run.
 pub static CONDITIONS: &[Word<Condition>] = &[
     table_word(
         key("measure", Table(&MEASURE), "A measure at the end of the run."),
@@ -53,7 +53,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
     ),
 ];
 
-/// Of registries and services.
+/// The conditions on registries and services.
 pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
     table_word(
         key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
@@ -116,8 +116,8 @@ static SERVICE_RUNS: Spec = spec(
     &[must("on", Hosts, JUDGED_NODES), must("service", Text, "The service or program.")],
 );
 
-/// Complains of a number that stands for nothing any machine here writes: whatever is expected of it is
-/// empty.
+/// Reports an error if no simulated component ever logs event `id`, since any expectation about it
+/// would be vacuous.
 fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
     let all = build.plugins.catalogue().events();
     if all.iter().any(|known| u32::from(known.id) == id) {
@@ -130,7 +130,7 @@ fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
     build.out.refuse(node.span, message, format!("the nearest it knows: {}", near.join(" and ")));
 }
 
-/// What a value of the registry must be.
+/// The expected state of a registry value.
 #[derive(Clone)]
 enum WantedData {
     Absent,
@@ -140,7 +140,7 @@ enum WantedData {
 
 fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let hosts = table.get("on").and_then(|n| build.step_hosts(n));
-    // Nothing can be said of the values of a host that has no registry.
+    // A condition on a host without a registry cannot be evaluated.
     let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
     let bare = all.find(|host| !build.plan.has_registry(**host));
     if let (Some(bare), Some(on)) = (bare, table.get("on")) {
@@ -161,7 +161,7 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
         None if absent => WantedData::Absent,
         None => WantedData::Present,
     };
-    // Data belong to a value; without a name, to the key's default value.
+    // Data always belongs to a value. Without a name, that is the key's default value.
     let value = match &wanted {
         WantedData::Equals(_) => Some(value.unwrap_or_default()),
         _ => value,
@@ -217,7 +217,7 @@ fn in_registry(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> S
     }
 }
 
-/// Whether a service or program runs on a host.
+/// Returns whether a service or program is running on `host`.
 fn runs(host: &Host, program: &str) -> bool {
     let mut programs = host.system().into_iter().flat_map(|system| system.programs());
     host.is_up()
@@ -226,7 +226,8 @@ fn runs(host: &Host, program: &str) -> bool {
         })
 }
 
-/// Something that must be so of whoever is meant at a moment; `found` gets one that is up, and its name.
+/// Creates a condition that `holds` for every currently targeted host. `found` describes the actual
+/// state of a host that is up, given the host and its name.
 fn of_hosts(
     says: String,
     hosts: HostTarget,

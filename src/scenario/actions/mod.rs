@@ -1,4 +1,4 @@
-//! What operators, users and clients do in any scenario, whatever protocols run.
+//! The protocol-independent steps, workloads and conditions, which any scenario can use.
 
 mod conditions;
 mod registry;
@@ -8,7 +8,7 @@ mod workloads;
 
 use crate::{Protocol, Watching};
 
-/// What happens to machines and between them.
+/// The plugin for the faults, steps, workloads and conditions of hosts and the network.
 pub static COMMON: Protocol = Protocol {
     faults: crate::faults::FAULTS,
     steps: steps::STEPS,
@@ -18,7 +18,7 @@ pub static COMMON: Protocol = Protocol {
     ..Protocol::NOTHING
 };
 
-/// What happens to registries.
+/// The plugin for registry steps and conditions.
 pub static REGISTRIES: Protocol = Protocol {
     steps: registry::STEPS,
     conditions: conditions::REGISTRY_CONDITIONS,

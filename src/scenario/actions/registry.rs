@@ -1,4 +1,4 @@
-//! Steps on registries: somebody edits them, as with `regedit`.
+//! Steps that edit registries, as an administrator would with `regedit`.
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
@@ -10,7 +10,7 @@ use crate::{
 use winstorm_registry::services::SERVICES;
 use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, Security};
 
-/// Those most used come first.
+/// The registry step keywords, most common first.
 pub static STEPS: &[Word<Step>] = &[
     table_word(
         key("set_registry", Table(&SET), "Sets a registry value."),
@@ -127,15 +127,15 @@ static IMPORT: Spec = spec(
     &[must("on", Hosts, NODES), must("file", Text, "A `.reg` file, or a text of several lines.")],
 );
 
-/// The hosts and the key that a table names.
+/// Reads the target hosts (`on`) and the registry key (`key`) from `table`.
 fn place(build: &mut Build<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
     let hosts = table.get("on").and_then(|n| build.step_hosts(n));
     let path = table.get("key").and_then(|n| build.registry_key(n));
     Some((hosts?, path?))
 }
 
-/// A change of the registries of some hosts. What cannot be changed is left as it is, as by a person who
-/// shrugs.
+/// Creates a step that applies `change` to the registries of `hosts`. If the change fails on a
+/// host, the error is noted and the run continues.
 fn edit(
     build: &mut Build<'_>,
     hosts: HostTarget,
@@ -149,7 +149,7 @@ fn edit(
         let hosts = stage.targets(&hosts);
         stage.remark_idle(&hosts, |host, world| match world.host(host.id()).system() {
             None => Some("has no registry"),
-            // A host that shuts down still has one.
+            // A host that is shutting down still has its registry.
             Some(_) => away(host, world).filter(|_| !world.host(host.id()).is_up()),
         });
         for host in hosts {

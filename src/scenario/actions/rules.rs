@@ -1,4 +1,4 @@
-//! The condition `rules_hold`, and the witness that has the referees of the rules it asks for.
+//! The `rules_hold` condition, and the oracle that runs the checkers of the requested invariants.
 
 use crate::document::{Entry, Item, Toml};
 use crate::metrics::{Breach, ExpectationResult};
@@ -10,10 +10,11 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_sim::{Happening, World};
 
-/// Breaches that are kept. A stretch that goes beyond the last of them counts as broken.
+/// The maximum number of violations kept. Once the limit is reached, any period that extends beyond
+/// the last one counts as violated.
 const BREACHES_MAX: usize = 100_000;
 
-/// A condition asks for these rules.
+/// The invariants that a condition requests.
 struct AskedRules(Vec<NamedRule>);
 
 fn books(plan: &Plan) -> impl Iterator<Item = &'static RuleBook> + use<> {

@@ -1,4 +1,4 @@
-//! Steps on machines: they are switched on, shut down, and moved.
+//! Steps that boot, shut down and move hosts.
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
@@ -7,7 +7,7 @@ use crate::{Boots, Build, HostRef, Moves, Step, Word, away, table_word, values, 
 use std::net::Ipv4Addr;
 use winstorm_sim::{Life, World};
 
-/// Those most used come first.
+/// The host step keywords, most common first.
 pub static STEPS: &[Word<Step>] = &[
     table_word(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
@@ -72,7 +72,7 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     }
     for host in hosts.iter().filter(|_| given.is_none()) {
         if build.plan.hosts[host.index()].address.is_unspecified() {
-            // It finds its own there.
+            // The host obtains its own address on the new subnet.
             addresses.push(Ipv4Addr::UNSPECIFIED);
             continue;
         }
@@ -88,7 +88,7 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let says = format!("{} moves to {there}", build.words().hosts(&hosts));
     let step = Step::new(says, move |stage| {
         for (host, &address) in hosts.iter().zip(&addresses) {
-            // An address that somebody took meanwhile leaves the host where it is.
+            // If another host has taken the address in the meantime, this host stays where it is.
             if stage.world.roam(host.id(), to, address, stage.sched).is_err() {
                 let name = stage.plan.name_of(*host);
                 stage.remark(format!("{name} stays where it is: {address} is taken"));

@@ -1,4 +1,4 @@
-//! What clients do all day: they are switched on, off, and carried about. Each host has a stream of its own.
+//! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
@@ -11,7 +11,7 @@ use winstorm_base::{SimDuration, SimTime, Stream};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::{Death, Life};
 
-/// Those most used come first.
+/// The built-in workload keywords, most common first.
 pub static WORKLOADS: &[Word<Workload>] = &[
     table_word(
         key("boot_storm", Table(&BOOT_STORM), "Many hosts are switched on at once."),
@@ -64,14 +64,14 @@ static ROAMING: Spec = spec(
     ],
 );
 
-/// How arrivals spread over a stretch of time.
+/// The distribution of arrival times over a period.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Law {
-    /// Evenly at random.
+    /// Uniformly distributed.
     Uniform,
-    /// Many at first, ever fewer later (mean a third of the stretch, cut off at its end).
+    /// Exponentially distributed with a mean of a third of the period, and clamped to its end.
     Exponential,
-    /// Half of all in the first tenth, the rest evenly.
+    /// Half of the arrivals in the first tenth of the period, and the rest uniformly after it.
     BurstFront,
 }
 
@@ -106,7 +106,7 @@ fn boot_storm(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     Some(Workload::new(says, hosts, move |stream| at + arrival(law, within, stream), None))
 }
 
-/// When within a stretch of time a host arrives.
+/// Draws the offset of one arrival in a period of length `within`.
 fn arrival(law: Law, within: SimDuration, stream: &mut Stream) -> SimDuration {
     let evenly =
         |stream: &mut Stream, length: SimDuration| stream.duration(SimDuration::ZERO, length);
@@ -139,7 +139,7 @@ fn churn(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         }
         let off = stream.duration(off_for.low, off_for.high).max(SimDuration(1));
         let mut next = Next::default();
-        // Whoever is off, starting or frozen already is left alone.
+        // A host that is already off, booting or paused is left alone.
         if stage.world.host(host.id()).life() == Life::On {
             let back = (now + off).min(until);
             if clean {

@@ -1,4 +1,4 @@
-//! Times, odds, sizes and numbers as an explained plan says them.
+//! Formats times, probabilities, sizes and counts for `explain`.
 
 use crate::limits::{Amount, CountRange, Figure, Limit, LimitValue};
 use crate::types::DurationRange;
@@ -10,7 +10,7 @@ pub fn span(from: SimTime, until: SimTime) -> String {
     format!("{}..{}", clock(from), clock(until))
 }
 
-/// A moment, without seconds and parts of seconds that are none.
+/// Formats a time, omitting seconds and fractions that are zero.
 pub fn clock(at: SimTime) -> String {
     let text = at.to_string();
     let text = text.strip_suffix(".000").unwrap_or(&text);
@@ -18,22 +18,23 @@ pub fn clock(at: SimTime) -> String {
     text.strip_suffix(":00").unwrap_or(text).to_string()
 }
 
-/// A length of time, all of it: `1h 5min 30s`.
+/// Formats a duration without rounding, such as `1h 5min 30s`.
 pub fn time(d: SimDuration) -> String {
     d.exactly()
 }
 
-/// A fixed or drawn length of time.
+/// Formats a fixed duration or a range of durations.
 pub fn drawn(range: DurationRange) -> String {
     between(range.ends())
 }
 
-/// The same by its ends.
+/// Formats the range from `low` to `high`, or a single duration if they are equal.
 pub fn between((low, high): (SimDuration, SimDuration)) -> String {
     if low == high { time(low) } else { format!("{}..{}", time(low), time(high)) }
 }
 
-/// Odds, as a percentage where that is exact to two places.
+/// Formats a probability as a percentage if that is exact to two decimals, and as a ratio
+/// otherwise.
 pub fn odds(odds: Odds) -> String {
     let (up, down) = (u64::from(odds.numerator), u64::from(odds.denominator).max(1));
     if up * 10_000 % down != 0 {
@@ -54,31 +55,31 @@ pub fn amount(amount: Amount) -> String {
     }
 }
 
-/// Bytes, in the largest unit that divides them.
+/// Formats a byte count in the largest unit that divides it.
 pub fn size(bytes: u64) -> String {
     let unit = SIZES.into_iter().find(|(_, size)| bytes > 0 && bytes.is_multiple_of(*size));
     unit.map_or("0B".to_string(), |(unit, size)| format!("{}{unit}", bytes / size))
 }
 
-/// Nanoseconds with their sign.
+/// Formats nanoseconds as a duration with an explicit sign.
 pub fn signed(ns: i64) -> String {
     let sign = if ns < 0 { '-' } else { '+' };
     format!("{sign}{}", time(SimDuration(ns.unsigned_abs())))
 }
 
-/// Parts per billion, as ppm.
+/// Formats parts per billion as ppm.
 pub fn ppm(ppb: i64) -> String {
     let (sign, parts) = (if ppb < 0 { '-' } else { '+' }, ppb.unsigned_abs());
     let text = format!("{}.{:03}", parts / 1000, parts % 1000);
     format!("{sign}{}ppm", text.trim_end_matches('0').trim_end_matches('.'))
 }
 
-/// `1 host`, `2 hosts`, `2 addresses`.
+/// Formats a count with its noun: `1 host`, `2 hosts`, `2 addresses`.
 pub fn plural(count: usize, word: &str) -> String {
     so_many(count as u64, word)
 }
 
-/// `at least 2`.
+/// Formats a range of counts, such as `at least 2`.
 pub fn count_range(within: &CountRange) -> String {
     match (within.at_least, within.at_most) {
         (Some(low), Some(high)) if low == high => format!("exactly {low}"),
@@ -89,7 +90,7 @@ pub fn count_range(within: &CountRange) -> String {
     }
 }
 
-/// What is wanted of a measure.
+/// Describes the limit that an expectation places on a metric.
 pub fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
     let value = |v: LimitValue| match v {
         LimitValue::Duration(d) => time(d),
@@ -100,7 +101,7 @@ pub fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
     format!("{figure} of {name} is {}", limit.in_words(" and ", value))
 }
 
-/// `at least 2 nodes`.
+/// Formats a range of counts with its noun, such as `at least 2 nodes`.
 pub fn limits(within: CountRange, what: &str) -> String {
     match (within.at_least, within.at_most) {
         (None, Some(0)) => format!("no {what}"),

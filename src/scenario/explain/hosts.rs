@@ -1,4 +1,4 @@
-//! Hosts in words, by entry of the file.
+//! Describes hosts for `explain`, one row per file entry.
 
 use super::amounts::{clock, drawn, signed, size, time};
 use crate::plan::Plan;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use winstorm_sim::AdapterSpec;
 use winstorm_sim::disk::DiskParams;
 
-/// The row of one host, with what protocols have `said` of it.
+/// Returns the row for one host, including the lines `said` that protocols contributed.
 pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
@@ -20,7 +20,8 @@ pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     vec![own.name.clone(), address(own), subnet, lines.join("\n")]
 }
 
-/// One row for each entry of the file whose hosts are not set apart, nor a part of a router.
+/// Returns one row for each file entry whose hosts are neither individually configured nor part of
+/// a router.
 pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
@@ -40,7 +41,7 @@ pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> 
     rows
 }
 
-/// The address that the plan has for a host.
+/// Formats the planned address of a host, or `automatic` if it has none.
 fn address(host: &HostPlan) -> String {
     match host.address.is_unspecified() {
         true => "automatic".to_string(),
@@ -64,7 +65,7 @@ fn boot(plan: &Plan, host: &HostPlan) -> String {
     }
 }
 
-/// Further adapters; of several hosts, those of the first.
+/// Describes a host's additional adapters, if any. A group is represented by its first host.
 fn adapters(plan: &Plan, host: &HostPlan) -> Option<String> {
     let name = |i: &AdapterSpec| &plan.subnets[i.subnet.index()].name;
     let each = host.interfaces.iter().map(|i| format!("{} on {}", i.address, name(i)));
@@ -72,14 +73,15 @@ fn adapters(plan: &Plan, host: &HostPlan) -> Option<String> {
     (!list.is_empty()).then(|| format!("also {}", list.join(", ")))
 }
 
-/// What is in its registry before the first boot.
+/// Lists the files imported into a group's registries before the first boot, if any.
 fn registry(group: &GroupPlan) -> Option<String> {
     let name = |f: &RegistryFile| if f.path.is_empty() { "a text" } else { &f.path }.to_string();
     let list: Vec<String> = group.registry.iter().map(name).collect();
     (!list.is_empty()).then(|| format!("registry from {}", list.join(", ")))
 }
 
-/// Clock, processor, disk and start-up where they are not the usual ones.
+/// Appends a line for each of the clock, processor, disk and boot time that differs from the
+/// default.
 fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
     let pair = |(low, high): (i64, i64), text: fn(i64) -> String| match low == high {
         true => text(low),

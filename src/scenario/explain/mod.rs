@@ -1,8 +1,9 @@
-//! The expanded plan for a person: what the program understood, and every default that matters.
+//! Formats an expanded plan for people: how the program understood the file, with every relevant
+//! default.
 //!
-//! Sections in the order in which one draws a network: places, then hosts, then what happens, then what
-//! must hold. Columns are aligned within a section and lines end by column [`WIDTH`], where words allow.
-//! The text depends on the plan alone.
+//! Sections appear in the order in which a network is usually drawn: topology, hosts, actions,
+//! expectations. Columns are aligned within a section, and lines are wrapped at column [`WIDTH`]
+//! where possible. The text depends only on the plan.
 
 pub mod amounts;
 mod hosts;
@@ -31,10 +32,10 @@ pub use words::{Words, hosts_by_name, hosts_in_words};
 
 /// Lines are wrapped to this width.
 const WIDTH: usize = 100;
-/// However wide the columns before it, the last one keeps this much.
+/// The minimum width of the last column, however wide the preceding ones are.
 const LAST_MIN: usize = 30;
 
-/// A plan in words, as `winstorm explain` prints it.
+/// Returns the description of `plan` that `winstorm explain` prints.
 pub fn explain(plan: &Plan) -> String {
     let mut out = String::new();
     let words = Words { plan };
@@ -91,7 +92,8 @@ fn swarm(swarm: &super::swarm::SwarmPlan) -> Vec<Cells> {
         .collect()
 }
 
-/// The values of a path in one line, or each alternative with what it changes in a line of its own.
+/// Returns the row for a varied parameter: a path's values on one line, or one line per alternative
+/// with its changes.
 fn varied(vary: &VaryPlan) -> Cells {
     let plain = |v: &VaryValue| v.pick.strip_prefix(&vary.name).is_some_and(|r| r.starts_with('='));
     let text = if vary.values.iter().all(plain) {
@@ -107,7 +109,7 @@ fn varied(vary: &VaryPlan) -> Cells {
     vec![vary.name.clone(), text]
 }
 
-/// The failure that a scenario reproduces.
+/// Returns the rows that describe the failure that a scenario reproduces.
 fn failure(kb: &KbPlan) -> Vec<Cells> {
     let articles =
         std::iter::once(&kb.article).chain(&kb.also).cloned().collect::<Vec<_>>().join(", ");
@@ -122,7 +124,7 @@ fn failure(kb: &KbPlan) -> Vec<Cells> {
     rows.into_iter().map(|(what, text)| vec![what.to_string(), text]).collect()
 }
 
-/// Writes a section with its columns aligned; nothing for one without rows.
+/// Writes a section with aligned columns, or nothing if there are no rows.
 fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>) {
     let rows: Vec<Cells> = rows.into_iter().collect();
     if rows.is_empty() {
@@ -152,11 +154,11 @@ fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>)
     }
 }
 
-/// Breaks a text at spaces; a word longer than the room stays whole.
+/// Wraps `text` at spaces to `room` columns. A longer word is not split.
 fn wrap(text: &str, room: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
-        let Some(line) = lines.last_mut() else { break };
+        let line = lines.last_mut().expect("`lines` starts with one element and only grows");
         if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > room {
             lines.push(format!("  {word}"));
         } else {
@@ -230,7 +232,7 @@ fn fault(fault: &FaultPlan) -> Cells {
     [vec![when], happening(&fault.label, &text, &fault.background)].concat()
 }
 
-/// What happens, and why no expectation depends on it.
+/// Returns the row for an action, including the reason why it is background, if it is.
 fn happening(label: &str, text: &str, background: &Option<String>) -> Cells {
     let reason = background.as_ref().map_or(String::new(), |why| format!("\nbackground: {why}"));
     vec![label.to_string(), format!("{text}{reason}")]

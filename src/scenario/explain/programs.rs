@@ -1,4 +1,4 @@
-//! Registries and invented programs in words.
+//! Describes registry values and scenario-defined programs for `explain`.
 
 use super::amounts::{between, odds, time};
 use super::words::Words;
@@ -6,7 +6,7 @@ use crate::setup::Cells;
 use winstorm_registry::Value;
 use winstorm_sim::ProgramSpec;
 
-/// One row for each invented service.
+/// Returns one row for each scenario-defined service.
 pub(super) fn services(words: &Words<'_>) -> Vec<Cells> {
     let mut rows = Vec::new();
     for group in &words.plan.groups {
@@ -60,7 +60,7 @@ pub fn value_name(name: &str) -> &str {
     if name.is_empty() { "the default value" } else { name }
 }
 
-/// The data of a value as a scenario writes them.
+/// Formats the data of a registry value as a scenario would write it.
 pub fn data_of(data: &Value) -> String {
     match data {
         Value::Dword(n) => n.to_string(),

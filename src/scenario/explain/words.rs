@@ -1,4 +1,4 @@
-//! Hosts and places in words.
+//! Describes hosts, addresses and subnets by their names in the scenario.
 
 use crate::target::{Choose, HostTarget};
 use crate::types::HostRef;
@@ -7,16 +7,16 @@ use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_sim::net::SubnetId;
 
-/// Words about one plan.
+/// Describes the hosts and subnets of one plan for users.
 pub struct Words<'a> {
     pub plan: &'a WorldPlan,
 }
 
 impl Words<'_> {
-    /// Names listed one by one; of more, only as many as these are shown.
+    /// The maximum number of names listed; longer lists are truncated.
     pub const LISTED: usize = 6;
 
-    /// A set of hosts, by entries of the file where whole entries are meant.
+    /// Describes a set of hosts, using an entry's template where all of its hosts are included.
     pub fn hosts(&self, hosts: &[HostRef]) -> String {
         let plan = self.plan;
         if hosts.len() > 1 && hosts.len() == plan.host_count() {
@@ -82,15 +82,16 @@ impl Words<'_> {
     }
 }
 
-/// Hosts that are named one by one where something is found of them.
+/// The maximum number of hosts that `hosts_by_name` names individually.
 const NAMED_MAX: usize = 4;
 
-/// Hosts in words: by name, or by entry of the file where a whole entry is meant; `nobody` for none.
+/// Describes `hosts` by name, using an entry's template where all of its hosts are included.
+/// Returns `nobody` for an empty list.
 pub fn hosts_in_words(plan: &WorldPlan, hosts: &[HostRef]) -> String {
     if hosts.is_empty() { "nobody".to_string() } else { Words { plan }.hosts(hosts) }
 }
 
-/// Hosts by their own names, the first few of many.
+/// Lists `hosts` by their individual names, truncating a long list.
 pub fn hosts_by_name(plan: &WorldPlan, hosts: &[HostRef]) -> String {
     let name = |host: &HostRef| plan.hosts[host.index()].name.as_str();
     let names: Vec<&str> = hosts.iter().take(NAMED_MAX).map(name).collect();

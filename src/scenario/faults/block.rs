@@ -1,4 +1,5 @@
-//! A filter: some ports, or broadcasts, do not pass from one side to the other, and everything else does.
+//! The `block` fault: drops packets to some ports, or broadcasts, from one side to the other, and
+//! passes everything else.
 
 use super::partition::Side;
 use super::*;

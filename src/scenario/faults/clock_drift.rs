@@ -1,4 +1,4 @@
-//! A clock that runs fast or slow.
+//! The `clock_drift` fault: a clock runs fast or slow.
 
 use super::*;
 use crate::table_word;
@@ -8,7 +8,7 @@ pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
     "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
     |build, table| {
         let hosts = build.target(table.get("hosts")?);
-        // Parts per billion.
+        // The drift is in parts per billion.
         let (low, high) = table.parse("by", values::drift_range)?;
         if low != high {
             build.mistake(table.span("by"), "a fault's drift is one value, not a range");

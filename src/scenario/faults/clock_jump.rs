@@ -1,4 +1,5 @@
-//! A jump of a clock (Q246568). It is over at once; one that lasts is taken back at its end.
+//! The `clock_jump` fault (Q246568). The jump is instantaneous; if the fault has a duration, the
+//! jump is reversed at its end.
 
 use super::*;
 use crate::table_word;

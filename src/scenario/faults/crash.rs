@@ -1,4 +1,4 @@
-//! A crash: the system stops without a word.
+//! The `crash` fault: the operating system stops without notifying other hosts.
 
 use super::outage::outage;
 use super::*;

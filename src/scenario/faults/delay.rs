@@ -1,4 +1,4 @@
-//! Delays: datagrams take longer.
+//! The `delay` fault: datagrams take longer to arrive.
 
 use super::packets::impaired;
 use super::*;

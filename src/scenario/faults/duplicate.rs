@@ -1,4 +1,4 @@
-//! Duplicates: datagrams arrive twice.
+//! The `duplicate` fault: datagrams arrive twice.
 
 use super::loss::WINDOW;
 use super::packets::by_odds;

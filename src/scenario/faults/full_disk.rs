@@ -1,4 +1,4 @@
-//! A full disk: what is there can be written anew, but nothing can grow.
+//! The `full_disk` fault: existing data can be overwritten, but nothing can grow.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A dead link: it carries nothing, in neither direction.
+//! The `link_down` fault: a link carries nothing in either direction.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Losses: datagrams are lost, on top of what the network loses anyway.
+//! The `loss` fault: datagrams are lost, in addition to the network's normal loss.
 
 use super::packets::by_odds;
 use super::*;

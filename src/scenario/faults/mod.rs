@@ -1,5 +1,7 @@
-//! What can break whatever protocols run: hosts, their clocks and disks, lines and routers. A file for each
-//! fault holds its key, how it is read and said, how it begins, and what its end undoes.
+//! Protocol-independent faults of hosts, clocks, disks, links and routers.
+//!
+//! Each fault has its own file, which defines its key, its parsing and description, its effect, and
+//! how the effect is undone.
 
 mod block;
 mod clock_drift;
@@ -29,7 +31,7 @@ use crate::{
 };
 use winstorm_sim::net::{Carrier, RuleEffect};
 
-/// Those most used come first.
+/// The built-in fault keywords, most common first.
 pub static FAULTS: &[Word<Fault>] = &[
     crash::CRASH,
     power_cut::POWER_CUT,
@@ -50,7 +52,8 @@ pub static FAULTS: &[Word<Fault>] = &[
     block::BLOCK,
 ];
 
-/// Why nothing comes of a fault of disks on which nobody writes.
+/// Returns the warning (message, hint) for a disk fault whose targets never write to disk, or
+/// `None` if one does.
 fn idle_disks(hosts: &HostTarget, build: &Build<'_>) -> Option<(String, &'static str)> {
     let is_idle =
         |host| !build.plan.has_registry(host) && !build.plan.hosts[host.index()].has_server;

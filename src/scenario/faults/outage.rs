@@ -1,15 +1,16 @@
-//! What a crash, a power cut, a restart and a wipe have in common: hosts are down, and start again when it is
-//! over.
+//! The code shared by the crash, power cut, reboot and wipe faults: hosts go down, and boot again
+//! when the fault ends.
 
 use super::*;
 use winstorm_base::SimDuration;
 use winstorm_sim::Death;
 
-/// How long a restart keeps a host down where the scenario does not say it: power-on self test and loading,
-/// on top of the boot time.
+/// The default downtime of a reboot. It covers the power-on self-test and loading, and is added to
+/// the boot time.
 const REBOOT_TAKES: SimDuration = SimDuration::from_secs(60);
 
-/// An outage of the hosts that an entry names.
+/// Creates a fault that stops the hosts named by `entry` in the manner `how`. `says` is the verb
+/// phrase of its description.
 pub(super) fn outage(
     build: &mut Build<'_>,
     entry: &Entry,
@@ -33,6 +34,6 @@ pub(super) fn outage(
     });
     let usual_length = (how == Death::ShutDown).then_some(REBOOT_TAKES);
     let fault = Fault { hosts: Some(hosts), usual_length, ..fault };
-    // The disk of a machine that is off can be lost all the same.
+    // A host can lose its disk even while it is off.
     Some(if how == Death::Wipe { fault } else { fault.needs_power() })
 }

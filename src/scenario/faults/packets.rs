@@ -1,5 +1,5 @@
-//! What losses, delays and duplicates have in common: packets fare worse on some links, on some subnets, or
-//! on their way to and from some hosts.
+//! The code shared by the loss, delay and duplicate faults: packets are impaired on some links, on
+//! some subnets, or to and from some hosts.
 
 use super::*;
 use crate::diagnose::{Mistake, nearest};
@@ -7,7 +7,8 @@ use crate::document::Table;
 use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{Impairment, RuleScope};
 
-/// Datagrams fare worse on whatever the key `on` of a table names: `how`, and what is said of which of them.
+/// Creates a fault that impairs datagrams on the targets of the key `on`. `how` is (impairment,
+/// description of the affected datagrams, description of the effect).
 pub(super) fn impaired(
     build: &mut Build<'_>,
     table: &Table,
@@ -21,7 +22,7 @@ pub(super) fn impaired(
     }))
 }
 
-/// The same for a share of them.
+/// Creates a fault that impairs the share of datagrams given by the key `odds`.
 pub(super) fn by_odds(
     build: &mut Build<'_>,
     table: &Table,
@@ -32,7 +33,8 @@ pub(super) fn by_odds(
     impaired(build, table, table.parse("odds", values::odds).map(some))
 }
 
-/// Links, subnets or hosts, all of one sort; and the same in words.
+/// Reads a list of links, of subnets or of hosts (not mixed). Returns the scopes and their
+/// description.
 fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
     let link = |n: &&str| build.plan.links.iter().any(|l| l.name == **n);
@@ -50,7 +52,7 @@ fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)
         build.out.refuse(node.span, message, "write one fault each");
         return None;
     }
-    // A word that is nothing at all: hosts, links and subnets are all worth suggesting.
+    // The name matches nothing, so suggest from hosts, links and subnets alike.
     if let Some(text) = names.iter().find(|name| !build.means_hosts(name)) {
         let things = build.things.keys().map(String::as_str);
         let mistake = Mistake::new(node.span, format!("unknown link, subnet or host `{text}`"));

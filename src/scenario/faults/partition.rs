@@ -1,4 +1,4 @@
-//! A partition: nothing passes from one side to the other, and back unless it is one way.
+//! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
 use super::*;
 use crate::document::Toml;
@@ -12,7 +12,7 @@ pub(super) const PARTITION: Word<Fault> = word(
     |build, entry| partition(build, &entry.node),
 );
 
-/// Two sides in a list, or a table.
+/// The accepted syntaxes: a list of two sides, or a table.
 const WAYS: &[Kind] = &[List(&Hosts), Table(&SIDES)];
 
 static SIDES: Spec = spec(
@@ -24,7 +24,8 @@ static SIDES: Spec = spec(
     ],
 );
 
-/// Whoever stands on these subnets at that moment, and these hosts, in order, wherever they are.
+/// A side of a partition or filter: the hosts currently on `subnets`, plus `hosts` (sorted)
+/// wherever they are.
 #[derive(Default)]
 pub(super) struct Side {
     subnets: Vec<SubnetId>,

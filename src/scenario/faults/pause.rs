@@ -1,4 +1,4 @@
-//! A pause: the host stands still, and goes on where it was.
+//! The `pause` fault: a host freezes, and later resumes where it stopped.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A power cut: writes that are under way suffer as the disk says.
+//! The `power_cut` fault: the disk model decides the fate of writes in progress.
 
 use super::outage::outage;
 use super::*;

@@ -1,4 +1,4 @@
-//! A restart: a clean shutdown, and a boot when it is over.
+//! The `reboot` fault: a clean shutdown, and a boot when the fault ends.
 
 use super::outage::outage;
 use super::*;

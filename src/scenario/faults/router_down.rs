@@ -1,4 +1,4 @@
-//! A dead router: it forwards nothing.
+//! The `router_down` fault: a router forwards nothing.
 
 use super::*;
 use winstorm_sim::net::RouterId;

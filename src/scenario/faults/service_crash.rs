@@ -1,4 +1,5 @@
-//! A crash of one service or program, while its host goes on. It is over at once.
+//! The `service_crash` fault: one service or program crashes while its host keeps running. The
+//! fault is instantaneous.
 
 use super::*;
 use crate::table_word;

@@ -1,4 +1,5 @@
-//! A slow disk: its operations take so many times as long. Of several such faults the slowest counts.
+//! The `slow_disk` fault: disk operations take longer by a factor. If several such faults overlap,
+//! the largest factor applies.
 
 use super::*;
 use crate::table_word;

@@ -1,4 +1,4 @@
-//! A wipe: as a power cut, but the disk is empty afterwards.
+//! The `wipe` fault: a power cut that leaves the disk empty.
 
 use super::outage::outage;
 use super::*;

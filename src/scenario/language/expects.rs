@@ -1,10 +1,10 @@
-//! The keys of expectations: when something must hold, and what.
+//! The keys of expectations: what must hold, and when.
 
 use super::Kind::*;
 use super::{Choice, Key, Spec, key, spec};
 use crate::grammar::KeywordKind;
 
-/// An expectation.
+/// The keys of an `[[expect]]` entry.
 pub static EXPECT: Spec = Spec {
     choices: &[
         Choice { decides: "when it must hold", keywords: None, fixed: WHEN },

@@ -1,4 +1,4 @@
-//! The keys of hosts: clock, processor, disk, invented services.
+//! The keys of hosts: clock, processor, disk and scenario-defined services.
 
 use super::Kind::*;
 use super::{Spec, key, must, spec};
@@ -7,7 +7,7 @@ use crate::parameters::{Parameters, parameters};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 
-/// Versions a host can behave like.
+/// The operating system versions that a host can emulate.
 pub const PROFILES: &[&str] = &[
     "nt40",
     "w2k",
@@ -81,7 +81,7 @@ pub static HOST: Spec = spec(
 )
 .with_services(KeywordKind::HostService);
 
-/// A service or program that only the scenario knows.
+/// The keys of a service or program that the scenario itself defines.
 static PROGRAM: Spec = spec(
     "a service",
     &[
@@ -128,7 +128,7 @@ static CLOCK: Spec = spec(
 
 static CPU: Spec = spec("a processor", CPU_PARAMETERS.keys);
 
-/// Parameters of a processor.
+/// The keys of a host's `cpu` table.
 pub const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
     CpuConfig {
         registration: Duration, "Time of a registration or refresh. Default 1ms.";
@@ -143,7 +143,7 @@ pub const CPU_PARAMETERS: Parameters<CpuConfig> = parameters! {
 
 static DISK: Spec = spec("a disk", DISK_PARAMETERS.keys);
 
-/// Parameters of a disk.
+/// The keys of a host's `disk` table.
 pub const DISK_PARAMETERS: Parameters<DiskParams> = parameters! {
     DiskParams {
         write: Duration, "Time of a write. Default 1ms.";

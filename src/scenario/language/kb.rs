@@ -1,4 +1,5 @@
-//! The keys of `[kb]`: which documented failure a scenario reproduces, and what tells its two sides apart.
+//! The keys of `[kb]`: the documented failure that a scenario reproduces, and the settings that
+//! distinguish its two sides.
 
 use super::Kind::*;
 use super::{Spec, key, must, spec};

@@ -1,8 +1,10 @@
-//! The language as one table of keys: what each table takes, of which kind, and what it means.
+//! The scenario language as a table of keys: the keys of each table, their types and their
+//! meanings.
 //!
-//! Unknown keys, missing keys, wrong types and bad units are found from this table, the messages list
-//! what is allowed from it, and the JSON schema is written from it. A key that is not here does not exist. In
-//! each table, and in each list of words, those most used come first: messages list them in this order.
+//! This table is used to detect unknown keys, missing keys, wrong types and bad units, to list the
+//! allowed keys in diagnostics, and to generate the JSON schema. A key that is not listed here does
+//! not exist. Within each table and keyword list, the most common entries come first, because
+//! diagnostics list them in this order.
 
 mod expects;
 mod hosts;
@@ -23,7 +25,7 @@ use Kind::*;
 pub use hosts::HOST;
 use kb::KB;
 
-/// The whole file.
+/// The keys at the top level of a scenario file.
 pub static SCENARIO: Spec = spec(
     "a scenario",
     &[
@@ -107,7 +109,7 @@ static SUBNET: Spec = Spec {
     ..spec("a subnet", &[must("network", Cidr, "Network address and prefix: 10.1.0.0/24.")])
 };
 
-/// A router.
+/// The keys of a `[router.…]` entry.
 pub static ROUTER: Spec = spec(
     "a router",
     &[

@@ -1,27 +1,27 @@
-//! The keys of what happens: when, how often, and why nobody misses it. What can happen comes from the lists
-//! of the protocols.
+//! The keys common to faults, steps, workloads and probes: timing, repetition and `background`. The
+//! individual keywords come from the plugins.
 
 use super::Kind::*;
 use super::{Choice, Key, Spec, key, must, spec};
 use crate::grammar::KeywordKind;
 
-/// Of whatever makes something happen.
+/// The `background` key, shared by faults, steps and workloads.
 const BACKGROUND: Key = key(
     "background",
     Text,
     "Why no expectation depends on it. Without this, one must fail when it does not happen.",
 );
 
-/// A workload.
+/// The keys of a `[workload.…]` entry.
 pub static WORKLOAD: Spec = Spec {
     choices: &[Choice::among("what clients do", KeywordKind::Workload)],
     ..spec("a workload", &[BACKGROUND])
 };
 
-/// The key of an entry that stands for several.
+/// The key of an entry that expands to several faults or steps.
 pub const EACH_OF: &str = "each_of";
 
-/// A fault.
+/// The keys of a `[[fault]]` entry.
 pub static FAULT: Spec = Spec {
     more: &[BACKGROUND],
     choices: &[Choice {
@@ -52,7 +52,7 @@ const FAULT_KEYS: &[Key] = &[
     key("family", Text, "In a swarm: with which others a seed has it or not. Default: its kind."),
 ];
 
-/// A step.
+/// The keys of a `[[step]]` entry.
 pub static STEP: Spec = Spec {
     choices: &[Choice {
         fixed: std::slice::from_ref(&SEVERAL_STEPS),
@@ -78,7 +78,7 @@ static ONE_STEP: Spec = Spec {
     )
 };
 
-/// A probe.
+/// The keys of a `[[probe]]` entry.
 pub static PROBE: Spec = Spec {
     choices: &[Choice::among("what is measured", KeywordKind::Probe)],
     ..spec(

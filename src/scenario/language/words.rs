@@ -1,10 +1,11 @@
-//! Words that other tools have for what a scenario says: those of ns-3 and mininet, `tc netem` and toxiproxy,
-//! docker compose and Vagrant, Windows itself. Whoever writes one is led to the key that means the same.
+//! The terms that other tools use for scenario keys: those of ns-3, mininet, `tc netem`, toxiproxy,
+//! docker compose, Vagrant and Windows itself. A diagnostic for such a term suggests the equivalent
+//! key.
 
 use super::{Key, Kind, SCENARIO, Spec};
 use crate::grammar::{OtherWords, Vocabulary};
 
-/// Those of no protocol in particular.
+/// The aliases that are not specific to a protocol.
 const OTHER_WORDS: OtherWords = &[
     // Networks.
     (&["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"], &["delay"]),
@@ -38,7 +39,7 @@ const OTHER_WORDS: OtherWords = &[
         &["joins", "on"],
     ),
     (&["ip_helper", "helper", "relay", "broadcasts"], &["forward_broadcasts"]),
-    // Machines.
+    // Hosts.
     (
         &[
             "node", "nodes", "machine", "machines", "vm", "vms", "client", "clients", "who",
@@ -67,7 +68,7 @@ const OTHER_WORDS: OtherWords = &[
     (&["size", "space"], &["capacity"]),
     (&["reg", "registry_file", "hive"], &["registry"]),
     (&["skew", "clock_skew", "clock_offset"], &["offset", "clock_jump", "clock"]),
-    // When.
+    // Timing.
     (
         &[
             "time",
@@ -90,7 +91,7 @@ const OTHER_WORDS: OtherWords = &[
     ),
     (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["every"]),
     (&["deadline", "by", "eventually_within"], &["within"]),
-    // What happens.
+    // Faults, steps and workloads.
     (&["kill", "die", "fail", "failure", "down", "host_down", "node_down", "crashes"], &["crash"]),
     (&["poweroff", "power_off", "power", "power_failure", "outage"], &["power_cut", "shut_down"]),
     (&["stop", "halt", "shutdown"], &["shut_down", "crash"]),
@@ -110,7 +111,7 @@ const OTHER_WORDS: OtherWords = &[
     (&["mobility"], &["roaming"]),
     (&["toxic", "toxics", "chaos", "failures", "errors", "incident"], &["fault"]),
     (&["action", "actions", "command", "commands", "script", "event"], &["step"]),
-    // What must hold.
+    // Expectations.
     (&["assert", "asserts", "assertion", "check", "checks", "test", "tests"], &["expect"]),
     (&["metric", "metrics", "monitor", "sensor"], &["measure", "probe"]),
     (&["eventually"], &["goal"]),
@@ -122,7 +123,7 @@ const OTHER_WORDS: OtherWords = &[
     (&["random_seed", "rng_seed", "rng"], &["seed"]),
     (&["sweep", "matrix", "parameters", "params"], &["vary"]),
     (&["encoding", "charset", "codepage"], &["code_page"]),
-    // Versions, as people call them.
+    // Common names of Windows versions.
     (&["nt", "nt4", "windows_nt", "windows_nt_4.0", "winnt"], &["nt40"]),
     (&["2000", "windows_2000", "win2000", "windows2000"], &["w2k"]),
     (&["2003", "windows_2003", "server_2003", "windows_server_2003", "win2003"], &["w2k3"]),
@@ -143,24 +144,24 @@ const OTHER_WORDS: OtherWords = &[
     (&["nmbd", "linux", "unix"], &["samba"]),
 ];
 
-/// Where a word leads that is no key of a table.
+/// The key to suggest for an alias that is not a key of the current table.
 pub enum Lead {
-    /// To a key of the same table.
+    /// A key of the same table.
     Here(&'static Key),
-    /// To a key of a table inside it.
+    /// A key of a nested table: (the key of that table, the key within it).
     Inside(&'static str, &'static Key),
-    /// To a key of other tables, which these are.
+    /// A key of other tables: (the key, the names of those tables).
     Elsewhere(&'static str, Vec<&'static str>),
 }
 
-/// What a word of another tool is here, the likeliest first.
+/// Returns the keys that the alias `word` may stand for, most likely first.
 pub fn meanings(vocabulary: &Vocabulary, word: &str) -> impl Iterator<Item = &'static str> {
     let word = word.trim().to_lowercase().replace([' ', '-'], "_");
     let all = synonyms(vocabulary).filter(move |(words, _)| words.contains(&word.as_str()));
     all.flat_map(|(_, keys)| *keys).copied()
 }
 
-/// The key that a word of another tool means at this place.
+/// Returns the key that the alias `word` stands for when it appears in the table `spec`.
 pub fn lead(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<Lead> {
     if let Some(key) = meanings(vocabulary, word).find_map(|key| spec.find(vocabulary, key)) {
         return Some(Lead::Here(key));
@@ -182,7 +183,7 @@ pub fn lead(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<
     })
 }
 
-/// The tables that a value can be, not those of things with names of their own.
+/// Returns the tables that a value of `kind` can be, excluding tables of named entities.
 pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
     let kinds = match kind {
         Kind::Either(kinds) => kinds,
@@ -191,14 +192,14 @@ pub fn tables_of(kind: &'static Kind) -> impl Iterator<Item = &'static Spec> {
     kinds.iter().filter_map(|kind| if let Kind::Table(spec) = kind { Some(*spec) } else { None })
 }
 
-/// Every table of the language once, the scenario first.
+/// Returns every table of the language once, starting with the top level.
 pub fn all_tables(vocabulary: &Vocabulary) -> Vec<&'static Spec> {
     let mut all = vec![&SCENARIO];
     SCENARIO.all_keys(vocabulary).for_each(|key| add_tables(vocabulary, &key.kind, &mut all));
     all
 }
 
-/// Adds the tables within a kind, however deep, that are not among `all` yet.
+/// Recursively adds the tables within `kind` that are not yet in `all`.
 pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static Spec>) {
     match kind {
         Kind::Table(spec) if !all.iter().any(|known| known.what == spec.what) => {

@@ -1,4 +1,4 @@
-//! What is known of a file while it is read, and what every reader asks of that.
+//! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
 use crate::diagnose::{Mistake, Mistakes};
 use crate::document::{Entry, Item, Span, Table, Toml};
@@ -12,58 +12,59 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime};
 
-/// Reads a file named by a scenario: its bytes, or why not.
+/// Reads a file named by a scenario, returning its contents or an error message.
 pub type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
-/// Why nothing ever comes of a word in a scenario, and what to do about it.
+/// The reason why a fault or step has no effect, as (message, hint), or `None` if it may have one.
 pub type Why = Option<(String, &'static str)>;
 
-/// What is known so far.
+/// The state of lowering a scenario file to a plan.
 pub struct Build<'a> {
     /// The plugins whose keys the scenario may use.
     pub plugins: &'a Plugins,
     pub(super) root: &'a Table,
     pub out: &'a mut Mistakes,
     pub(super) files: &'a ReadFile<'a>,
-    /// Of the story as it is written, and of all files that are read.
+    /// The digest of the faults, steps and workloads as written, and of every file read.
     pub(super) said: Digest,
     pub plan: Plan,
-    /// Names of subnets, routers, links and hosts, which share one space, and what each is.
+    /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
     pub things: BTreeMap<String, &'static str>,
     pub hosts_by_name: BTreeMap<String, HostRef>,
     pub hosts_by_computer: BTreeMap<String, HostRef>,
-    /// Who has an address.
+    /// The owner of each assigned address.
     pub(super) addresses: BTreeMap<Ipv4Addr, String>,
-    /// Addresses that protocols keep: no host without an address of its own gets one of them.
+    /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: BTreeSet<Ipv4Addr>,
-    /// Ranges that servers give out.
+    /// The address ranges (first, last) that servers assign to clients.
     pub(super) given_out: Vec<(Ipv4Addr, Ipv4Addr)>,
-    /// From where the search for a free address goes on, by subnet.
+    /// The position at which the search for a free address resumes, by subnet.
     pub(super) next_address: Vec<u32>,
-    /// Component of the network each subnet belongs to, once links are known.
+    /// The connected component of each subnet, once the links are known.
     pub(super) islands: Vec<usize>,
-    /// Which host entry of the file each group comes from.
+    /// The index of the host entry that each group comes from.
     pub(super) group_entries: Vec<usize>,
-    /// While the key of a service is read: the hosts that get it.
+    /// The hosts that receive the service whose key is being read.
     pub installing: Vec<HostRef>,
     pub(super) fault_labels: BTreeMap<String, FaultRef>,
     pub(super) step_labels: BTreeMap<String, StepRef>,
-    /// Labels of faults and steps by what measures make of them, which knows no case and no punctuation.
+    /// The labels of faults and steps, keyed by their form in metric names, which ignores case and
+    /// punctuation.
     pub(super) plain_labels: BTreeMap<String, String>,
-    /// Where the fault or step stands that is being read.
+    /// The location of the fault or step being read.
     pub(super) reading: Span,
-    /// Faults and steps of which perhaps nothing comes.
+    /// Checks for faults and steps that may have no effect, run when the plan is complete.
     pub(super) idle: Vec<(Span, Box<dyn Fn(&Build<'_>) -> Why>)>,
 }
 
 impl<'a> Build<'a> {
-    /// Entries of a table of named things at the top of the file.
+    /// Returns the entries of the top-level table `key`, which holds named entities.
     pub fn named(&self, key: &str) -> &'a [Entry] {
         &self.root.inner(key).entries
     }
 
-    /// Entries of a list of tables at the top of the file, those that are tables. What is no list is a
-    /// mistake by itself, and none of them.
+    /// Returns the items of the top-level list `key` that are tables. Returns nothing if the value
+    /// is not a list, which is reported elsewhere.
     pub(super) fn listed(&self, key: &str) -> Vec<(&'a Item, &'a Table)> {
         let list = self.root.get(key).filter(|node| matches!(node.value, Toml::List(_)));
         let items = list.map_or(&[] as &[Item], Item::items);
@@ -74,7 +75,8 @@ impl<'a> Build<'a> {
         self.out.add(Mistake::new(span, message));
     }
 
-    /// Reads the file that a value names. `more` goes on after where files are looked for, in a message.
+    /// Reads the file that `node` names, or reports an error. `more` is appended to the note on
+    /// where files are looked for.
     pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = node.text()?;
         let read = (self.files)(path).map_err(|why| {
@@ -85,28 +87,28 @@ impl<'a> Build<'a> {
         read.ok().inspect(|bytes| self.said.fold_bytes(bytes))
     }
 
-    /// Whether there is such a file beside the scenario.
+    /// Returns whether `path`, relative to the scenario, is a readable file.
     pub fn has_file(&self, path: &str) -> bool {
         (self.files)(path).is_ok()
     }
 
-    /// The entry of the file that a host comes from; a router that is a host has none.
+    /// Returns the file entry that defines `host`, or `None` if the host is part of a router.
     pub fn entry_of(&self, host: HostRef) -> Option<&'a Entry> {
         self.named("host").get(self.group_entries[self.plan.hosts[host.index()].group.index()])
     }
 
-    /// Where that entry stands.
+    /// Returns the location of the file entry that defines `host`.
     pub fn span_of(&self, host: HostRef) -> Span {
         self.entry_of(host).map_or(Span::default(), |entry| entry.key_span)
     }
 
-    /// The first host of each group, and the entry of the file.
+    /// Returns the first host of each group, with its file entry.
     pub fn first_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let entry = |(host, _)| Some((host, self.entry_of(host)?.node.table()?));
         self.plan.by_group().filter_map(entry).collect()
     }
 
-    /// The entries of hosts, each with all that are made from it.
+    /// Returns each host entry with the hosts that it expands to.
     pub(super) fn hosts_by_entry(&self) -> Vec<(&'a Table, Vec<HostRef>)> {
         let mut all =
             Vec::from_iter(self.named("host").iter().map(|e| (e.node.keys(), Vec::new())));
@@ -118,12 +120,13 @@ impl<'a> Build<'a> {
         all
     }
 
-    /// What is planned so far, in words.
+    /// Returns a describer for the plan built so far.
     pub fn words(&self) -> Words<'_> {
         Words { plan: &self.plan }
     }
 
-    /// Takes a name for a thing; names are shared by subnets, routers, links and hosts.
+    /// Claims `name` for an entity of the kind `what`. Reports an error and returns `false` if a
+    /// subnet, router, link or host already has the name.
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
         if let Some(other) = self.things.get(name) {
             let message = format!("the name `{name}` is already that of a {other}");
@@ -135,7 +138,7 @@ impl<'a> Build<'a> {
         true
     }
 
-    /// A moment that must lie within the run.
+    /// Reads the time at `key`, and reports an error if it is after the end of the run.
     pub(super) fn time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let node = table.get(key)?;
         let time = values::time(node.text()?).ok()?;
@@ -143,7 +146,7 @@ impl<'a> Build<'a> {
         Some(time)
     }
 
-    /// Complains about a moment after the end of the run.
+    /// Reports an error if `time` is after the end of the run.
     pub fn in_run(&mut self, time: SimTime, span: Span) {
         let end = SimTime::ZERO + self.plan.duration;
         if time > end {
@@ -152,7 +155,7 @@ impl<'a> Build<'a> {
         }
     }
 
-    /// When something begins, for which something of the run must be left.
+    /// Reads the start time at `key`, and reports an error unless it is before the end of the run.
     pub fn start(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let time = self.time(table, key)?;
         if let (true, Some(node)) = (time == SimTime::ZERO + self.plan.duration, table.get(key)) {
@@ -162,7 +165,7 @@ impl<'a> Build<'a> {
         Some(time)
     }
 
-    /// `from` and `until`, the whole run by default.
+    /// Reads `from` and `until`, which default to the start and end of the run.
     pub fn window(&mut self, table: &Table) -> (SimTime, SimTime) {
         let from = self.start(table, "from").unwrap_or(SimTime::ZERO);
         let until = self.time(table, "until").unwrap_or(SimTime::ZERO + self.plan.duration);
@@ -174,7 +177,8 @@ impl<'a> Build<'a> {
         (from, until)
     }
 
-    /// The failure that the scenario reproduces. What its overrides do is checked by `check_kb`.
+    /// Reads the failure that the scenario reproduces. `check_kb` checks the effect of its
+    /// overrides.
     pub(super) fn kb(&mut self) {
         let Some(table) = self.root.get("kb").and_then(Item::table) else { return };
         let text = |key| table.text(key).unwrap_or_default().to_string();

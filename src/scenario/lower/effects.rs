@@ -1,4 +1,4 @@
-//! Steps and faults that can have no effect: each is remarked, and the scenario runs all the same.
+//! Warnings for steps and faults that can have no effect. The scenario still runs.
 
 use super::Build;
 use super::build::Why;
@@ -11,13 +11,14 @@ use std::collections::BTreeMap;
 use winstorm_sim::net::LinkId;
 
 impl Build<'_> {
-    /// Nothing ever comes of the fault or step that is being read in a scenario where this says why. It is
-    /// asked when the plan is finished.
+    /// Registers a check of the finished plan. If `why` returns a reason, a warning reports that
+    /// the current fault or step has no effect.
     pub fn idle_if(&mut self, why: impl Fn(&Build<'_>) -> Why + 'static) {
         self.idle.push((self.reading, Box::new(why)));
     }
 
-    /// The step that is being read is made by these hosts themselves.
+    /// Warns that the current step has no effect if none of the hosts `by`, which perform it, is
+    /// ever on.
     pub(super) fn idle_if_off(&mut self, by: Vec<HostRef>) {
         self.idle_if(move |build| {
             let name = &build.plan.hosts[by.first()?.index()].name;
@@ -28,21 +29,22 @@ impl Build<'_> {
     }
 
     pub(super) fn without_effect(&mut self) {
-        // Of several reasons at one place the last one is told.
+        // If there are several reasons for one location, report the last.
         let all = self.idle.iter().filter_map(|(place, why)| Some((*place, why(self)?)));
         for (place, (message, hint)) in all.collect::<BTreeMap<_, _>>() {
             self.out.remark(Mistake::new(place, message).hint(hint));
         }
     }
 
-    /// Whether a host is off from the beginning to the end.
+    /// Returns whether `host` is off for the whole run.
     pub fn never_runs(&self, host: HostRef) -> bool {
         let mut boots = self.plan.facts::<Boots>();
         self.plan.hosts[host.index()].boot == Boot::Off
             && !boots.any(|(_, boots)| boots.0.contains(&host))
     }
 
-    /// The links that a fault names, and the same in words. Nothing comes of it if nobody stands behind them.
+    /// Returns the links that a fault names, and their description. Warns if each link has no host
+    /// on one of its sides.
     pub fn hit_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
         let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
@@ -56,7 +58,8 @@ impl Build<'_> {
         (links, format!("link {named}"))
     }
 
-    /// Whether nobody stands behind one end of a link, now or after a move.
+    /// Returns whether one side of `link` has no hosts. Always `false` if any host moves during the
+    /// run.
     fn is_blind(&self, link: LinkId) -> bool {
         if self.plan.facts::<Moves>().next().is_some() {
             return false;

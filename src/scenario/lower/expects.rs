@@ -1,4 +1,4 @@
-//! What must hold, and when.
+//! Lowers expectations: what must hold, and when.
 
 use super::Build;
 use crate::check::says;
@@ -56,7 +56,7 @@ impl Build<'_> {
         all.find_map(|(key, kind)| Some((table.text(key)?.to_string(), kind)))
     }
 
-    /// `from` and `until`; a period of which nothing can be left is a mistake.
+    /// Reads `from` and `until`, and reports a period that is certain to be empty.
     fn period(&mut self, table: &Table) -> Period {
         let moment = |build: &mut Self, key| table.get(key).and_then(|n| build.moment(n));
         let from = moment(self, "from").unwrap_or(Moment::At(SimTime::ZERO));
@@ -64,7 +64,7 @@ impl Build<'_> {
         let until = moment(self, "until").unwrap_or(Moment::At(end));
         if let (Some(begins), Some(node)) = (self.when(from), table.get("from"))
             && begins.earliest >= end
-            // A time behind the end has been told as that.
+            // A time after the end has already been reported.
             && !matches!(from, Moment::At(at) if at > end)
         {
             let message = format!("nothing of the run is left after {}", begins.earliest);
@@ -88,7 +88,7 @@ impl Build<'_> {
     }
 
     fn goal(&mut self, node: &Item, table: &Table) -> Option<ExpectKind> {
-        // Looked at whatever else is wrong: one mistake does not hide the other.
+        // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
             let mistake = Mistake::new(self.label_span(node, table), "a goal needs a deadline");
@@ -105,7 +105,8 @@ impl Build<'_> {
         Some(ExpectKind::Goal { after, within, stays })
     }
 
-    /// `at_least` and `at_most`; `what` needs one of them, which is said at `span`.
+    /// Reads `at_least` and `at_most`. If both are missing, reports at `span` that `what` needs a
+    /// limit.
     pub fn bounds<T: Setting>(&mut self, table: &Table, what: &str, span: Span) -> Bounds<T> {
         if table.get("at_least").or(table.get("at_most")).is_none() {
             self.out.refuse(span, format!("{what} needs a limit"), "add at_most or at_least");
@@ -113,7 +114,8 @@ impl Build<'_> {
         Bounds { at_least: table.value("at_least"), at_most: table.value("at_most") }
     }
 
-    /// A range of numbers from two keys; complains if neither is there but one is needed.
+    /// Reads a range of counts from two keys. Reports a reversed range, and the absence of both
+    /// keys if `needed`.
     pub fn count_range(&mut self, table: &Table, keys: [&str; 2], needed: bool) -> CountRange {
         let [low, high] = keys;
         let within = CountRange { at_least: table.count(low), at_most: table.count(high) };

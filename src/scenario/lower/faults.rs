@@ -1,4 +1,4 @@
-//! What breaks, when, and for how long.
+//! Lowers faults: what fails, when, and for how long.
 
 use super::Build;
 use crate::check::says;
@@ -40,7 +40,8 @@ impl Build<'_> {
             let made = made_label(self.plugins.vocabulary(), table);
             let label = table.text("label").map(str::to_string).unwrap_or(made);
             let (Some(what), Some(schedule)) = (what, schedule) else {
-                // Its label stays known, so that `after` does not complain too.
+                // Register the label anyway, so that an `after` that refers to it causes no second
+                // error.
                 self.fault_labels.entry(label).or_insert(FaultRef(u32::MAX));
                 continue;
             };
@@ -53,13 +54,13 @@ impl Build<'_> {
         }
     }
 
-    /// Whether the plan lacks a fault of the file, for a mistake in it.
+    /// Returns whether a fault of the file is missing from the plan because it has an error.
     pub(super) fn has_unread_faults(&self) -> bool {
         self.fault_labels.values().any(|fault| fault.0 == u32::MAX)
     }
 
-    /// Labels are unique, also as measures write them; one made from the fault gets a number, one given twice
-    /// is a mistake.
+    /// Returns a label that is unique, also in the form used in metric names. A duplicate derived
+    /// label gets a number; a duplicate explicit label is an error.
     fn free_label(&mut self, label: String, table: &Table) -> String {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
@@ -83,7 +84,7 @@ impl Build<'_> {
         numbered.into_iter().find(|l| self.labelled_like(l).is_none()).unwrap_or(label)
     }
 
-    /// The label of a fault or step that is this one, case and punctuation aside.
+    /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.
     pub fn labelled_like(&self, label: &str) -> Option<String> {
         let same = self.fault_labels.contains_key(label) || self.step_labels.contains_key(label);
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
@@ -133,13 +134,13 @@ impl Build<'_> {
         Some(FaultSchedule::At(at?))
     }
 
-    /// Where to point when a whole entry is meant: at its first key.
+    /// Returns the span for a diagnostic about a whole entry, which is that of its first key.
     pub fn label_span(&self, node: &Item, table: &Table) -> crate::document::Span {
         table.entries.first().map_or(node.span, |e| e.key_span)
     }
 }
 
-/// A label made from what a fault does: `power_cut wins-a`.
+/// Derives a label from a fault's keyword and target, such as `power_cut wins-a`.
 pub fn made_label(vocabulary: &Vocabulary, table: &Table) -> String {
     let Some(entry) = table.entries.iter().find(|e| !FAULT.is_beside(&e.key)) else {
         return "fault".to_string();
@@ -154,7 +155,7 @@ pub fn made_label(vocabulary: &Vocabulary, table: &Table) -> String {
     let target = match entry.node.table() {
         None => texts(&entry.node),
         Some(inner) => {
-            // Those of its keys that name something.
+            // Use only the keys whose values are names.
             let tables =
                 FAULT.find(vocabulary, &entry.key).into_iter().flat_map(|key| tables_of(&key.kind));
             let keys = tables.flat_map(|table| table.keys);

@@ -1,4 +1,5 @@
-//! Hosts: templates expanded, addresses given, what an entry's hosts share gathered in groups.
+//! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
+//! an entry share into groups.
 
 use super::Build;
 use super::names::in_capitals;
@@ -30,7 +31,8 @@ impl Build<'_> {
                 names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
             }
             let subnet = table.get("on").and_then(|node| self.subnet(node));
-            // A subnet that is missing or unknown has been reported; any other keeps the host known.
+            // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
+            // host's name still resolves.
             let subnet = subnet.or((!self.plan.subnets.is_empty()).then_some(SubnetId(0)));
             let Some(subnet) = subnet else { continue };
             let group = group(self.plugins, entry, table);
@@ -88,7 +90,8 @@ impl Build<'_> {
         self.plugins.setups().for_each(|setup| setup.read_host(self, host, table, &made.number));
     }
 
-    /// Addresses: those the file gives first, then routers, then the other hosts in file order.
+    /// Assigns addresses: first those given in the file, then those of routers, then those of the
+    /// remaining hosts in file order.
     pub(super) fn assign_addresses(&mut self) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("address") else { continue };
@@ -107,7 +110,9 @@ impl Build<'_> {
         self.interfaces(false);
     }
 
-    /// An address for each of so many hosts: counted on from one, or out of a list of addresses and ranges.
+    /// Returns one address for each of `hosts` hosts, counting up from a single address or taken
+    /// from a list of addresses and ranges. `may_be_more` allows the list to have surplus
+    /// addresses.
     pub fn address_each(&mut self, node: &Item, hosts: usize, may_be_more: bool) -> Vec<Ipv4Addr> {
         if !matches!(node.value, Toml::List(_)) {
             let first = node.text().and_then(|text| values::address(text).ok());
@@ -148,7 +153,8 @@ impl Build<'_> {
         let ranges =
             entries.iter().flat_map(|(host, _)| self.plugins.iter().map(|p| (p.gives_out)(host)));
         self.given_out = ranges.flatten().collect();
-        // One that the file gives and that could not be had has been reported; others come in the run.
+        // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
+        // one at run time.
         entries.retain(|(host, _)| {
             host.get("address").is_none() && !self.plugins.iter().any(|p| (p.brings_address)(host))
         });
@@ -177,7 +183,7 @@ impl Build<'_> {
     }
 }
 
-/// What the hosts of an entry share; registries and programs come later.
+/// Returns the settings shared by the hosts of an entry. Registries and programs are added later.
 pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPlan {
     let clock = table.inner("clock");
     GroupPlan {
@@ -198,7 +204,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
     }
 }
 
-/// The version that a word names.
+/// Returns the operating system version that `word` names.
 fn profile(word: &str) -> HostProfile {
     if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.word == word) {
         return HostProfile::Later(later);

@@ -1,5 +1,5 @@
-//! Keys that say nothing because what they are about is not there: each is remarked, and the scenario runs
-//! all the same.
+//! Warnings for keys that have no effect because what they configure is absent. The scenario still
+//! runs.
 
 use super::Build;
 use crate::diagnose::Mistake;
@@ -35,14 +35,15 @@ impl<'a> Build<'a> {
         }
     }
 
-    /// Remarks a key, if it is there.
+    /// Warns that `key` has no effect, if `table` contains it.
     pub fn no_effect(&mut self, table: &Table, key: &str, why: &str) {
         if let Some(span) = table.key_span(key) {
             self.out.remark(Mistake::new(span, format!("`{key}` has no effect: {why}")));
         }
     }
 
-    /// The first hosts of groups whose entries are the same in every variant of the scenario.
+    /// Returns the first host and the entry of each group whose entry is the same in every variant
+    /// of the scenario.
     pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
@@ -51,8 +52,8 @@ impl<'a> Build<'a> {
         all
     }
 
-    /// Whether something else may stand at a path in another variant of the scenario: there the key may have
-    /// its effect.
+    /// Returns whether another variant of the scenario may change the value at `path`. A key that
+    /// is ineffective here may have an effect in that variant.
     pub fn changes(&self, path: &str) -> bool {
         let texts = |table: &Table| -> Vec<String> {
             let inner = table.entries.iter().filter_map(|entry| entry.node.table());

@@ -1,4 +1,4 @@
-//! Services that protocols bring to hosts and routers.
+//! Lowers the services that plugins install on hosts and routers.
 
 use super::Build;
 use super::hosts::group;
@@ -11,7 +11,8 @@ use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_sim::AdapterSpec;
 
 impl Build<'_> {
-    /// A router runs no services; one that shall is also a host, with the router's own addresses.
+    /// Creates a host with the router's addresses if the router's entry configures a service, since
+    /// routers themselves run none.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
         let table = entry.node.table()?;
         self.plugins.keywords(|p| p.routers).find_map(|word| table.get(word.key.name))?;
@@ -36,12 +37,12 @@ impl Build<'_> {
         Some(host)
     }
 
-    /// Protocols read what is theirs.
+    /// Runs one read pass for every plugin.
     pub(super) fn pass(&mut self, pass: ReadPass) {
         self.plugins.setups().for_each(|setup| setup.read(self, pass));
     }
 
-    /// What runs on hosts and routers, once everything they may speak of is known.
+    /// Reads the services of hosts and routers, once everything that they can refer to is known.
     pub(super) fn installed(&mut self) {
         let routers = self.named("router");
         let of_routers = Vec::from_iter(routers.iter().map(|entry| self.host_of_router(entry)));
@@ -61,7 +62,7 @@ impl Build<'_> {
                 continue;
             };
             self.installing.clone_from(&hosts);
-            // An entry with a mistake may have made no host.
+            // An entry with an error may have produced no hosts.
             if let Some(what) = self.read_word(word, entry).filter(|_| !hosts.is_empty()) {
                 for host in &hosts {
                     self.plan.hosts[host.index()].has_server |= what.is_server;

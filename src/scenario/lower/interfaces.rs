@@ -1,4 +1,4 @@
-//! Further adapters of hosts, such as those on the interconnect of a cluster.
+//! Lowers the additional adapters of hosts, such as those on a cluster interconnect.
 
 use super::Build;
 use crate::document::{Item, Span, Toml, text_node};
@@ -7,12 +7,13 @@ use crate::values;
 use std::net::Ipv4Addr;
 use winstorm_sim::AdapterSpec;
 
-/// Adapters one host may have beside its first: more than any machine of the time had slots for.
+/// The maximum number of additional adapters per host, which is more than any computer of the era
+/// had slots for.
 const INTERFACES_MAX: usize = 16;
 
 impl Build<'_> {
-    /// Those whose addresses are `given` (of a template, each host has the next one), or the others, which
-    /// get the next free ones.
+    /// Adds the adapters that have explicit addresses (if `given`), or those that do not. The hosts
+    /// of a template count up from an explicit address; other adapters get the next free address.
     pub(super) fn interfaces(&mut self, given: bool) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("also_on") else { continue };

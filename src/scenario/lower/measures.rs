@@ -1,5 +1,5 @@
-//! The measures that expectations name: is there such a one, can this scenario ever record it, and is the
-//! limit in its unit?
+//! Checks the metrics that expectations name: the metric must exist, the scenario must be able to
+//! record it, and the limit must have its unit.
 
 use super::Build;
 use crate::condition::Measured;
@@ -11,11 +11,11 @@ use crate::metrics::definition::{Definition, Needs, slug};
 use crate::types::Span;
 use crate::values;
 
-/// Names shown of a thing that a measure is about.
+/// The maximum number of placeholder values listed in a diagnostic.
 const LISTED: usize = 12;
 
 impl Build<'_> {
-    /// A measure and its limits.
+    /// Reads a metric and its limits.
     pub fn measure(&mut self, table: &Table) -> Option<Measured> {
         let node = table.get("name")?;
         let name = node.text()?;
@@ -43,7 +43,7 @@ impl Build<'_> {
         })
     }
 
-    /// A limit, which has to be in the unit of its measure.
+    /// Returns the limit `value` if it is in the metric's `unit`, and reports an error otherwise.
     fn limit(
         &mut self,
         value: Option<LimitValue>,
@@ -64,7 +64,8 @@ impl Build<'_> {
         None
     }
 
-    /// The measure of this name, if the scenario can record it. Complains if not.
+    /// Returns the definition of the metric `name`. Reports an error if the name is unknown or the
+    /// scenario can never record it.
     fn measure_named(&mut self, name: &str, node: &Item) -> Option<&'static Definition> {
         let fits = |definition: &&Definition| {
             definition.parts(name).is_some_and(|parts| self.are_there(definition, &parts))
@@ -95,7 +96,8 @@ impl Build<'_> {
         let known = self.measure_names();
         let near = nearest(name, known.iter().map(String::as_str));
         let mistake = Mistake::new(node.span, format!("unknown measure `{name}`")).suggest(near);
-        // A pattern without its things here says more than the whole list.
+        // If the name fits a pattern, the valid values of its placeholders help more than the full
+        // list.
         let pattern = self
             .plugins
             .catalogue()
@@ -109,7 +111,7 @@ impl Build<'_> {
         None
     }
 
-    /// Whether everything that the parts of a name refer to is in the scenario.
+    /// Returns whether every placeholder value in `parts` refers to something in the scenario.
     fn are_there(&self, definition: &Definition, parts: &[&str]) -> bool {
         definition.placeholders().zip(parts).all(|(what, part)| match what {
             "LABEL" => self.faults_called(part).next().is_some(),
@@ -121,8 +123,8 @@ impl Build<'_> {
         })
     }
 
-    /// The faults that a part of a measure's name stands for: by their label, with the number of the
-    /// occurrence behind it if they repeat.
+    /// Returns the faults that `part` of a metric name refers to: a label, followed by the
+    /// occurrence number if the fault repeats.
     fn faults_called<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
         self.plan.faults.iter().filter(move |fault| {
             let Some(rest) = part.strip_prefix(slug(&fault.label).as_str()) else { return false };
@@ -135,7 +137,7 @@ impl Build<'_> {
         })
     }
 
-    /// Names that this scenario records, or could.
+    /// Returns the names of the metrics that this scenario could record.
     fn measure_names(&self) -> Vec<String> {
         let mut names = Vec::new();
         for definition in self.plugins.catalogue().metrics() {
@@ -152,7 +154,8 @@ impl Build<'_> {
         names
     }
 
-    /// The things that a word in capitals stands for; `None` if they cannot be listed.
+    /// Returns the possible values of the uppercase placeholder `word`, or `None` if they cannot be
+    /// listed.
     fn things(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
         match word {
             "FAMILY" => Some(
@@ -168,7 +171,8 @@ impl Build<'_> {
         }
     }
 
-    /// The same as they stand in a name whose first open part is `first`: the only one may be left out.
+    /// Returns the values of the placeholder `word` as they appear in a name whose first
+    /// placeholder is `first`. An optional placeholder with only one value is omitted.
     fn parts_for(&self, definition: &Definition, word: &str, first: &str) -> Vec<String> {
         let within = Some(first).filter(|first| !first.is_empty());
         let all = self.things(word, within).unwrap_or_default();
@@ -176,7 +180,7 @@ impl Build<'_> {
         if is_left_out { vec![String::new()] } else { all }
     }
 
-    /// What can stand for the capitals of a name here.
+    /// Describes the values that the placeholders of `definition` can take in this scenario.
     fn things_of(&self, definition: &Definition) -> String {
         let all = definition.placeholders().map(|what| {
             let any = || vec!["a number that a machine here can log".into()];
@@ -192,7 +196,8 @@ impl Build<'_> {
     }
 }
 
-/// What stands for a fault in the names of its measures; of one that repeats, for its first time.
+/// Returns the text that identifies `fault` in metric names. For a repeating fault, this is its
+/// first occurrence.
 fn part_of(fault: &FaultPlan) -> String {
     let label = slug(&fault.label);
     match fault.schedule {

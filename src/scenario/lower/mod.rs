@@ -1,8 +1,9 @@
-//! From a checked document to a plan: names become indices, templates hosts, defaults are filled in.
+//! Lowers a checked document to a plan: resolves names to indices, expands templates to hosts, and
+//! fills in defaults.
 //!
-//! Works through the file in an order in which everything is known before it is used, and goes on after
-//! a mistake, so that all of them come out in one pass. What the shape check has already reported reads
-//! as absent here and is not reported again.
+//! The file is processed in dependency order. Lowering continues after an error, so that one pass
+//! reports all errors. A value that the structural check has already rejected is treated as absent
+//! and is not reported again.
 
 mod build;
 mod effects;
@@ -40,7 +41,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{Digest, SimDuration};
 use winstorm_wire::CodePage;
 
-/// Turns a document into a plan, with all mistakes, also those that only follow from others.
+/// Lowers a document to a plan. Reports all errors to `out`, including those that merely follow
+/// from others.
 pub fn lower(
     plugins: &Plugins,
     root: &Table,
@@ -53,11 +55,12 @@ pub fn lower(
     let mut plan = Plan {
         title: text("title").unwrap_or_default().to_string(),
         story,
-        // With a bad duration nothing is late: that mistake has been reported.
+        // An invalid duration has already been reported. Use the maximum, so that no time is also
+        // reported as too late.
         duration: duration.unwrap_or(SimDuration::MAX),
         seed: root.count("seed").unwrap_or(1),
         epoch_unix_s: root.parse("epoch", values::calendar).unwrap_or(crate::EPOCH_UNIX_S),
-        // The loader has made it current before the first name was read.
+        // The loader set the current code page before any name was read.
         code_page: CodePage::current(),
         has_small: root.get("small").is_some(),
         ..Plan::default()

@@ -1,5 +1,5 @@
-//! The moments that expectations refer to: a time, a fault, its end, a step. What can never come, or comes
-//! too late for anything to be judged, is a mistake.
+//! Lowers the moments that expectations refer to: a time, the start or end of a fault, or a step. A
+//! moment that never occurs, or occurs too late for anything to be evaluated, is an error.
 
 use super::Build;
 use crate::diagnose::{Basis, Mistake, nearest};
@@ -10,14 +10,14 @@ use crate::types::{DurationRange, FaultRef, StepRef};
 use crate::values;
 use winstorm_base::{SimDuration, SimTime};
 
-/// When a moment comes.
+/// The range of times at which a moment can occur.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct When {
-    /// Not before this.
+    /// The earliest possible time.
     pub earliest: SimTime,
-    /// Not after this.
+    /// The latest possible time.
     pub latest: SimTime,
-    /// Whether it comes again and again.
+    /// Whether the moment occurs repeatedly.
     pub repeats: bool,
 }
 
@@ -28,7 +28,7 @@ impl When {
 }
 
 impl Build<'_> {
-    /// When a moment comes, as far as that is known before the run.
+    /// Returns the bounds on the time of `moment` that are known before the run, if any.
     pub(super) fn when(&self, moment: Moment) -> Option<When> {
         let fault = |f: FaultRef| self.plan.faults.get(f.index());
         match moment {
@@ -47,8 +47,8 @@ impl Build<'_> {
         }
     }
 
-    /// A goal whose deadline is after the end of the run is never judged; one whose deadline may be is not
-    /// judged in some runs.
+    /// Reports an error if a goal's deadline is always after the end of the run, and a warning if
+    /// it can be. Such a goal is not evaluated.
     pub(super) fn deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
         let Some(when) = self.when(after) else { return };
         let end = SimTime::ZERO + self.plan.duration;
@@ -66,7 +66,7 @@ impl Build<'_> {
         }
     }
 
-    /// `heal`, `heal of LABEL`, a label, or a time.
+    /// Parses a moment: `heal`, `heal of LABEL`, a label, or a time.
     pub(super) fn moment(&mut self, node: &Item) -> Option<Moment> {
         let text = node.text()?.trim();
         if let ("heal", Some(swarm)) = (text, &self.plan.swarm) {
@@ -143,7 +143,7 @@ fn begin(fault: &FaultPlan) -> When {
     }
 }
 
-/// The end of a fault that has one.
+/// Returns the bounds on the end of `fault`, or `None` if it never heals.
 fn end(fault: &FaultPlan) -> Option<When> {
     let (begin, DurationRange { low, high }) = (begin(fault), fault.length()?);
     Some(When { earliest: begin.earliest + low, latest: begin.latest + high, ..begin })

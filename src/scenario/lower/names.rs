@@ -1,4 +1,4 @@
-//! What texts refer to: hosts by name, pattern or words; addresses.
+//! Resolves references to hosts (by name, pattern or selector) and to addresses.
 
 use super::Build;
 use crate::diagnose::{Basis, Mistake, listed, nearest};
@@ -12,11 +12,11 @@ use winstorm_registry::services::netbt;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Names of hosts in a message.
+/// The maximum number of host names listed in a diagnostic.
 const LISTED: usize = 24;
 
 impl Build<'_> {
-    /// A set of hosts that may be drawn from: `one of wins-*`.
+    /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
         let mut hosts = BTreeSet::new();
         let mut choose = Choose::All;
@@ -48,7 +48,7 @@ impl Build<'_> {
         (!hosts.is_empty()).then(|| HostTarget { hosts: hosts.into_iter().collect(), choose })
     }
 
-    /// A set of hosts, all of it.
+    /// Reads a fixed set of hosts. A random or dynamic selection is an error.
     pub fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
         let Some(target) = self.target(node) else { return Vec::new() };
         let message = match target.choose {
@@ -60,7 +60,7 @@ impl Build<'_> {
         target.hosts
     }
 
-    /// Hosts of a step: names, or whoever owns something, but nobody drawn.
+    /// Reads the hosts of a step: names or a dynamic target. A random selection is an error.
     pub fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
         if matches!(target.choose, Choose::One | Choose::Half | Choose::Count(_)) {
@@ -70,7 +70,7 @@ impl Build<'_> {
         Some(target)
     }
 
-    /// The hosts of a workload.
+    /// Reads the `hosts` key of a workload.
     pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostRef>> {
         let node = table.get("hosts")?;
         let hosts = self.host_set(node);
@@ -78,7 +78,8 @@ impl Build<'_> {
         (!hosts.is_empty()).then_some(hosts)
     }
 
-    /// The hosts a text stands for, in plan order. Complains and gives `None` if there are none.
+    /// Returns the hosts that `text` selects, in plan order. Reports an error and returns `None` if
+    /// there are none.
     pub fn select(&mut self, text: &str, span: Span) -> Option<Vec<HostRef>> {
         let text = text.trim();
         if let Some(&host) = self.hosts_by_name.get(text) {
@@ -104,7 +105,7 @@ impl Build<'_> {
             };
             all.filter(is_meant).collect()
         };
-        // What runs on a router is a host to the run alone.
+        // A router's services have a host only internally; scenarios cannot select it.
         found.retain(|host| !self.plan.hosts[host.index()].computer.is_empty());
         if found.is_empty() {
             self.unknown_host(text, span);
@@ -113,7 +114,7 @@ impl Build<'_> {
         Some(found)
     }
 
-    /// The names that a template stands for.
+    /// Expands a template to its names, or reports an error.
     pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::Expanded>> {
         let names = expand::expand(text);
         names
@@ -121,7 +122,7 @@ impl Build<'_> {
             .ok()
     }
 
-    /// Whether a text is meant for hosts: the name of one, a pattern, or words for a set.
+    /// Returns whether `text` refers to hosts: a host name, a pattern or a selector.
     pub fn means_hosts(&self, text: &str) -> bool {
         self.hosts_by_name.contains_key(text)
             || text.contains(['*', '{', ' '])
@@ -156,7 +157,7 @@ impl Build<'_> {
         self.out.add(mistake.note(hosts).note(sets));
     }
 
-    /// One host by its name.
+    /// Resolves the name of a single host, or reports an error.
     pub fn host(&mut self, node: &Item) -> Option<HostRef> {
         let text = node.text()?;
         let found = self.hosts_by_name.get(text).copied();
@@ -166,7 +167,8 @@ impl Build<'_> {
         found
     }
 
-    /// An address, written as such or as the host that has it.
+    /// Reads an address, written literally or as the name of a host or virtual server. Also returns
+    /// the host that has it, if any.
     pub fn address_of(&mut self, node: &Item) -> Option<(Ipv4Addr, Option<HostRef>)> {
         let text = node.text()?;
         let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
@@ -187,7 +189,7 @@ impl Build<'_> {
         Some((address, Some(host)))
     }
 
-    /// Addresses in a list; a pattern stands for the addresses of its hosts.
+    /// Reads a list of addresses. A pattern expands to the addresses of the matching hosts.
     pub fn addresses_of(&mut self, items: &[Item]) -> Vec<Ipv4Addr> {
         let mut addresses = Vec::new();
         for node in items {
@@ -202,18 +204,18 @@ impl Build<'_> {
         addresses
     }
 
-    /// Subnets, if every item names one.
+    /// Returns the subnet called `name`, if any.
     pub fn subnet_named(&self, name: &str) -> Option<SubnetId> {
         self.plan.subnets.iter().position(|s| s.name == name).map(|at| SubnetId(at as u32))
     }
 }
 
-/// A computer's or group's name as it will stand on the wire: in the capitals of the code page.
+/// Converts a computer or group name to its form on the wire: uppercase in the current code page.
 pub fn in_capitals(text: &str) -> String {
     NetbiosName::new(text, Suffix::SERVER).map_or_else(|_| text.to_string(), |name| name.text())
 }
 
-/// `one of`, `half of`, `3 of`, `all`; without any, all.
+/// Splits the prefix `one of`, `half of`, `3 of` or `all` from `text`. The default is all.
 fn quantity(text: &str) -> (Choose, &str) {
     let text = text.trim();
     if let Some(rest) = text.strip_prefix("all ") {
@@ -231,7 +233,7 @@ fn quantity(text: &str) -> (Choose, &str) {
 }
 
 impl Build<'_> {
-    /// The NetBIOS scope that a value says.
+    /// Parses a NetBIOS scope, converting it to upper case if `in_capitals` is set.
     pub fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
         let text =
             if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };

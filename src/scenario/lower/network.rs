@@ -1,4 +1,4 @@
-//! Subnets, routers, links, and which address belongs to whom.
+//! Lowers subnets, routers and links, and tracks the assignment of addresses.
 
 use super::Build;
 use crate::diagnose::{Basis, Mistake};
@@ -11,9 +11,9 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Odds, Prefix, SimDuration};
 use winstorm_sim::net::{LinkId, MediumConfig, RouterConfig, RouterId, SubnetId};
 
-/// What may wait for a slow line, in bytes, unless the file says otherwise.
+/// The default queue size of a bandwidth-limited medium, in bytes.
 const QUEUE_BYTES: u64 = 64 << 10;
-/// Hosts of a large subnet start here, so that the addresses below are free for routers.
+/// The first host number assigned in a large subnet. Lower numbers are left for routers.
 const FIRST_HOST: u32 = 10;
 
 impl Build<'_> {
@@ -24,7 +24,8 @@ impl Build<'_> {
             }
             let node = entry.node.or_key("network");
             let cidr = node.and_then(Item::text).and_then(|t| values::cidr(t).ok());
-            // A placeholder keeps the name known; its mistake has been reported.
+            // An invalid network has been reported. Use a placeholder, so that the name still
+            // resolves.
             let Some(prefix) = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)) else { continue };
             let fallback = DurationRange::fixed(SimDuration::from_micros(100));
             let medium = medium(entry.node.keys(), fallback);
@@ -111,7 +112,8 @@ impl Build<'_> {
         self.islands = self.islands(None);
     }
 
-    /// The router a link ends at: the one named, or the only one of a subnet, made if there is none.
+    /// Resolves one end of a link: the named router, or the only router of the named subnet, which
+    /// is created if there is none.
     fn link_end(&mut self, node: &Item) -> Option<RouterId> {
         let name = node.text()?;
         if let Some(i) = self.plan.routers.iter().position(|r| r.name == name) {
@@ -151,7 +153,8 @@ impl Build<'_> {
         }
     }
 
-    /// Which subnets, and behind them routers, reach each other `without` a link: those with the same number.
+    /// Returns the connected component of each subnet and then each router, ignoring the link
+    /// `without`.
     pub(super) fn islands(&self, without: Option<LinkId>) -> Vec<usize> {
         let subnets = self.plan.subnets.len();
         let mut all = UnionFind::new(subnets + self.plan.routers.len());
@@ -167,12 +170,12 @@ impl Build<'_> {
         all.into_labeling()
     }
 
-    /// Whether packets can pass from one subnet to another.
+    /// Returns whether a route exists between two subnets.
     pub fn reachable(&self, a: SubnetId, b: SubnetId) -> bool {
         self.islands[a.index()] == self.islands[b.index()]
     }
 
-    /// The places, among these names, of those that a value names.
+    /// Returns the index in `names` of each name that `node` lists.
     pub fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
         if node.items().is_empty() {
             self.mistake(node.span, format!("this names no {what}"));
@@ -181,7 +184,8 @@ impl Build<'_> {
         node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
     }
 
-    /// The place of the one that a text names. `none` is what is said where there are none at all.
+    /// Returns the index in `names` of the name in `node`, or reports an error. `none` is the text
+    /// used if `names` is empty.
     pub fn one_of(&mut self, node: &Item, what: &str, names: &[String], none: &str) -> Option<u32> {
         let text = node.text()?;
         let found = names.iter().position(|name| name == text);
@@ -192,7 +196,7 @@ impl Build<'_> {
         found.map(|place| place as u32)
     }
 
-    /// The subnet a value names.
+    /// Resolves the name of a subnet, or reports an error.
     pub fn subnet(&mut self, node: &Item) -> Option<SubnetId> {
         self.subnet_named(node.text()?).or_else(|| {
             let names = Vec::from_iter(self.plan.subnets.iter().map(|s| s.name.clone()));
@@ -200,7 +204,8 @@ impl Build<'_> {
         })
     }
 
-    /// Reserves an address somebody asked for by name; complains if it cannot be.
+    /// Assigns an explicitly requested address to `owner`. Reports an error and returns `false` if
+    /// the address is invalid or taken.
     pub fn take_address(
         &mut self,
         subnet: SubnetId,
@@ -230,7 +235,7 @@ impl Build<'_> {
         false
     }
 
-    /// The next free address of a subnet.
+    /// Assigns the next free address of `subnet` to `owner`. Returns `None` if the subnet is full.
     pub fn free_address(&mut self, subnet: SubnetId, owner: &str) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let first = if prefix.bits() <= 24 { FIRST_HOST } else { 1 };
@@ -240,7 +245,8 @@ impl Build<'_> {
         Some(address)
     }
 
-    /// The same, of which the lack is a mistake at `span`.
+    /// Assigns the next free address of the subnet `on` to `owner`, or reports at `span` that the
+    /// subnet is full.
     pub fn needs_address(&mut self, on: SubnetId, owner: &str, span: Span) -> Option<Ipv4Addr> {
         let found = self.free_address(on, owner);
         if found.is_none() {
@@ -249,7 +255,8 @@ impl Build<'_> {
         found
     }
 
-    /// Takes the first free address from a place in the subnet on, or else before it.
+    /// Assigns the first free address at or after host number `start`, wrapping around to the start
+    /// of the subnet.
     fn take_free(&mut self, subnet: SubnetId, start: u32, owner: &str) -> Option<Ipv4Addr> {
         let prefix = self.plan.subnets[subnet.index()].prefix;
         let (network, end) = (prefix.network().to_bits(), prefix.broadcast().to_bits());
@@ -263,7 +270,7 @@ impl Build<'_> {
         Some(address)
     }
 
-    /// Gives routers without an address the lowest free one.
+    /// Assigns the lowest free address to each router interface that has none.
     pub fn address_routers(&mut self) {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {

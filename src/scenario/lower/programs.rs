@@ -1,7 +1,8 @@
-//! Registries and invented programs of hosts: keys, values, `.reg` texts, what a service does.
+//! Lowers the registries and scenario-defined programs of hosts: keys, values, `.reg` texts and
+//! service behaviour.
 //!
-//! An invented program takes time to start and stop, reads its parameters, writes into the registry while it
-//! runs, and may crash.
+//! A scenario-defined program takes time to start and stop, reads its parameters, writes to the
+//! registry while it runs, and may crash.
 
 use super::Build;
 use crate::diagnose::Mistake;
@@ -17,9 +18,9 @@ use winstorm_registry::{
 use winstorm_sim::shared::Flush;
 use winstorm_sim::{ProgramFile, ProgramSpec, ProgramWrite};
 
-/// How long an invented service takes to start, and to stop, unless the file says otherwise.
+/// The default time that a scenario-defined service takes to start or to stop.
 const STARTS_IN: DurationRange = DurationRange::fixed(SimDuration::from_secs(1));
-/// The kinds of values, by number (Windows SDK, Registry Value Types).
+/// The names of the registry value types, indexed by number (Windows SDK, Registry Value Types).
 const KINDS: [&str; 12] = [
     "REG_NONE",
     "REG_SZ",
@@ -34,15 +35,16 @@ const KINDS: [&str; 12] = [
     "REG_RESOURCE_REQUIREMENTS_LIST",
     "REG_QWORD",
 ];
-/// What a value of the registry can be written as, in words.
+/// Help text on the syntax of registry data.
 const DATA: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
-/// What the rarer kinds are written as.
+/// Help text on the syntax of the less common value types.
 const RARE_DATA: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \"REG_NONE\", hex = \"0a ff\" }";
-/// Mistakes of a `.reg` text that are shown; the others are of the same kind as a rule.
+/// The maximum number of errors shown for one `.reg` text. Further errors are usually of the same
+/// kind.
 const REG_MISTAKES_SHOWN: usize = 5;
 
 impl Build<'_> {
-    /// The path of a key, relative to HKLM.
+    /// Reads the path of a registry key, relative to HKLM.
     pub fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
         let text = node.text()?;
         let error = match KeyPath::parse(text) {
@@ -65,7 +67,8 @@ impl Build<'_> {
         None
     }
 
-    /// The data of a value: a number, a text, a list of texts, or a table for the other kinds.
+    /// Reads the data of a registry value: a number, a string, a list of strings, or a table for
+    /// the other types.
     pub fn registry_data(&mut self, node: &Item) -> Option<Data> {
         let data = match &node.value {
             Toml::Integer(Some(n)) => u32::try_from(*n).ok().map(Data::Dword),
@@ -83,7 +86,8 @@ impl Build<'_> {
                 [one] if one.key == "qword" => {
                     let number = match &one.node.value {
                         Toml::Integer(Some(n)) => u64::try_from(*n).ok(),
-                        // TOML's numbers end at half of what fits.
+                        // TOML integers are signed, so the upper half of the range must be written
+                        // as a string.
                         Toml::Text(text) => text.parse().ok().or_else(|| {
                             let digits = text.strip_prefix("0x")?;
                             u64::from_str_radix(digits, 16).ok()
@@ -112,7 +116,8 @@ impl Build<'_> {
         data
     }
 
-    /// A `.reg` file, or the text itself if it has several lines. Every line that is wrong is named.
+    /// Reads a `.reg` file, or parses the value itself if it has several lines. Errors identify
+    /// their line.
     pub fn reg_text(&mut self, node: &Item) -> Option<RegistryFile> {
         let own = node.text()?;
         let inline = own.contains('\n');
@@ -142,7 +147,8 @@ impl Build<'_> {
         Some(file)
     }
 
-    /// A mistake or remark in a line of a `.reg` text: of its file, or of the scenario if it stands there.
+    /// Creates a diagnostic for a line of a `.reg` text, located in its file or, for an inline
+    /// text, in the scenario.
     pub fn in_reg_text(
         &self,
         node: &Item,
@@ -171,7 +177,7 @@ impl Build<'_> {
         }
     }
 
-    /// What is in registries before the first boot, and the programs a scenario invents.
+    /// Reads the initial registry contents and the scenario-defined programs of every host group.
     pub(super) fn programs_of_hosts(&mut self) {
         for (host, table) in self.first_hosts() {
             let group = self.plan.hosts[host.index()].group.index();
@@ -181,7 +187,7 @@ impl Build<'_> {
         }
     }
 
-    /// Complains of the first of these hosts that does not have an invented service.
+    /// Reports the first of `hosts` that lacks the scenario-defined service `program`.
     pub fn have_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
         let is_it = |own: &ProgramSpec| own.name.eq_ignore_ascii_case(program);
         let mut all = hosts.iter().map(|&host| (host, &self.plan.group_of(host).programs));
@@ -195,7 +201,7 @@ impl Build<'_> {
         self.out.add(mistake.among(program, "services there", &known).if_none(&none));
     }
 
-    /// The services and programs of a host entry.
+    /// Reads the services and programs of a host entry.
     pub fn programs(&mut self, table: &Table) -> Vec<ProgramSpec> {
         let Some(list) = table.get("service").and_then(Item::table) else { return Vec::new() };
         let mut programs: Vec<ProgramSpec> = Vec::new();
@@ -238,7 +244,7 @@ impl Build<'_> {
         }
     }
 
-    /// A key, a value, and its data if they are said.
+    /// Reads a registry key, a value name, and the data if given.
     fn value_in(&mut self, table: &Table) -> Option<(KeyPath, String, Option<Data>)> {
         let key = table.get("key").and_then(|node| self.registry_key(node));
         let data = table.optional("data", |node| self.registry_data(node));
@@ -272,7 +278,7 @@ impl Build<'_> {
     }
 }
 
-/// The number of a kind of values: itself, or the kind's name.
+/// Reads a registry value type, given by number or by name.
 fn kind_number(node: &Item) -> Option<u32> {
     match &node.value {
         Toml::Integer(Some(n)) => u32::try_from(*n).ok(),
@@ -281,7 +287,7 @@ fn kind_number(node: &Item) -> Option<u32> {
     }
 }
 
-/// `0a ff`, with or without spaces.
+/// Parses hexadecimal bytes such as `0a ff`, with or without spaces.
 fn hex(text: &str) -> Option<Vec<u8>> {
     let digits: Vec<u8> = text.bytes().filter(|b| !b.is_ascii_whitespace()).collect();
     let pair = |pair: &[u8]| {

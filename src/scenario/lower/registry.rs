@@ -1,5 +1,7 @@
-//! What the registry files of hosts say to the services that are simulated: it counts like the scenario's own
-//! keys, within the same limits, and gives way to them. What has no effect is remarked, line by line.
+//! Applies the registry files of hosts to the simulated services.
+//!
+//! A registry value acts like the equivalent scenario key and has the same limits, but the scenario
+//! key takes precedence. Each line that has no effect causes a warning.
 
 use super::Build;
 use crate::diagnose::{Mistake, nearest};
@@ -12,7 +14,7 @@ use winstorm_registry::services::{
 use winstorm_registry::{KeyPath, Registry, Value};
 
 impl Build<'_> {
-    /// What the registry files of a host say of a service.
+    /// Returns the values that the registry files of `host` set for `service`.
     pub fn service_values(&self, host: HostRef, service: &str) -> Values<'static> {
         let (mut registry, key) = (Registry::new(), service_key(service));
         for file in &self.plan.group_of(host).registry {
@@ -21,7 +23,7 @@ impl Build<'_> {
         Values { registry, origin: SaidIn::Host(host) }
     }
 
-    /// A mistake or remark about a value, or a key, in the line that sets it.
+    /// Creates a diagnostic about a registry value or key, located at the line that sets it.
     pub fn at_value(
         &self,
         origin: SaidIn<'_>,
@@ -59,7 +61,8 @@ impl Build<'_> {
         }
     }
 
-    /// What a service does not read although it is there: misspelt, in another key, or not modelled.
+    /// Warns about values that `service` does not read because they are misspelt, in the wrong key,
+    /// or not modelled.
     pub fn unread(&mut self, said: &Values<'_>, service: &'static ServiceKey) {
         let (origin, registry) = (said.origin, &said.registry);
         for Unread { path, value, known, belongs_in } in service.unread(registry) {
@@ -98,12 +101,12 @@ impl Build<'_> {
         }
     }
 
-    /// Services of which a host's registry says nothing that counts, and why.
+    /// Returns the services whose registry settings have no effect on `host`, each with the reason.
     fn idle_services(&self, host: HostRef) -> Vec<IdleService> {
         self.plugins.setups().flat_map(|setup| setup.idle_services(&self.plan, host)).collect()
     }
 
-    /// Says where the registry files of hosts speak of such services.
+    /// Warns where a host's registry files configure a service on which they have no effect.
     pub(super) fn idle_registries(&mut self) {
         for (host, _) in self.first_hosts() {
             for (service, why) in self.idle_services(host) {
@@ -123,8 +126,8 @@ impl Build<'_> {
         self.out.remark(remark);
     }
 
-    /// This key, or the first below it that has a line: a file names the key with the values, not always
-    /// those above it.
+    /// Returns `key`, or its first descendant that has a line in the source. A file names the key
+    /// that holds the values, but not always its ancestors.
     fn first_named(&self, origin: SaidIn<'_>, registry: &Registry, mut key: KeyPath) -> KeyPath {
         while !self.names_key(origin, &key)
             && let Some(below) = registry.key(&key).and_then(|key| key.keys().next())
@@ -134,7 +137,7 @@ impl Build<'_> {
         key
     }
 
-    /// Whether a line of the text that something comes from is for this key.
+    /// Returns whether the source text of `origin` has a line for `key`.
     fn names_key(&self, origin: SaidIn<'_>, key: &KeyPath) -> bool {
         let names = |file: &RegistryFile| file.contents.line_of(key, "").is_some();
         match origin {
@@ -143,7 +146,7 @@ impl Build<'_> {
         }
     }
 
-    /// Says what has no effect, or another than it seems, of what a step writes into registries.
+    /// Warns about registry values written by a step that have no effect, or a surprising one.
     pub fn check_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for (service, why) in idle {

@@ -1,5 +1,6 @@
-//! Entries that stand for several faults or steps (`each_of`): each becomes a fault or step of the plan, with
-//! the label and thus the chance that it would have in an entry of its own.
+//! Expands entries that contain several faults or steps (`each_of`). Each member becomes a fault or
+//! step of the plan, with the label, and therefore the random stream, that it would have as a
+//! separate entry.
 
 use super::Build;
 use crate::diagnose::Mistake;
@@ -8,13 +9,15 @@ use crate::language::{EACH_OF, FAULT};
 use crate::plan::Plan;
 use crate::types::{BundlePlan, BundleRef};
 
-/// Whether a key beside `each_of` is a time, which counts for each that does not say otherwise.
+/// Returns whether a key next to `each_of` is a timing key, which applies to every member that does
+/// not override it.
 fn is_shared(entry: &Entry) -> bool {
     FAULT.keys.iter().any(|key| key.name == entry.key && key.name != "label")
 }
 
 impl Build<'_> {
-    /// The faults or steps of the file one by one, and which of them share an entry.
+    /// Returns the individual faults or steps of the list `key`, each with its bundle if it shares
+    /// an entry with others.
     pub(super) fn one_by_one(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
         let mut all = Vec::new();
         for (node, table) in self.listed(key) {
@@ -47,8 +50,8 @@ impl Build<'_> {
         all
     }
 
-    /// Gives entries that stand for several the labels that the file does not give, once those of their parts
-    /// are known; one that means something else too is a mistake.
+    /// Derives the missing labels of bundles, once the labels of their members are known. Reports
+    /// an explicit label that is already in use.
     pub(super) fn name_bundles(&mut self) {
         let entries = self.listed("fault").into_iter().chain(self.listed("step"));
         let given: Vec<Option<&Item>> = entries
@@ -72,7 +75,7 @@ impl Build<'_> {
         }
     }
 
-    /// Several faults or steps have no moment in common.
+    /// Reports that a bundle was used as a moment, although each of its members has its own time.
     pub(super) fn no_moment(&mut self, bundle: usize, label: &str, node: &Item) {
         let parts = self.plan.parts_of(BundleRef(bundle as u32));
         let message = format!("`{label}` stands for several, each with a time of its own");
@@ -81,7 +84,7 @@ impl Build<'_> {
     }
 }
 
-/// What an entry with `each_of` stands for, each as an entry of its own.
+/// Expands an entry with `each_of` into a standalone entry for each member.
 pub fn each_alone(whole: &Table) -> impl Iterator<Item = Item> {
     whole.items(EACH_OF).iter().filter_map(move |item| {
         let part = item.table()?;
@@ -91,7 +94,8 @@ pub fn each_alone(whole: &Table) -> impl Iterator<Item = Item> {
     })
 }
 
-/// Whether one of several takes a time that stands beside `each_of`.
+/// Returns whether the member `part` inherits the timing key `shared` from the enclosing entry
+/// `whole`.
 fn takes(part: &Table, whole: &Table, shared: &Entry) -> bool {
     let says = |key| part.get(key).is_some();
     match shared.key.as_str() {

@@ -1,4 +1,4 @@
-//! What operators and users do, and when.
+//! Lowers steps: what operators and users do, and when.
 
 use super::Build;
 use crate::diagnose::Mistake;
@@ -33,7 +33,9 @@ impl Build<'_> {
             self.idle_if_off(what.by.clone());
             let mut all =
                 [label.clone()].into_iter().chain((2..).map(|n| format!("{label} ({n})")));
-            let unique = all.find(|own| !self.step_labels.contains_key(own)).unwrap_or_default();
+            let unique = all
+                .find(|own| !self.step_labels.contains_key(own))
+                .expect("the numbered labels are unbounded");
             self.plain_labels.insert(slug(&unique), unique.clone());
             self.step_labels.insert(unique.clone(), StepRef(self.plan.steps.len() as u32));
             let is_named = table.text("label").is_some();
@@ -44,12 +46,12 @@ impl Build<'_> {
     }
 }
 
-/// What a step does: its first key that says anything else than when.
+/// Returns the entry that holds a step's action: the first key that is not common to all steps.
 fn action(table: &Table) -> Option<&Entry> {
     table.entries.iter().find(|e| !STEP.is_beside(&e.key))
 }
 
-/// A label made from what a step does and when: `scavenge at 09:00`.
+/// Derives a label from a step's keyword and time, such as `scavenge at 09:00`.
 pub fn made_label(table: &Table) -> String {
     let key = action(table).map_or("step", |action| &action.key);
     format!("{key} at {}", table.text("at").unwrap_or_default())

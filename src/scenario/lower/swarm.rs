@@ -1,4 +1,4 @@
-//! `[swarm]`: families, budgets, and the time of healing.
+//! Lowers `[swarm]`: fault families, budgets and the healing time.
 
 use super::Build;
 use crate::diagnose::{Basis, Mistake, nearest};
@@ -15,7 +15,7 @@ const HALF: Odds = Odds { numerator: 1, denominator: 2 };
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 
 impl Build<'_> {
-    /// The family of a fault: its kind, unless it says another.
+    /// Returns the family of a fault: its `family` key, or its keyword by default.
     pub(super) fn family(&mut self, fault: &Table) -> String {
         if let Some(node) = fault.get("family") {
             if self.root.get("swarm").is_none() {
@@ -114,7 +114,7 @@ impl Build<'_> {
         Some(FaultBudget { says, hosts, at_once, lasts })
     }
 
-    /// Healing has to come to something.
+    /// Reports an error if a swarm has no expectation about the time after healing.
     pub(super) fn healing(&mut self) {
         let Some(heal_at) = self.plan.swarm.as_ref().map(|swarm| swarm.heal_at) else { return };
         let is_after = |moment| self.when(moment).is_some_and(|when| when.earliest >= heal_at);

@@ -1,11 +1,11 @@
-//! Reads the words of a story, whichever protocol they belong to.
+//! Dispatches entries to the readers of their keywords, whichever plugin registered them.
 
 use super::Build;
 use crate::document::{Entry, Table, Toml, write_value};
 use crate::word::{Of, Read, Word};
 
 impl Build<'_> {
-    /// Reads the first word of this kind that a table has.
+    /// Reads the first entry of `table` that is a keyword of the kind selected by `of`.
     pub(super) fn word<T>(&mut self, table: &Table, of: Of<T>) -> Option<T> {
         let known =
             |entry: &Entry| self.plugins.keywords(of).find(|word| word.key.name == entry.key);
@@ -19,7 +19,7 @@ impl Build<'_> {
     }
 
     pub(super) fn read_word<T>(&mut self, word: &Word<T>, entry: &Entry) -> Option<T> {
-        // What was made of it can be run, and not compared.
+        // The lowered value holds closures, which cannot be compared, so hash the source instead.
         self.said.fold_bytes(format!("{} = {}", entry.key, write_value(&entry.node)).as_bytes());
         match word.read {
             Read::Entry(read) => read(self, entry),

@@ -1,4 +1,4 @@
-//! What clients do all day, and what is measured beyond the standard measures.
+//! Lowers workloads, probes and the `impact` table.
 
 use super::Build;
 use crate::document::Item;
@@ -6,11 +6,12 @@ use crate::values;
 use crate::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::SimDuration;
 
-/// Points that a probe's line has at most: no chart shows more, and nobody is told if its end is missing.
+/// The maximum number of points in a probe's series. No chart shows more, and a longer series would
+/// be truncated silently.
 const PROBE_POINTS_MAX: u64 = 100_000;
 
 impl Build<'_> {
-    /// When the change begins whose impact is asked for.
+    /// Reads the `impact` table: when the change under study begins, and the caveats.
     pub(super) fn impact(&mut self) {
         let root = self.root;
         self.plan.impact_since = self.start(root.inner("impact"), "since");
@@ -49,7 +50,7 @@ impl Build<'_> {
         }
     }
 
-    /// A duration that must not be longer than the run.
+    /// Reports an error if the duration `d` is longer than the run.
     pub(super) fn within_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
             let end = self.plan.duration;

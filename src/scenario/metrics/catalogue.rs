@@ -1,4 +1,4 @@
-//! Every measure there is: the lists of the modules that record them, and those of the protocols.
+//! The catalogue of all metrics, combined from the built-in collectors and the plugins.
 
 use super::definition::{Definition, slug};
 use super::{Caption, Heading, Rank};
@@ -75,8 +75,8 @@ impl Catalogue {
         &self.events
     }
 
-    /// What a name means; `None` if nothing is recorded under it. Where a name fits several patterns the one that
-    /// says most of it wins.
+    /// Returns the definition of the metric `name`, or `None` if there is none. If several patterns
+    /// match, the most specific one wins.
     pub fn find(&self, name: &str) -> Option<&'static Definition> {
         let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
         let said = |definition: &&Definition| {
@@ -89,7 +89,8 @@ impl Catalogue {
         fits.max_by_key(said)
     }
 
-    /// The measures that may be printed like this: with spaces, and what the scenario names in front.
+    /// Returns the metrics whose printed form could be `text`. That form uses spaces and puts names
+    /// from the scenario first.
     pub fn printed(&self, text: &str) -> impl Iterator<Item = &'static Definition> {
         let text = slug(text);
         self.metrics().filter(move |definition| match definition.placeholders().next() {
@@ -121,7 +122,7 @@ pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<
     all
 }
 
-/// Those that belong to no protocol.
+/// The protocol-independent metrics, by heading.
 static LISTS: [(Heading, &[&Definition]); 6] = [
     (Heading::Names, super::impact::MEASURES),
     (Heading::Names, super::lookups::MEASURES),
@@ -131,7 +132,7 @@ static LISTS: [(Heading, &[&Definition]); 6] = [
     (Heading::Network, super::network::MEASURES),
 ];
 
-/// The ranks of those that belong to no protocol, by the beginning of their names.
+/// The ranks of the protocol-independent metrics, by name prefix.
 static RANKS: [(&str, Rank); 10] = [
     ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),
@@ -145,14 +146,15 @@ static RANKS: [(&str, Rank); 10] = [
     ("net.", Rank::Detail(40)),
 ];
 
-/// The charts that come before all others, in their order.
+/// The captions of the charts that are shown first, in display order.
 pub static FIRST_CHARTS: [Caption; 3] = [
     ("resolution", "Look-ups over time", "of look-ups"),
     ("names-known", "Name records known", "records in the database"),
     ("replication-lag", "Replication lag", "from a change to its replica"),
 ];
 
-/// An event with what it says, if it is among these: `event 4224 (the database failed)`.
+/// Formats an event ID together with its message from `among`, if any, as in
+/// `event 4224 (the database failed)`.
 pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
     let all = among.iter().filter(|entry| u32::from(entry.id) == id);
     match all.map(|entry| entry.words).collect::<Vec<_>>().join(", or ") {
@@ -161,15 +163,15 @@ pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
     }
 }
 
-/// The unit of a line that says whether something is so (1) or not (0). Charts give each such line a lane of
-/// its own, with a bar while it is so.
+/// The unit of a boolean series, whose values are 1 or 0. Charts give each such series its own
+/// lane, with a bar while it is true.
 pub const YES_OR_NO: &str = "yes or no";
 
-/// How the name of such a line ends that says when none of the others is so. Its bars are grey.
+/// The name suffix of a boolean series that is true when none of the others is. Its bars are grey.
 pub const NOBODY: &str = "nobody";
 
-/// Whether figures in this unit can be added up and averaged, so that the middle of several runs says
-/// something.
+/// Returns `true` if values in `unit` can be summed and averaged, so that the median of several
+/// runs is meaningful.
 pub fn is_quantity(unit: &str) -> bool {
     unit != YES_OR_NO
 }

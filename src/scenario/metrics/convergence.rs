@@ -1,9 +1,11 @@
-//! Do the databases agree, since when, and how long did each change take to get there?
+//! Convergence metrics: whether the servers' databases agree, since when, and how long each change
+//! took to replicate.
 //!
-//! Every server has a running fingerprint of what it would tell a client: the exclusive or of a hash of
-//! (name, kind, addresses) over its active records. Two databases agree when their fingerprints do, which
-//! costs one comparison per change. A record that its own server merely released still counts as it was:
-//! released records are invisible to partners by design (MS-WINSRA 3.2.5.1), so that is no disagreement.
+//! Each server has a running fingerprint of the answers it would give to clients: the XOR of a hash
+//! of (name, kind, addresses) over its active records. Two databases agree when their fingerprints
+//! do, which costs one comparison per change. A record that its owner has merely released keeps its
+//! previous hash. Released records are invisible to partners by design (MS-WINSRA 3.2.5.1), so they
+//! do not count as disagreement.
 
 use super::Readings;
 use super::definition::measures;
@@ -27,7 +29,7 @@ measures! {
 
 const ROW: u64 = 128;
 
-/// What one server's database looks like from outside.
+/// A summary of one server's database.
 #[derive(Clone, Debug, Default)]
 struct ServerView {
     name: String,
@@ -37,35 +39,38 @@ struct ServerView {
     points: Vec<(f64, f64)>,
 }
 
-/// Collects what happens to the databases.
+/// Tracks database changes to compute agreement and replication lag.
 #[derive(Clone, Default, Debug)]
 pub struct Convergence {
     servers: Vec<ServerView>,
     /// Changes closer together than this share a point in the chart.
     grain: SimDuration,
-    /// When each version was given out by its owner, in rows of versions that follow each other.
+    /// The time at which each version was assigned, keyed by owner and row of consecutive versions.
     assigned: BTreeMap<(u32, u64), Box<[SimTime; ROW as usize]>>,
     /// Lag by (owner, receiving server).
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
-    /// Whether the servers that are up disagree, and since when they do or do not.
+    /// Whether the running servers currently disagree. `since` is the time at which this last
+    /// changed.
     disagree: bool,
     since: SimTime,
     disagreements: Distribution,
     disagreed_for: SimDuration,
-    /// When all servers, every one of them up, began or ceased to agree.
+    /// The times at which "all servers are up and agree" became true or false.
     turns: Vec<(SimTime, bool)>,
 }
 
 impl Convergence {
-    /// Watches these servers, all down at first.
+    /// Creates a tracker for the named servers, all initially down. Changes less than `grain` apart
+    /// share one chart point.
     pub fn new(servers: Vec<String>, grain: SimDuration) -> Convergence {
         let view = |name| ServerView { name, ..ServerView::default() };
         let servers = servers.into_iter().map(view).collect();
         Convergence { servers, grain, ..Convergence::default() }
     }
 
-    /// A server starts with this database, or stops (`None`).
+    /// Records that a server has started with the database `(fingerprint, active record count)`, or
+    /// has stopped (`None`).
     pub fn server_life(&mut self, server: usize, database: Option<(u64, u64)>, now: SimTime) {
         let view = &mut self.servers[server];
         view.up = database.is_some();
@@ -73,8 +78,8 @@ impl Convergence {
         self.changed(server, now);
     }
 
-    /// Records changed: the exclusive or of their hashes before and after, and by how much the number of
-    /// active records changed.
+    /// Records a change to a server's records. `difference` is the XOR of their old and new hashes,
+    /// and `active` is the change in the number of active records.
     pub fn record_changed(&mut self, server: usize, difference: u64, active: i64, now: SimTime) {
         let view = &mut self.servers[server];
         view.fingerprint ^= difference;
@@ -82,13 +87,14 @@ impl Convergence {
         self.changed(server, now);
     }
 
-    /// An owner gave a new version to a record.
+    /// Records that `owner` has assigned a new version ID to a record.
     pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
         let row = self.assigned.entry((owner.to_bits(), version / ROW));
         row.or_insert_with(|| Box::new([SimTime::MAX; _]))[(version % ROW) as usize] = now;
     }
 
-    /// A server stored a replica, or the run is over and it should have.
+    /// Records the replication lag of a version that `server` has stored, or is still missing at
+    /// the end of the run.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
         let row = self.assigned.get(&(owner.to_bits(), version / ROW));
         let at = row.map(|row| row[(version % ROW) as usize]);
@@ -98,8 +104,8 @@ impl Convergence {
         self.lag_all.record_duration(now.since(at));
     }
 
-    /// Whether the databases of these servers (all, if none is listed) agree; servers that are down agree
-    /// with nobody.
+    /// Returns `true` if the given servers (all, if the list is empty) are up and their databases
+    /// agree.
     pub fn agree(&self, servers: &[usize]) -> bool {
         let chosen = |&(i, _): &(usize, &ServerView)| servers.is_empty() || servers.contains(&i);
         let mut views = self.servers.iter().enumerate().filter(chosen).map(|(_, view)| view);
@@ -107,7 +113,8 @@ impl Convergence {
         first.is_none_or(|f| f.up && views.all(|v| v.up && v.fingerprint == f.fingerprint))
     }
 
-    /// The first moment from `from` on at which every server is up and agrees with every other.
+    /// Returns the earliest time at or after `from` at which all servers were up and agreed, if
+    /// any.
     pub fn first_agreement(&self, from: SimTime) -> Option<SimTime> {
         let before = self.turns.partition_point(|&(at, _)| at <= from);
         if before > 0 && self.turns[before - 1].1 {
@@ -116,13 +123,14 @@ impl Convergence {
         self.turns[before..].iter().find(|(_, agree)| *agree).map(|&(at, _)| at)
     }
 
-    /// Whether the servers that are up agree.
+    /// Returns `true` if all running servers agree.
     fn living_agree(&self) -> bool {
         let mut prints = self.servers.iter().filter(|v| v.up).map(|v| v.fingerprint);
         prints.next().is_none_or(|first| prints.all(|p| p == first))
     }
 
-    /// The run is over, and with it a disagreement that still lasts: the measures.
+    /// Appends the metrics to `out` at the end of the run, closing any ongoing period of
+    /// disagreement. Appends nothing for fewer than two servers.
     pub fn measures(&mut self, end: SimTime, out: &mut Vec<Measure>) {
         if self.servers.len() < 2 {
             return;
@@ -134,7 +142,8 @@ impl Convergence {
         out.extend(DISAGREE_TIME.of(&[], &self.disagreements).into_iter().chain(agreed));
     }
 
-    /// Records known per server, and lag by pair. `name_of` names an owner.
+    /// Adds the charts of records per server and of lag per pair of servers. `name_of` maps an
+    /// owner's address to its name.
     pub fn charts(&self, end: SimTime, name_of: &dyn Fn(Ipv4Addr) -> String, out: &mut Readings) {
         for view in &self.servers {
             let mut points = view.points.clone();
@@ -151,7 +160,7 @@ impl Convergence {
 
     fn changed(&mut self, server: usize, now: SimTime) {
         let view = &mut self.servers[server];
-        // The line breaks off while nobody has the database open.
+        // NaN leaves a gap in the chart while the server is down.
         let value = if view.up { view.active as f64 } else { f64::NAN };
         let at = now.as_secs_f64();
         match view.points.last_mut() {
@@ -169,7 +178,8 @@ impl Convergence {
         }
     }
 
-    /// The agreement of those that are up ends, or their disagreement.
+    /// Switches between agreement and disagreement, recording the length of a disagreement that
+    /// ends.
     fn turn(&mut self, now: SimTime) {
         if self.disagree {
             self.disagreements.record_duration(now.since(self.since));

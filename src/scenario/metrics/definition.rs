@@ -1,17 +1,18 @@
-//! What a measure is: its name, what it says, its unit, and which direction is good.
+//! Metric definitions: name, description, unit and preferred direction.
 //!
-//! A [`Measure`] is made from its [`Definition`] and in no other way, so the code that records a measure is
-//! also the place that explains it. Each module that records some has them in one `measures!` list;
-//! [`super::catalogue`] joins the lists, and everybody who has to know a measure asks there.
+//! A [`Measure`] can only be created from its [`Definition`], so the code that records a metric
+//! also documents it. Each module declares its metrics in one `measures!` list, and
+//! [`super::catalogue`] combines the lists for lookup.
 //!
-//! A name is a pattern: a part in capitals stands for something of the scenario (`fault.LABEL.detect_time`),
-//! and one that ends in `?` is left out where there is only one such thing (`cluster.CLUSTER?.downtime`).
+//! A name is a pattern. An uppercase part is a placeholder for something in the scenario
+//! (`fault.LABEL.detect_time`). A placeholder that ends in `?` is omitted if the scenario has only
+//! one such thing (`cluster.CLUSTER?.downtime`).
 
 use super::distribution::Distribution;
 use super::result::Measure;
 use serde::Serialize;
 
-/// Which direction of a measure is good.
+/// The preferred direction of a metric.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
@@ -19,24 +20,24 @@ pub enum Better {
     Less,
     /// More is better.
     More,
-    /// It says how much there was, not how good that is.
+    /// The metric is informational; neither direction is better.
     Neither,
 }
 
-/// What a scenario needs for a measure to be recorded at all.
+/// The precondition that a scenario must meet for a metric to be recorded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Needs {
     /// Nothing beyond what its name refers to.
     Nothing,
-    /// Somebody who looks names up.
+    /// At least one client that performs lookups.
     LookUps,
     /// A swarm whose budgets withhold faults.
     Withholding,
-    /// One whose budgets may be exceeded.
+    /// A swarm whose budgets may be exceeded.
     Exceeding,
-    /// A change whose `impact` is asked for.
+    /// A change for which the scenario requests an `impact` analysis.
     Change,
-    /// A server with zones.
+    /// A DNS server with zones.
     Zones,
     /// Hosts with NetBIOS over TCP/IP.
     Clients,
@@ -48,34 +49,35 @@ pub enum Needs {
     ServerHit,
     /// A fault that ends, and two WINS servers.
     HealAndTwoServers,
-    /// Hosts that keep lists of who is there.
+    /// Hosts that maintain browse lists.
     Lists,
-    /// Somebody who asks for such a list.
+    /// A client that requests a browse list.
     ListRequests,
 }
 
-/// A measure.
+/// The static description of a metric.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Definition {
-    /// The pattern of its name.
+    /// The name pattern, which may contain uppercase placeholders.
     pub name: &'static str,
-    /// Whether it has a value each time something happens, and so a distribution; else it is one number.
+    /// Whether the metric is a distribution with one value per occurrence, rather than a single
+    /// number.
     pub each: bool,
-    /// Whether that number may fall again, or not be there any more, while a run goes on: a share, what is
-    /// still to come right, the moment of the last change. Everything else only grows.
+    /// Whether the value may decrease or disappear during a run, like a ratio, a count of open
+    /// problems or the time of the last change. All other metrics only grow.
     pub may_fall: bool,
-    /// Unit of its figures: `s`, `%`, `1` for a plain count, or what is counted.
+    /// The unit: `s`, `%`, `1` for a plain count, or the name of the thing counted.
     pub unit: &'static str,
-    /// Which direction is good.
+    /// The preferred direction of the value.
     pub better: Better,
-    /// What it takes.
+    /// The precondition for the metric to be recorded.
     pub needs: Needs,
-    /// What it says, in a sentence.
+    /// A one-sentence description for users.
     pub what: &'static str,
 }
 
-/// Definitions by name, and the list `MEASURES` of them all. Before a name `each` marks a distribution and
-/// `latest` a number that may fall.
+/// Declares a static for each metric definition, and the list `MEASURES` of all of them. Before a
+/// name, `each` marks a distribution and `latest` marks a value that may decrease.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __measures {
@@ -100,7 +102,7 @@ macro_rules! __measures {
                     what: $what,
                 };
         )*
-        /// All measures of this module.
+        /// All metrics defined in this module.
         pub static MEASURES: &[&$crate::metrics::definition::Definition] = &[$(&$id),*];
     };
 }
@@ -108,7 +110,8 @@ macro_rules! __measures {
 pub use __measures as measures;
 
 impl Definition {
-    /// One plain number. `parts` fill the capitals of the name in their order; an empty one is left out.
+    /// Creates a single-valued metric. `parts` fill the name's placeholders in order; empty parts
+    /// are omitted.
     pub fn count(&self, parts: &[&str], value: f64) -> Measure {
         debug_assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
@@ -116,7 +119,8 @@ impl Definition {
         Measure { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
-    /// A distribution in short; `None` without values.
+    /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
+    /// empty.
     pub fn of(&self, parts: &[&str], values: &Distribution) -> Option<Measure> {
         debug_assert!(self.each && self.unit == "s", "{} is none", self.name);
         let (n, [min, p50, p90, p99, max]) = values.in_short()?;
@@ -125,7 +129,7 @@ impl Definition {
         Some(Measure { name, unit, n, min, p50, p90, p99, max, dispersion })
     }
 
-    /// The name with these parts instead of its capitals.
+    /// Returns the name with its placeholders replaced by `parts`.
     pub fn named(&self, parts: &[&str]) -> String {
         let mut parts = parts.iter();
         let filled = self.name.split('.').map(|word| match is_open(word) {
@@ -136,10 +140,11 @@ impl Definition {
         filled.join(".")
     }
 
-    /// What stands in a name for the capitals of the pattern, an empty text for what is left out; `None` for
-    /// the name of another measure. A part of a name may have dots of its own.
+    /// Matches `name` against the pattern and returns the placeholder values, or `None` if it does
+    /// not match. An omitted placeholder yields an empty string. Values may contain dots.
     pub fn parts<'a>(&self, name: &'a str) -> Option<Vec<&'a str>> {
-        // No pattern begins with capitals, and most that are tried begin otherwise.
+        // Fast path: no pattern begins with a placeholder, and most candidates differ in the first
+        // byte.
         if self.name.bytes().next() != name.bytes().next() {
             return None;
         }
@@ -148,8 +153,8 @@ impl Definition {
         matched(&pattern, name, &mut parts).then_some(parts)
     }
 
-    /// Whether a name of the pattern may begin like this, as it is recorded or printed. What stands for
-    /// capitals may be anything.
+    /// Returns `true` if a name of this metric, in recorded or printed form, could begin with
+    /// `start`. Placeholders match anything.
     pub fn may_begin(&self, start: &str) -> bool {
         let start = slug(start);
         let known: Vec<&str> = self.name.split('.').take_while(|word| !is_open(word)).collect();
@@ -158,23 +163,23 @@ impl Definition {
         known.starts_with(&start) || open && start.starts_with(&(known + "-"))
     }
 
-    /// The capitals of the pattern: `LABEL`.
+    /// Returns the pattern's placeholders, such as `LABEL`.
     pub fn placeholders(&self) -> impl Iterator<Item = &'static str> {
         self.name.split('.').filter(|word| is_open(word)).map(|word| word.trim_end_matches('?'))
     }
 
-    /// Whether it is recorded under a name only once there is something to count: an event, a broken rule.
-    /// Where that is missing it counts 0.
+    /// Returns `true` if the metric is recorded under a name only once there is something to count,
+    /// such as an event or a violation. A missing value then means zero.
     pub fn is_counted_when_seen(&self) -> bool {
         self.name.rsplit('.').next().is_some_and(is_open)
     }
 
-    /// Whether it is a plain count of something that happens anywhere in the run.
+    /// Returns `true` if the metric is a plain run-wide count, with no placeholders.
     pub fn is_counter(&self) -> bool {
         self.unit == "1" && self.placeholders().next().is_none()
     }
 
-    /// The pattern as people read it: `cluster.[CLUSTER.]downtime`.
+    /// Returns the pattern in display form, such as `cluster.[CLUSTER.]downtime`.
     pub fn shown(&self) -> String {
         let shown = |word: &str| match word.strip_suffix('?') {
             Some(optional) => format!("[{optional}.]"),
@@ -220,8 +225,8 @@ fn matched<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) -> boo
     false
 }
 
-/// A text of a scenario as a part of a measure's name: lower case, with a dash for everything but letters and
-/// digits.
+/// Converts scenario text into part of a metric name: lowercase, with a dash for each run of
+/// characters other than letters and digits.
 pub fn slug(text: &str) -> String {
     let lower = text.to_lowercase();
     let parts = lower.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty());

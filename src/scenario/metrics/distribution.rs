@@ -1,24 +1,24 @@
-//! Distributions with fixed memory, exact to three digits.
+//! Distributions with bounded memory, accurate to three significant digits.
 
 use super::result::{Dispersion, Histogram};
 use hdrhistogram::Histogram as Hdr;
 use winstorm_base::{SimDuration, SimTime};
 
-/// How many quantiles stand for a distribution in a chart.
+/// The number of quantiles that represent a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
-/// In seconds.
+/// A microsecond, in seconds.
 const MICROSECOND: f64 = 1e-6;
-/// Into how many equal bins the way from a power of two microseconds to the next is divided. A power of two
-/// itself, so that no edge cuts through what [`Hdr`] counts as one value.
+/// The number of equal bins between successive powers of two microseconds. This is itself a power
+/// of two, so that no bin edge splits a range that [`Hdr`] treats as one value.
 const BINS_A_DOUBLING: u16 = 16;
-/// No duration lies in a bin beyond this one.
+/// The index of the highest bin that a duration can fall into.
 pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 
 /// A distribution of durations, kept in microseconds and shown in seconds.
 #[derive(Clone, Debug)]
 pub struct Distribution {
     values: Hdr<u32>,
-    /// The smallest and the largest as they were, without the grain of the others.
+    /// The exact minimum and maximum in microseconds, without the histogram's rounding.
     ends: (u64, u64),
     /// The sum of the values, and that of their squares.
     sums: (u128, u128),
@@ -40,7 +40,7 @@ impl FromIterator<SimDuration> for Distribution {
 }
 
 impl Distribution {
-    /// Adds a duration.
+    /// Records a duration, truncated to whole microseconds.
     pub fn record_duration(&mut self, d: SimDuration) {
         let value = d.0 / 1000;
         self.ends = (self.ends.0.min(value), self.ends.1.max(value));
@@ -50,26 +50,29 @@ impl Distribution {
         debug_assert!(grown.is_ok(), "an auto-resizing histogram takes every value");
     }
 
-    /// Adds the time since something began, if it has.
+    /// Records the time from `began` to `now`. Does nothing if `began` is `None`.
     pub fn record_since(&mut self, began: Option<SimTime>, now: SimTime) {
         began.into_iter().for_each(|began| self.record_duration(now.since(began)));
     }
 
-    /// Only of one that has values.
+    /// Converts microseconds to seconds, clamped to the recorded range. The distribution must not
+    /// be empty.
     fn seconds(&self, value: u64) -> f64 {
         value.clamp(self.ends.0, self.ends.1) as f64 * MICROSECOND
     }
 
-    /// How many values there are; the smallest, the median, p90, p99 and the largest. `None` without any.
+    /// Returns the count and `[min, median, p90, p99, max]` in seconds, or `None` if the
+    /// distribution is empty.
     pub(super) fn in_short(&self) -> Option<(u64, [f64; 5])> {
         let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
         (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
     }
 
-    /// Only of one that has values.
+    /// Returns the mean, standard deviation and bin counts. The distribution must not be empty.
     pub(super) fn dispersion(&self) -> Dispersion {
         let (n, (sum, squares)) = (u128::from(self.values.len()), self.sums);
-        // Around the whole part of the mean, in integers: floats would lose a small spread of large values.
+        // Sum the squares around the integer part of the mean, using integers: floats would lose a
+        // small spread among large values.
         let (whole, rest) = (sum / n, sum % n);
         let around = squares.saturating_sub(whole.saturating_mul(sum + rest));
         let fraction = rest as f64 / n as f64;
@@ -82,12 +85,13 @@ impl Distribution {
         Dispersion { mean, deviation: variance.max(0.0).sqrt() * MICROSECOND, bins }
     }
 
-    /// As a line of a chart: all values if they are few, quantiles if many. `None` without any.
+    /// Returns the distribution as a chart line: all values if there are few, quantiles otherwise.
+    /// Returns `None` if it is empty.
     pub fn histogram(&self, chart: &str, line: &str) -> Option<Histogram> {
         let (count, mut values, mut passed) = (self.values.len(), Vec::new(), 0);
         for recorded in self.values.iter_recorded() {
             passed += u64::from(recorded.count_at_value());
-            // The value below which so many of all parts lie.
+            // The number of chart quantiles that lie at or below this value.
             let parts = passed * count.min(CHART_QUANTILES) / count;
             values.resize(parts as usize, self.seconds(recorded.value_iterated_to()));
         }
@@ -96,8 +100,8 @@ impl Distribution {
     }
 }
 
-/// Where a bin up to [`BIN_MAX`] begins and where the next one does, in seconds. They are the same for every
-/// distribution, so the counts of different runs can be added.
+/// Returns the lower and upper edge of `bin`, which must not exceed [`BIN_MAX`], in seconds. All
+/// distributions share these edges, so counts from different runs can be added.
 pub fn edges(bin: u16) -> (f64, f64) {
     (start_of(bin) as f64 * MICROSECOND, start_of(bin + 1) as f64 * MICROSECOND)
 }

@@ -1,24 +1,25 @@
-//! Failures of a sweep, grouped: runs that failed the same expectation and saw the same, figures aside, have
-//! found one thing.
+//! Groups the failures of a sweep. Runs that fail the same expectation with the same message,
+//! ignoring numbers, count as one finding.
 
 use super::sweep::{PROGRAM, Sweep};
 use std::collections::BTreeMap;
 use winstorm_base::figures::seconds_per;
 
-/// The longest text that tells failures apart, in characters.
+/// The maximum length of a failure signature, in characters.
 const WHAT_MAX: usize = 160;
 
-/// What tells failures apart: what was seen, without its figures.
+/// Returns the signature by which failures are grouped: the message `detail` with its numbers
+/// masked.
 pub fn what_failed(detail: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in without_digits(detail).split(' ') {
         let core = word.trim_end_matches([',', ';', ':', '.', ')']);
         let (core, end) = word.split_at(core.len());
-        // `3 min 20 s` and `45 s` are figures both.
+        // Treat `3 min 20 s` and `45 s` alike, as a single number.
         let is_time = core == "#" || seconds_per(core.trim_start_matches('#')).is_some();
         match words.last_mut().filter(|last| *last == "#") {
             Some(figure) if is_time => figure.push_str(end),
-            // One look-up is the same finding as two look-ups.
+            // Strip the plural ending, so that one lookup and two lookups give the same signature.
             Some(_) if core.len() > 3 => words.push(format!("{}{end}", core.trim_end_matches('s'))),
             _ if is_time && core.starts_with('#') => words.push(format!("#{end}")),
             _ => words.push(word.to_string()),
@@ -42,40 +43,44 @@ fn without_digits(detail: &str) -> String {
     out
 }
 
-/// A failure that many runs may share.
+/// The runs of one combination that failed in the same way.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FailureGroup {
     /// Index of the combination.
     pub combination: u32,
     /// The expectation's name, or [`PROGRAM`].
     pub expectation: String,
-    /// What was seen, without figures.
+    /// The failure message with its numbers masked.
     pub what: String,
-    /// What was seen first, with them.
+    /// The full message of the first occurrence.
     pub detail: String,
-    /// In how many runs.
+    /// The number of runs that failed in this way.
     pub count: u64,
-    /// Of how many.
+    /// The total number of runs of the combination.
     pub runs: u64,
-    /// In which first.
+    /// The seed of the first run that failed in this way.
     pub first_seed: u64,
 }
 
 impl FailureGroup {
-    /// In which part of the runs, in per cent.
+    /// Returns the percentage of runs that failed in this way.
     pub fn share(&self) -> f64 {
         self.count as f64 * 100.0 / self.runs as f64
     }
 }
 
 impl Sweep {
-    /// The name of an expectation, or of the program's own.
+    /// Returns the name of the expectation `id`, or [`PROGRAM`] for `None`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `id` is out of range.
     pub fn expectation_name(&self, id: Option<u32>) -> &str {
         id.map_or(PROGRAM, |id| self.expectations[id as usize].as_str())
     }
 
-    /// Failures by fingerprint (combination, expectation and what was seen), the most frequent first
-    /// within a combination.
+    /// Groups the failures by combination, expectation and signature. Within a combination, the
+    /// most frequent group comes first.
     pub fn failure_groups(&self) -> Vec<FailureGroup> {
         let mut groups = Vec::new();
         for combination in 0..self.combinations.len() {

@@ -1,7 +1,8 @@
-//! What each fault did to those who look names up. LABEL is the fault's, in lower case and with dashes; of
-//! one that happens again and again each time has its number behind that.
+//! Metrics for the effect of each fault on lookups.
 //!
-//! What happens while several faults last counts for each of them.
+//! `LABEL` is the fault's label, in lowercase with dashes. For a recurring fault, the number of the
+//! occurrence is appended. Anything that happens while several faults are active counts toward each
+//! of them.
 
 use super::definition::measures;
 

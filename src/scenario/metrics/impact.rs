@@ -1,8 +1,9 @@
-//! What a change has done to those who look names up: who cannot reach what, since when, and how long it
-//! takes.
+//! The impact of a change on lookups: which hosts cannot resolve which names, since when, and how
+//! long lookups take.
 //!
-//! Look-ups that began after the change are compared with those before it, for each entry of hosts and each
-//! name. Those whose holder was down say nothing and are left out.
+//! Lookups that began after the change are compared with those before it, for each host entry of
+//! the scenario and each name. Lookups of a name whose holder was down are inconclusive and are
+//! excluded.
 
 use super::definition::measures;
 use serde::{Deserialize, Serialize};
@@ -16,106 +17,108 @@ measures! {
         "Other hosts that have waited a second longer for a name than was usual before it, or missed it for a while.";
 }
 
-/// So much longer than before, in nanoseconds, is a wait that people notice.
+/// The increase in lookup time, in nanoseconds, that users notice.
 pub const NOTICED_NS: u64 = 1_000_000_000;
 
-/// The impact in one run, or in several of one setting.
+/// The impact of a change in one run, or in several runs with the same settings.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Impact {
     /// When the change began, in nanoseconds since the start.
     pub since_ns: u64,
-    /// What its readers must know.
+    /// Limitations that readers of the result need to know about.
     pub caveats: Vec<String>,
-    /// Look-ups that were judged since, but for those that say nothing of the change.
+    /// The number of lookups evaluated since the change, excluding inconclusive ones.
     pub lookups: u64,
-    /// Hosts that are cut off; of several runs the most in one. So are all figures of hosts.
+    /// The number of hosts that are cut off. Over several runs, this and all other host counts are
+    /// the maximum in any run.
     pub cut_off: u64,
-    /// Hosts that are only slowed, or interrupted.
+    /// The number of hosts that are only slowed down or temporarily interrupted.
     pub slowed: u64,
-    /// Whatever is not known to be well.
+    /// The pairs of host entry and name that are affected or could not be evaluated.
     pub needs: Vec<NameNeed>,
 }
 
-/// That the hosts of one entry want one name, and how they fared.
+/// The lookup results for one name, requested by the hosts of one scenario entry.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct NameNeed {
-    /// The entry: `desk-{1..40}`.
+    /// The host entry, such as `desk-{1..40}`.
     pub who: String,
-    /// How many hosts it has.
+    /// The number of hosts in the entry.
     pub of: u64,
-    /// The name.
+    /// The name that the hosts look up.
     pub name: String,
-    /// Whether it is a domain's, on which logons depend.
+    /// Whether the name is a domain name, on which logons depend.
     pub is_of_domain: bool,
-    /// Before the change.
+    /// The lookups before the change.
     pub before: LookupSpell,
-    /// Since.
+    /// The lookups since the change.
     pub after: LookupSpell,
-    /// Whether more than a cache has answered since the last change, and the holder was on when last asked
-    /// for.
+    /// Whether the result is conclusive: a source other than a cache has answered since the last
+    /// change, and the holder was up at the last lookup.
     pub is_judged: bool,
-    /// The worst that has come of the change for any of the hosts.
+    /// The worst effect of the change on any of the hosts, if there was one.
     pub worst: Option<HarmDone>,
 }
 
-/// The look-ups of one stretch of time.
+/// Lookup statistics for one period of time.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct LookupSpell {
-    /// How many.
+    /// The number of lookups.
     pub asked: u64,
-    /// How many of them did not lead to the right machine.
+    /// The number of lookups that did not lead to the right host.
     pub missed: u64,
-    /// In nanoseconds, of those that no cache answered: before the change the latest, after it the longest.
+    /// The duration in nanoseconds of an uncached lookup: the latest one before the change, or the
+    /// longest one after it. `None` if there was none.
     pub took_ns: Option<u64>,
-    /// How that one was answered, or why not.
+    /// A description of how the lookup in `took_ns` was answered, or why it failed.
     pub way: String,
 }
 
-/// Harm to some hosts of an entry.
+/// An adverse effect on some hosts of an entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct HarmDone {
-    /// Which.
+    /// The kind of effect.
     pub harm: ImpactKind,
-    /// To how many.
+    /// The number of affected hosts.
     pub hosts: u64,
-    /// Their names, if they are few.
+    /// The names of the affected hosts, if there are only a few.
     pub named: Vec<String>,
-    /// When it was first seen, in nanoseconds since the start.
+    /// The time of the first occurrence, in nanoseconds since the start of the run.
     pub first_ns: u64,
-    /// When last.
+    /// The time of the last occurrence, in nanoseconds since the start of the run.
     pub last_ns: u64,
-    /// How the name was found then, or why not.
+    /// A description of how the name was resolved, or why it was not.
     pub way: String,
 }
 
-/// What can come of a change, the most urgent first.
+/// The possible effects of a change on a name, most urgent first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ImpactKind {
     /// The name is not found any more.
     NotFound,
-    /// It leads to another address.
+    /// The name resolves to a different address.
     Elsewhere,
-    /// Either, but it has healed.
+    /// The name was missing or misdirected for a while, but has recovered.
     Interrupted,
-    /// It takes longer.
+    /// Resolving the name takes longer.
     Slower,
-    /// It was never found before the change either.
+    /// The name was never found before the change either.
     FailedBefore,
-    /// Nothing is known: see [`NameNeed::is_judged`].
+    /// The result is inconclusive. See [`NameNeed::is_judged`].
     NotAsked,
 }
 
 impl LookupSpell {
-    /// Whether the name was always asked for in vain. Once proves nothing: the network may have been
-    /// starting.
+    /// Returns `true` if there were several lookups and all of them failed. A single failure proves
+    /// nothing, because the network may have been starting up.
     pub fn is_in_vain(&self) -> bool {
         self.asked > 1 && self.missed == self.asked
     }
 }
 
 impl NameNeed {
-    /// What is to be said of it.
+    /// Returns the effect to report, or `None` if the name is known to be unaffected.
     pub fn harm(&self) -> Option<ImpactKind> {
         self.worst
             .as_ref()
@@ -123,7 +126,7 @@ impl NameNeed {
             .or((!self.is_judged).then_some(ImpactKind::NotAsked))
     }
 
-    /// How many hosts that is true of.
+    /// Returns the number of hosts to which [`NameNeed::harm`] applies.
     pub fn hosts(&self) -> u64 {
         self.worst.as_ref().map_or(self.of, |worst| worst.hosts)
     }
@@ -149,7 +152,8 @@ impl NameNeed {
 }
 
 impl Impact {
-    /// The worst of several runs of one setting; `None` if there are none.
+    /// Combines several runs with the same settings into their worst case. Returns `None` if there
+    /// are no runs.
     pub fn of_all<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {
         let Impact { since_ns, caveats, .. } = runs.clone().next()?;
         let mut all = Impact { since_ns: *since_ns, caveats: caveats.clone(), ..Impact::default() };
@@ -163,12 +167,13 @@ impl Impact {
                 known.or_insert_with(|| (0, need.clone())).0 += 1;
             }
         }
-        // A run that does not list a need has seen it met.
+        // A pair that a run does not list was unaffected in that run.
         let count = runs.count();
         let open =
             needs.into_values().filter(|(listed, need)| need.worst.is_some() || *listed == count);
         all.needs = open.map(|(_, need)| need).collect();
-        // The headline must fit the rows: each run may have hit other entries.
+        // Keep the total consistent with the rows, because each run may have affected different
+        // entries.
         let mut entries: BTreeMap<&str, u64> = BTreeMap::new();
         for need in all.lost() {
             let most = entries.entry(&need.who).or_default();
@@ -178,8 +183,10 @@ impl Impact {
         Some(all)
     }
 
-    /// The needs that have come to harm, those of one name, harm and cause together, in the order of urgency:
-    /// by harm, then names of domains, then by hosts, then by look-ups that were missed.
+    /// Groups the affected pairs by name, effect and cause.
+    ///
+    /// The groups are sorted by urgency: by effect, then domain names first, then by number of
+    /// hosts, then by number of missed lookups.
     pub fn findings(&self) -> Vec<(ImpactKind, Vec<&NameNeed>)> {
         let mut alike: BTreeMap<_, Vec<&NameNeed>> = BTreeMap::new();
         for (harm, need) in self.needs.iter().filter_map(|need| Some((need.harm()?, need))) {
@@ -200,7 +207,7 @@ impl Impact {
         all
     }
 
-    /// How many names somebody is cut off from.
+    /// Returns the number of names from which at least one host is cut off.
     pub fn names_lost(&self) -> usize {
         BTreeSet::from_iter(self.lost().map(|need| &need.name)).len()
     }

@@ -1,74 +1,76 @@
-//! What happened in a run, in words: for traces, message diagrams and the question why.
+//! Textual descriptions of a run's events and packets, for traces, message diagrams and the `why`
+//! command.
 
 use serde::Serialize;
 use winstorm_base::{ActorId, SimTime};
 
-/// Something that happened.
+/// A human-readable record of an event in a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Incident {
-    /// When.
+    /// The simulation time of the event.
     pub at: SimTime,
-    /// Who did it: a host, a fault or the operator.
+    /// The actor responsible: a host, a fault or the operator.
     pub actor: ActorId,
-    /// Of what kind it is.
+    /// The category of the event.
     pub kind: IncidentKind,
-    /// Of a host what goes behind its name, `turns to the server wins-b`; of others a whole sentence.
+    /// The description. For a host, a verb phrase to follow its name, such as
+    /// `turns to the server wins-b`; for other actors, a full sentence.
     pub says: String,
-    /// The objects that it is about, as they are displayed: names, addresses, keys, groups. Of a fault: its
-    /// victims.
+    /// The display names of the objects involved (names, addresses, keys, groups), or of the
+    /// targets of a fault.
     pub about: Vec<String>,
 }
 
-/// Kinds of incidents.
+/// The category of an [`Incident`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum IncidentKind {
-    /// What a machine does all day.
+    /// Routine protocol activity.
     Routine,
     /// A host or a service starts or ends.
     Life,
-    /// A machine changes what it holds or is.
+    /// A state machine changes its role or the data it holds.
     Change,
-    /// A line of the timeline.
+    /// An event that is shown in the timeline.
     Notable,
-    /// A machine settles a conflict, gives up or loses something.
+    /// A state machine resolves a conflict, gives up or loses something.
     Decision,
-    /// An operator's step, or what came of it.
+    /// An operator's step, or its result.
     Step,
     /// A fault begins.
     Fault,
-    /// It is over.
+    /// A fault ends.
     Heal,
 }
 
-/// A packet in words.
+/// A human-readable description of a packet.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct PacketWords {
-    /// Up to four words, for an arrow.
+    /// A label of up to four words, for an arrow in a message diagram.
     pub label: String,
     /// A noun phrase with the values that matter: `a query for FILES<20>`.
     pub says: String,
-    /// The objects that it is about, as in an [`Incident`].
+    /// The display names of the objects involved, as in an [`Incident`].
     pub about: Vec<String>,
-    /// The same for a request, its repetitions and its answer.
+    /// An ID shared by a request, its retransmissions and its response, if the protocol has one.
     pub transaction: Option<u64>,
-    /// Whether it only keeps something alive: a heartbeat, a bare acknowledgement.
+    /// Whether the packet is only a keep-alive, such as a heartbeat or a bare acknowledgement.
     pub is_routine: bool,
 }
 
 impl PacketWords {
-    /// Of a packet that is about no object.
+    /// Creates the description of a packet that involves no particular object.
     pub fn new(label: impl Into<String>, says: impl Into<String>) -> PacketWords {
         PacketWords { label: label.into(), says: says.into(), ..PacketWords::default() }
     }
 
-    /// Of one that only keeps something alive.
+    /// Creates the description of a keep-alive packet.
     pub fn routine(label: &str, says: &str) -> PacketWords {
         PacketWords { is_routine: true, ..PacketWords::new(label, says) }
     }
 }
 
-/// Whether a text has this name, and not as a part of a longer one.
+/// Returns `true` if `text` contains `name` other than as part of a longer name.
 pub fn mentions(text: &str, name: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || "-_".contains(c);
     !name.is_empty()

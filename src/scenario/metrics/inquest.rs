@@ -1,58 +1,61 @@
-//! Answers to questions about a failure, as plain data.
+//! The results of diagnosing a failure, as plain data.
 
 use super::result::{ExpectationResult, Reason, Verdict};
 use winstorm_base::SimTime;
 
-/// A run that a failing one is held against.
+/// A similar run with which a failing run is compared.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum NearRun {
-    /// The same seed without the fault at this place of [`RunResult::faults`](super::RunResult::faults).
+    /// A run of the same seed without the fault at this index in
+    /// [`RunResult::faults`](super::RunResult::faults).
     WithoutFault(usize),
-    /// Another seed.
+    /// A run of the same scenario with another seed.
     Seed(u64),
 }
 
-/// How many runs were tried, of which none passed.
+/// The numbers of comparison runs that were tried without finding one that passes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NonePasses {
-    /// With one fault less.
+    /// The number of runs with one fault removed.
     pub faults: usize,
-    /// With another seed.
+    /// The number of runs with another seed.
     pub seeds: usize,
 }
 
-/// Where two runs part.
+/// The divergence between a failing run and a comparison run.
 #[derive(Clone, Debug)]
 pub struct Parting {
-    /// The failure of the first.
+    /// The failure in the first run.
     pub failure: ExpectationResult,
-    /// When it broke.
+    /// The time of the failure.
     pub at: SimTime,
-    /// The second.
+    /// The run that the failing one is compared with.
     pub other: NearRun,
-    /// How that comes out.
+    /// The verdict of the comparison run.
     pub verdict: Verdict,
-    /// What the first and the second do, in the order of time; in one row if both do it.
+    /// The events of the failing run and of the comparison run, in chronological order. An event
+    /// common to both shares a row.
     pub rows: Vec<[Option<Reason>; 2]>,
 }
 
-/// How likely a failure is, from moments of its run on.
+/// The probability of a failure when its run is continued from various points in time.
 #[derive(Clone, Debug)]
 pub struct Likelihood {
-    /// The failure.
+    /// The failure being analyzed.
     pub failure: ExpectationResult,
-    /// Runs from each moment.
+    /// The number of runs continued from each point.
     pub tries: u32,
-    /// Moments in order, and how many of the runs failed that way.
+    /// The points in chronological order, each with the number of runs that failed in the same way.
     pub points: Vec<(SimTime, u32)>,
-    /// What happened within the [step](Likelihood::step), in order.
+    /// The events within the [step](Likelihood::step), in order.
     pub reasons: Vec<Reason>,
 }
 
 impl Likelihood {
-    /// The two neighbours between which it rises most for good; `None` if it was certain from the start.
+    /// Returns the two adjacent points with the largest lasting rise in failures, or `None` if
+    /// there is no rise, as when the failure was certain from the start.
     pub fn step(&self) -> Option<[(SimTime, u32); 2]> {
-        // A peak that passes is a danger that the run has escaped, or noise.
+        // A temporary peak is either noise or a risk that the run escaped.
         let floor =
             |from: usize| self.points[from..].iter().map(|point| point.1).min().unwrap_or(0);
         let rises =
@@ -61,7 +64,7 @@ impl Likelihood {
         Some([self.points[i - 1], self.points[i]])
     }
 
-    /// The first moment from which every try failed, as did those from all later ones.
+    /// Returns the earliest point from which on every try failed, if any.
     pub fn certain_from(&self) -> Option<SimTime> {
         self.points
             .iter()

@@ -1,4 +1,5 @@
-//! Look-ups as clients see them: right, stale, failed; how long; and for how long names stayed unresolved.
+//! Lookup metrics from the clients' point of view: outcomes, durations, and how long names stayed
+//! unresolved.
 
 use super::definition::measures;
 use super::distribution::Distribution;
@@ -35,104 +36,105 @@ measures! {
          the name had failed again after such a one, or to the end of the run.";
 }
 
-/// How a look-up came out, held against what was true at that moment.
+/// The outcome of a lookup, compared with the ground truth at that time.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum LookupResult {
-    /// The address at which the name's holder really is; of a group, at which a live member is.
+    /// The current address of the name's holder or, for a group name, of a running member.
     Right,
     /// An address the name's holder once had.
     Stale,
     /// An address the name's holder never had.
     Wrong,
-    /// No answer, or "no such name", although the holder is up, or although somebody has to provide what is
-    /// asked for: a domain its controllers.
+    /// No answer or a negative one, although the holder is up or the name is required to exist,
+    /// such as a domain's controllers.
     Failed,
     /// An address for a name whose holder is down.
     Ghost,
-    /// No address for a name whose holder is down: true, and no use to anybody.
+    /// No address for a name whose holder is down, which is correct but not useful.
     RightlyAbsent,
 }
 
-/// How a look-up can come out that could have succeeded.
+/// The possible outcomes of a lookup that could have succeeded.
 pub const JUDGED: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
-/// Number of kinds of answers.
+/// The number of [`LookupResult`] variants.
 pub const ANSWERS: usize = 6;
 
-/// One finished look-up.
+/// A completed lookup.
 #[derive(Copy, Clone, Debug)]
 pub struct Lookup {
-    /// Who asked.
+    /// The index of the host that performed the lookup.
     pub client: u32,
-    /// The asker's site, an index into the names given at the start.
+    /// The client's site, as an index into the site names passed to [`Lookups::new`].
     pub site: u32,
-    /// Which name it wanted, as a number.
+    /// A number that identifies the requested name.
     pub target: u32,
-    /// When it began.
+    /// The time at which the lookup began.
     pub started: SimTime,
-    /// When it ended.
+    /// The time at which the lookup was answered or failed.
     pub ended: SimTime,
-    /// How it came out.
+    /// The outcome compared with the ground truth.
     pub answer: LookupResult,
 }
 
-/// Counts of one window of time at one site.
+/// Lookup counts for one time window at one site.
 #[derive(Copy, Clone, Default, Debug)]
 struct Window {
     answers: [u32; ANSWERS],
     slow: u32,
 }
 
-/// A time in which a client could not resolve a name.
+/// A period during which a client could not resolve a name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Outage {
-    /// The beginning of the first look-up that told so.
+    /// The start of the first failed or slow lookup.
     pub since: SimTime,
-    /// The end of the one that told otherwise, or of the run. Where the name's holder or the client was down
-    /// before that, the end of the last look-up that failed.
+    /// The end of the next successful lookup, or of the run. If the name's holder or the client
+    /// went down before that, the end of the last failed lookup.
     pub until: SimTime,
-    /// Whether it was over before the run was.
+    /// Whether the outage ended before the run did.
     pub is_over: bool,
 }
 
-/// A client that cannot resolve a name, as far as it knows.
+/// An ongoing outage of one name for one client.
 #[derive(Copy, Clone, Debug)]
 struct Unresolved {
     since: SimTime,
-    /// The end of the last look-up that failed.
+    /// The end of the last failed lookup.
     last: SimTime,
-    /// The client's first right answer of another name after it.
+    /// The time of the client's first correct answer for another name since `last`, if any.
     another: Option<SimTime>,
-    /// Whether it failed again after such an answer: those say nothing about this name.
+    /// Whether the name failed again after another name had resolved, which shows that other names
+    /// do not indicate its recovery.
     alone: bool,
 }
 
-/// Collects look-ups.
+/// Accumulates lookup outcomes, durations and outages.
 #[derive(Clone, Default, Debug)]
 pub struct Lookups {
     window: SimDuration,
     slow_after: SimDuration,
     sites: Vec<String>,
-    /// By window, then site.
+    /// The counts, indexed by `window * sites + site`.
     windows: Vec<Window>,
     totals: [u64; ANSWERS],
     slow: u64,
     time: Distribution,
-    /// (client, target) pairs that cannot resolve at the moment.
+    /// The ongoing outages, keyed by `(client, target)`.
     unresolved: BTreeMap<(u32, u32), Unresolved>,
     outages: Distribution,
 }
 
 impl Lookups {
-    /// Counts in windows of this length; a right answer later than `slow_after` is called slow.
+    /// Creates an accumulator that counts in time windows of length `window`. A correct answer that
+    /// takes longer than `slow_after` counts as slow.
     pub fn new(sites: Vec<String>, window: SimDuration, slow_after: SimDuration) -> Lookups {
         Lookups { window, slow_after, sites, ..Lookups::default() }
     }
 
-    /// Takes a finished look-up; returns the time for which the client could not resolve the name, if this
-    /// answer ended one.
+    /// Records a completed lookup, and returns the outage that it ends, if any.
     pub fn record(&mut self, lookup: &Lookup) -> Option<Outage> {
         let took = lookup.ended.since(lookup.started);
         let slow = lookup.answer == LookupResult::Right && took > self.slow_after;
@@ -168,7 +170,8 @@ impl Lookups {
                     None => return None,
                 }
             }
-            // Nobody can resolve it now, but before its holder went down somebody could have.
+            // No client can resolve the name now, but the failures before its holder went down
+            // still count.
             LookupResult::Ghost | LookupResult::RightlyAbsent => {
                 let open = self.unresolved.remove(&pair)?;
                 (open.since, open.last)
@@ -178,8 +181,10 @@ impl Lookups {
         Some(Outage { since, until, is_over: true })
     }
 
-    /// The run is over: who cannot resolve a name now could not up to now, if it is on. One that has not
-    /// asked again, but resolved another name since, is taken to have recovered then. Returns these times.
+    /// Closes and returns the ongoing outages at the end of the run.
+    ///
+    /// An outage lasts until `end` if its client is still on. A client that has not retried the
+    /// name but has since resolved another one is assumed to have recovered at that time.
     pub fn end(&mut self, end: SimTime, is_on: impl Fn(u32) -> bool) -> Vec<Outage> {
         let open = self.unresolved.iter().map(|(&(client, _), open)| {
             let another = open.another.filter(|_| !open.alone);
@@ -193,22 +198,23 @@ impl Lookups {
         open
     }
 
-    /// How many look-ups came out so.
+    /// Returns the number of lookups with the outcome `answer`.
     pub fn total(&self, answer: LookupResult) -> u64 {
         self.totals[answer as usize]
     }
 
-    /// How many there were.
+    /// Returns the total number of lookups.
     pub fn count(&self) -> u64 {
         self.totals.iter().sum()
     }
 
-    /// Right answers, slow ones included, among all that were judged and could have succeeded.
+    /// Returns the number of correct answers, including slow ones, and the number of lookups that
+    /// could have succeeded.
     pub fn success(&self) -> (u64, u64) {
         (self.total(LookupResult::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
     }
 
-    /// The measures of a scenario in which somebody looks names up.
+    /// Appends the lookup metrics to `out`.
     pub fn measures(&self, out: &mut Vec<Measure>) {
         let (right, judged) = self.success();
         if judged > 0 {
@@ -217,7 +223,7 @@ impl Lookups {
         }
         let all = self.count();
         out.push(COUNT.count(&[], all as f64));
-        // Of no look-up at all none has failed, but that says nothing.
+        // Without any lookups, a failure count of zero would be misleading.
         if all > 0 {
             let total = |answer| self.total(answer) as f64;
             out.push(FAILED.count(&[], total(LookupResult::Failed)));
@@ -231,7 +237,8 @@ impl Lookups {
         out.extend(UNRESOLVED_TIME.of(&[], &self.outages));
     }
 
-    /// Success over time by site, and the distributions.
+    /// Appends the success rate over time for each site, and the distributions of lookup and outage
+    /// durations.
     pub fn charts(&self, series: &mut Vec<Series>, histograms: &mut Vec<Histogram>) {
         let sites = self.sites.iter().enumerate();
         series.extend(sites.filter_map(|(site, name)| self.line(name, site..site + 1, true)));

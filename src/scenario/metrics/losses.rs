@@ -1,15 +1,17 @@
-//! What an outage costs those who look names up, in three figures that designs are compared by.
+//! The cost of an outage to clients, as three metrics for comparing designs.
 //!
-//! *Unresolved time.* A look-up that fails counts from its beginning to the end of the client's next one that
-//! gets an answer, whatever the names: each look-up stands for the time until the next. With look-ups at
-//! exponentially distributed distances that is, on average over many clients, exactly the time in which they
-//! would have failed, however rarely they ask. A right answer that a user had to wait for counts as long as
-//! it took. Seconds are counted once, also when look-ups of a client overlap, and end when the client does.
+//! *Unresolved time.* A failed lookup counts from its start until the end of the client's next
+//! answered lookup of any name, so each lookup represents the time until the next. With
+//! exponentially distributed intervals, the average over many clients equals the time during which
+//! lookups would have failed, however rare they are. A slow correct answer counts for its whole
+//! duration. Time is counted only once when a client's lookups overlap, and counting stops when the
+//! client goes down.
 //!
-//! *Lost registrations.* A host believes its server name (suffix 20) registered, and is up, but no name
-//! server that runs has an active record of it with the host's address. While no server runs at all nothing
-//! counts as lost: that time is unresolved time, and what is left of the database is seen when one runs
-//! again. A name that is known again within [`LOST_AFTER`] was on its way.
+//! *Lost registrations.* A running host believes that its server name (suffix `<20>`) is
+//! registered, but no running name server has an active record of it with the host's address.
+//! Nothing counts as lost while no server is running: that time is unresolved time, and the
+//! surviving database is evaluated when a server runs again. A name that reappears within
+//! [`LOST_AFTER`] is considered to have been in transit.
 
 use super::definition::measures;
 use super::lookups::{Lookup, LookupResult};
@@ -33,16 +35,16 @@ measures! {
 /// seconds, and a name that is challenged a few more.
 pub const LOST_AFTER: SimDuration = SimDuration::from_secs(60);
 
-/// A client's time without names.
+/// The unresolved-time state of one client.
 #[derive(Copy, Clone, Default, Debug)]
 struct Client {
-    /// The beginning of the first look-up that failed since the last answer.
+    /// The start of the first failed lookup since the last answer, if any.
     failing: Option<SimTime>,
-    /// Up to where its time has been counted.
+    /// The time up to which the client's unresolved time has been counted.
     counted: SimTime,
 }
 
-/// Collects losses.
+/// Accumulates the unresolved time of all clients.
 #[derive(Clone, Debug, Default)]
 pub struct Losses {
     clients: BTreeMap<u32, Client>,
@@ -50,7 +52,8 @@ pub struct Losses {
 }
 
 impl Losses {
-    /// Takes a finished look-up; a right answer later than `slow_after` was waited for.
+    /// Records a completed lookup. An answer that takes longer than `slow_after` counts as
+    /// unresolved time.
     pub fn looked_up(&mut self, lookup: &Lookup, slow_after: SimDuration) {
         let slow = lookup.ended.since(lookup.started) > slow_after;
         match lookup.answer {
@@ -69,7 +72,7 @@ impl Losses {
         }
     }
 
-    /// A client is switched off, or dies.
+    /// Records that a client has shut down or crashed, which ends its unresolved time.
     pub fn client_down(&mut self, client: u32, now: SimTime) {
         if let Some(since) = self.clients.get_mut(&client).and_then(|c| c.failing.take()) {
             self.count(client, since, now);
@@ -82,8 +85,8 @@ impl Losses {
         client.counted = client.counted.max(until);
     }
 
-    /// The measures; what lasts at the `end` of the run is counted up to it. `stale` is how many answers
-    /// led nowhere.
+    /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
+    /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn measures(&self, end: SimTime, stale: u64) -> [Measure; 2] {
         let open = self.clients.values().filter_map(|client| {
             let since = client.failing?.max(client.counted);
@@ -97,16 +100,16 @@ impl Losses {
     }
 }
 
-/// Collects lost registrations.
+/// Counts lost registrations.
 #[derive(Clone, Debug, Default)]
 pub struct LostNames {
-    /// Names that no server that runs knows, and since when.
+    /// The names that no running server knows, each with the time since when.
     unknown: BTreeMap<NetbiosName, SimTime>,
     lost: u64,
 }
 
 impl LostNames {
-    /// Whether a server that runs knows a live host's name, from now on.
+    /// Records whether a running server knows a running host's name from `now` on.
     pub fn known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
         if !known {
             self.unknown.entry(name).or_insert(now);
@@ -115,7 +118,7 @@ impl LostNames {
         }
     }
 
-    /// How many there were, those that are lost at the `end` of the run included.
+    /// Returns the metric for lost registrations, including those still lost at `end`.
     pub fn measure(&self, end: SimTime) -> Measure {
         let open = self.unknown.values().filter(|since| end.since(**since) > LOST_AFTER).count();
         LOST_REGISTRATIONS.count(&[], (self.lost + open as u64) as f64)
@@ -176,7 +179,8 @@ mod tests {
         assert_eq!((lost(&losses, 180), lost(&losses, 181)), (1.0, 2.0));
     }
 
-    /// The claim of this module: however rarely clients ask, the average is the length of the outage.
+    /// Checks that the average unresolved time equals the length of the outage, however rare the
+    /// lookups are.
     #[test]
     fn rare_look_ups_measure_an_outage_without_bias() {
         let mut chance = winstorm_base::Streams::new(1).stream("losses");

@@ -1,42 +1,44 @@
-//! The parts of a sweep, put together: they have to be of the same seeds, settings and plans, and of one
-//! version of the program.
+//! Merges the shards of a sweep. The shards must have the same seeds, settings and plans, and come
+//! from the same version of winstorm.
 
 use super::sweep::{Combination, Faults, Row, Sweep};
 use std::ops::RangeInclusive;
 
-/// Why folders are not the parts of one sweep.
+/// The reason why results cannot be merged into one sweep.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum MergeError {
     /// No part was given.
     #[error("there is nothing to put together")]
     Nothing,
-    /// They are of different seeds.
+    /// The parts have different seed ranges.
     #[error("one has the seeds {} to {}, another {} to {}", .0.start(), .0.end(), .1.start(), .1.end())]
     Seeds(RangeInclusive<u64>, RangeInclusive<u64>),
-    /// Different versions of the program made them.
+    /// The parts were produced by different versions of winstorm.
     #[error("one was made by winstorm {0}, another by {1}: run one of them again")]
     Versions(String, String),
-    /// What was simulated is not the same.
+    /// The parts simulated different scenarios or settings.
     #[error(
         "what they simulated is not the same: they are of different scenarios or settings, or the file was \
          changed between them"
     )]
     Plans,
-    /// The same seed gave two histories.
+    /// Two runs of the same seed produced different digests.
     #[error("seed {seed} gave two histories, with the digests {:016x} and {:016x}", .digests[0], .digests[1])]
     Differs {
-        /// The seed.
+        /// The seed that was run twice.
         seed: u64,
-        /// The digests of the two.
+        /// The digests of the two runs.
         digests: [u64; 2],
     },
 }
 
 impl Sweep {
-    /// Puts the parts of one sweep together.
+    /// Merges the parts of a sweep.
     ///
     /// # Errors
-    /// Why they are no parts of one sweep, or that two of them ran the same seed differently.
+    ///
+    /// Fails if `parts` is empty, if the parts do not belong to the same sweep, or if two runs of
+    /// one seed have different digests.
     pub fn merge(parts: Vec<Sweep>) -> Result<Sweep, MergeError> {
         let mut parts = parts.into_iter();
         let mut whole = parts.next().ok_or(MergeError::Nothing)?;
@@ -49,10 +51,11 @@ impl Sweep {
         Ok(whole)
     }
 
-    /// Drops runs that are there twice, of a sweep that is finished.
+    /// Removes duplicate runs from a finished sweep.
     ///
     /// # Errors
-    /// A seed was run twice and gave two histories.
+    ///
+    /// Returns [`MergeError::Differs`] if two runs of one seed have different digests.
     pub fn keep_each_run_once(&mut self) -> Result<(), MergeError> {
         let mut differs = None;
         self.rows.dedup_by(|row, first| {
@@ -68,12 +71,12 @@ impl Sweep {
         }
     }
 
-    /// Whether both are of the same runs, or parts of them.
+    /// Returns `true` if `self` and `other` are the same sweep, or parts of it.
     pub fn is_of_one_with(&self, other: &Sweep) -> bool {
         self.seeds == other.seeds && self.simulates_the_same(other)
     }
 
-    /// Whether both simulate the same, on whatever seeds.
+    /// Returns `true` if both sweeps have the same axes and plans, regardless of their seeds.
     fn simulates_the_same(&self, other: &Sweep) -> bool {
         let same = |(a, b): (&Combination, &Combination)| {
             a.plan.is_some() && (a.plan, &a.values) == (b.plan, &b.values)
@@ -105,7 +108,8 @@ impl Sweep {
         Ok(())
     }
 
-    /// Takes rows in, whose measures are numbered as in this list and whose combinations from `first` on.
+    /// Appends `rows`, whose metric IDs index into the given `(name, unit)` list, and adds `first`
+    /// to their combination indices.
     pub fn append(&mut self, measures: Vec<(String, String)>, rows: Vec<Row>, first: u32) {
         let ids: Vec<u32> = measures.iter().map(|(n, u)| self.measure_id(n, u)).collect();
         for mut row in rows {

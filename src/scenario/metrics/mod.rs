@@ -1,4 +1,5 @@
-//! What is observed and judged. Nothing here can influence a run: the world tells, this module listens.
+//! Metrics and results of a run. This module only consumes the world's events and cannot influence
+//! the simulation.
 
 pub mod catalogue;
 pub mod convergence;

@@ -1,4 +1,4 @@
-//! What went over the wires, and into event logs.
+//! Metrics for network traffic and event log entries.
 
 use super::definition::measures;
 

@@ -1,39 +1,41 @@
-//! What the page of a run draws beyond charts, as plain data: lanes over time, and excerpts of what was said.
+//! Plain data for the diagrams on a run's report page: timeline lanes and message excerpts.
 
 use super::incident::Incident;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_sim::net::DropCause;
 
-/// How a host or a thing is doing, for the colour of its lane. Of several the last one shows.
+/// The state of a host or resource, which determines the colour of its lane. If several apply, the
+/// last variant is shown.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum LaneTone {
-    /// It runs.
+    /// Running normally.
     On,
-    /// It serves others.
+    /// Providing a service to other hosts.
     Serving,
-    /// It is not with its first server or owner.
+    /// Not on its original server or owner.
     FailedOver,
-    /// It runs, and cannot do its work.
+    /// Running, but unable to do its work.
     Troubled,
-    /// It starts or stops.
+    /// Starting or stopping.
     Booting,
-    /// It is off, or nobody's.
+    /// Powered off, or without an owner.
     Off,
 }
 
-/// A host, or something that moves between hosts, over time.
+/// The state over time of a host, or of a resource that moves between hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TimeLane {
-    /// What it is called.
+    /// The lane's display name.
     pub name: String,
-    /// The host, if it is one.
+    /// The host's actor, or `None` if the lane shows a resource.
     pub host: Option<ActorId>,
-    /// From when on it was how, with that in words.
+    /// The state changes, as `(start time, tone, description)`.
     pub spans: Vec<(SimTime, LaneTone, String)>,
 }
 
 impl TimeLane {
-    /// It is so from now on.
+    /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no
+    /// span if the state is unchanged.
     pub fn set(&mut self, at: SimTime, tone: LaneTone, says: &str) {
         self.spans.pop_if(|last| last.0 == at);
         if self.spans.last().is_none_or(|last| (last.1, &*last.2) != (tone, says)) {
@@ -42,39 +44,41 @@ impl TimeLane {
     }
 }
 
-/// What a protocol says to those who draw lanes.
+/// The interface through which a protocol reports states for the timeline lanes.
 pub trait LaneMarker {
-    /// In this respect the host is so until it goes down; with `None` there is nothing to say of it.
+    /// Sets one aspect of the host's state, which lasts until the host goes down. `None` clears the
+    /// aspect.
     fn host_is(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
 
-    /// A thing with a lane of its own is so. One that serves in other words than at first has failed over.
+    /// Sets the state of a resource that has its own lane. A serving resource whose description
+    /// differs from its first one is shown as failed over.
     fn thing_is(&mut self, name: &str, tone: LaneTone, says: &str);
 }
 
-/// What became of a message.
+/// The delivery record of a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Letter {
-    /// Its number in its trace.
+    /// The message's sequence number in the trace.
     pub number: u64,
-    /// As in [`PacketWords`](super::PacketWords).
+    /// The short label from [`PacketWords`](super::PacketWords).
     pub label: String,
-    /// Likewise.
+    /// The ID shared by a request, its retransmissions and its response, if any.
     pub transaction: Option<u64>,
-    /// Whom it was for; `None` for a broadcast, and for an address that nobody has.
+    /// The destination host; `None` for a broadcast or an unassigned address.
     pub to: Option<ActorId>,
-    /// Who acted on it, and when.
+    /// The hosts that processed the message, each with the time.
     pub taken: Vec<(ActorId, SimTime)>,
-    /// Why it was lost; with the host, if it is a broadcast that only some have missed.
+    /// The causes of loss, each with the affected host if only some hosts missed a broadcast.
     pub lost: Vec<(DropCause, Option<ActorId>)>,
 }
 
-/// All that happened in a stretch of a run.
+/// All incidents and messages within an interval of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Excerpt {
-    /// Its first moment.
+    /// The start of the interval.
     pub from: SimTime,
-    /// Its last.
+    /// The end of the interval, inclusive.
     pub until: SimTime,
-    /// Incidents and the sending of messages, in order.
+    /// The incidents in order. The sending of a message also has its delivery record.
     pub rows: Vec<(Incident, Option<Letter>)>,
 }

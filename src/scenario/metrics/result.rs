@@ -1,4 +1,4 @@
-//! What a run leaves behind: plain data for the summary, the charts and the exports.
+//! The result of a run, as plain data for the summary, the charts and the exports.
 
 use super::catalogue::Catalogue;
 use super::impact::Impact;
@@ -7,113 +7,115 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
-/// Everything a finished run has to say.
+/// The complete result of a finished run.
 #[derive(Clone, Default, Debug)]
 pub struct RunResult {
     /// The definitions by which reports name and rank the metrics of this run.
     pub catalogue: Catalogue,
     /// The scenario file as it was named on the command line.
     pub scenario: String,
-    /// Its title.
+    /// The scenario's title.
     pub title: String,
-    /// The seed.
+    /// The seed from which all random number streams were derived.
     pub seed: u64,
-    /// The overrides of the scenario (`--set`), as `path=value`: without them the seed says little.
+    /// The scenario overrides (`--set`) as `path=value`, which are needed with the seed to
+    /// reproduce the run.
     pub overrides: Vec<String>,
     /// The digest over every dispatched event.
     pub digest: u64,
-    /// How many events were dispatched.
+    /// The number of events dispatched.
     pub events: u64,
-    /// The calendar time at its start, in seconds since 1970 (UTC); 0 if nobody said.
+    /// The calendar time at the start of the run, in seconds since 1970 (UTC); 0 if unspecified.
     pub epoch_unix_s: u64,
     /// How much simulated time passed.
     pub sim_time: SimDuration,
-    /// How much of what was asked for is missing, because the run was interrupted.
+    /// The requested simulated time that was not run because of an interruption.
     pub missing: SimDuration,
-    /// Whether it ended before its scenario does, as it was told to or because it was interrupted.
+    /// Whether the run ended before the scenario's end, on request or because of an interruption.
     pub ends_early: bool,
-    /// One per expectation of the scenario, in file order.
+    /// The result of each expectation, in file order.
     pub expectations: Vec<ExpectationResult>,
     /// Distributions and counts, in a fixed order.
     pub measures: Vec<Measure>,
-    /// What people call those of them whose names say too little: numbers of events.
+    /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: BTreeMap<String, String>,
-    /// What the charts draw.
+    /// The time series for the charts.
     pub series: Vec<Series>,
-    /// What the charts draw as distributions.
+    /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
-    /// Faults as they really happened, for shading.
+    /// The faults as they actually occurred, used to shade the charts.
     pub faults: Vec<FaultSpan>,
-    /// The few moments a reader of the timeline wants to see, in order of time, every step among them.
+    /// The events shown in the timeline, in chronological order. Every step is included.
     pub notable: Vec<NotableEvent>,
-    /// How many further moments there were, which only a trace has.
+    /// The number of notable events omitted from `notable`, which only a trace shows.
     pub notable_left_out: u64,
-    /// Digest of every actor by name, to find where two runs part.
+    /// The digest of each actor by name, for locating where two runs diverge.
     pub host_digests: Vec<(String, u64)>,
-    /// What the scenario says without effect, or with another one than it seems.
+    /// Warnings about scenario settings that have no effect or a surprising one.
     pub notes: Vec<Note>,
-    /// What a reader must know, since no figure says it by itself: that servers were overloaded.
+    /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
     pub remarks: Vec<String>,
-    /// Hosts and things over time, if somebody has asked.
+    /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
-    /// Stretches of it in words, likewise.
+    /// Descriptions of selected intervals of the run, if requested.
     pub excerpts: Vec<Excerpt>,
-    /// What has come of a change, if the scenario asks.
+    /// The impact of a change, if the scenario requests it.
     pub impact: Option<Impact>,
-    /// What its swarm came to, if it is one.
+    /// The swarm's fault selection, if the scenario is a swarm.
     pub swarm: Option<SwarmResult>,
-    /// What led to its first failure, if somebody has asked.
+    /// The causes of the first failure, if requested.
     pub why: Option<Explanation>,
 }
 
-/// Something in a scenario, or in a file it names, that is no mistake, but that who wrote it should know.
+/// A non-fatal warning about a scenario or a file that it refers to.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Note {
-    /// The file, or the option of the command line.
+    /// The file name, or the command-line option.
     pub file: String,
     /// The line, counted from 1.
     pub line: u32,
-    /// The character in it, counted from 1.
+    /// The column in characters, counted from 1.
     pub column: u32,
-    /// What there is to know.
+    /// The text of the warning.
     pub message: String,
-    /// What to do about it, or why.
+    /// A suggested fix or an explanation, if any.
     pub hint: Option<String>,
-    /// All of it as a terminal shows it, with the line underlined.
+    /// The warning as rendered for a terminal, with the source line underlined.
     #[serde(skip)]
     pub shown: String,
 }
 
-/// How an expectation, or a whole run, came out.
+/// The outcome of an expectation or of a whole run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// It held.
+    /// The expectation held.
     Pass,
-    /// The run never got to where it could be judged.
+    /// Inconclusive: the run never reached a state in which the expectation could be evaluated.
     NotJudged,
-    /// It did not hold.
+    /// The expectation was violated.
     Fail,
 }
 
-/// When the condition of an expectation has to hold; the words are the scenario's.
+/// The times at which an expectation's condition must hold. The variants match the scenario
+/// keywords.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Expected {
-    /// At no moment.
+    /// The condition must never hold.
     Never,
-    /// At every moment.
+    /// The condition must hold at all times.
     #[default]
     Always,
-    /// By a deadline.
+    /// The condition must hold by a deadline.
     Goal,
-    /// At one moment at least.
+    /// The condition must hold at least once.
     Reach,
 }
 
 impl Expected {
-    /// The name of an expectation as a sentence that is true when it holds: what must never be so reads like
-    /// its opposite without that word.
+    /// Returns an expectation's `name` as a statement that is true when the expectation passes. A
+    /// `never` expectation gets a prefix, without which it would read as its opposite.
     pub fn title(self, name: &str) -> String {
         match self {
             Expected::Never => format!("never: {name}"),
@@ -122,74 +124,79 @@ impl Expected {
     }
 }
 
-/// One expectation, judged.
+/// The evaluation of one expectation.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExpectationResult {
-    /// Its name in the scenario.
+    /// The expectation's name in the scenario.
     pub name: String,
-    /// When its condition has to hold.
+    /// The times at which the condition must hold.
     pub kind: Expected,
-    /// How it came out.
+    /// Whether the expectation passed, failed or was inconclusive.
     pub verdict: Verdict,
-    /// What was seen, with figures; for a failure also when first.
+    /// A description of the observed values, including the time of the first violation for a
+    /// failure.
     pub detail: String,
-    /// Of a failure: when and how it came about.
+    /// The time and circumstances of the violation, for a failure.
     #[serde(skip)]
     pub breach: Option<Breach>,
 }
 
-/// The moment at which something failed.
+/// The time and circumstances of a violated expectation or invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Breach {
-    /// When it was broken first; of a goal its deadline, of a measure the end of the run.
+    /// The time of the first violation. For a goal this is its deadline, and for a metric the end
+    /// of the run.
     pub at: SimTime,
-    /// The short name of the rule, `one-holder`; `None` for an expectation of the scenario.
+    /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
+    /// scenario.
     pub rule: Option<String>,
-    /// What was so then. Hosts and objects are named as they are everywhere.
+    /// A description of the state at that time, using the usual display names of hosts and objects.
     pub what: String,
 }
 
-/// What led to a failure.
+/// The chain of events that led to a failure.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Explanation {
-    /// The failure.
+    /// The failure being explained.
     pub failure: ExpectationResult,
-    /// When it broke.
+    /// The time of the failure.
     pub at: SimTime,
-    /// The three reasons that say most, the latest first.
+    /// The three most informative causes, latest first.
     pub brief: Vec<Reason>,
-    /// A dozen, these among them.
+    /// About a dozen causes, including those in `brief`.
     pub chain: Vec<Reason>,
-    /// All that happened to its hosts and objects.
+    /// All events of the hosts and objects involved in the failure.
     pub all: Vec<Reason>,
-    /// What else was found out, and what was not looked at.
+    /// Additional findings, and the limits of the analysis.
     pub remarks: Vec<String>,
-    /// All that happened around the chain, and just before the failure.
+    /// All events around the causal chain and just before the failure.
     pub excerpts: Vec<Excerpt>,
 }
 
 /// A link in a chain of causes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reason {
-    /// When.
+    /// The simulation time of the event.
     pub at: SimTime,
-    /// A host, `fault` or `operator`.
+    /// The actor: a host name, `fault` or `operator`.
     pub who: String,
-    /// What happened.
+    /// A description of the event.
     pub says: String,
 }
 
-/// A distribution in short: for a plain count, `n` is 1 and all figures are equal. Made from its
-/// [`Definition`](super::definition::Definition).
+/// The recorded value of a metric, created from its [`Definition`](super::definition::Definition).
+///
+/// A distribution is summarized by its percentiles. For a single number, `n` is 1 and all
+/// statistics are equal.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Measure {
-    /// Dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
-    /// [`FaultSpan::slug`]). In JSON it is the key that the rest stands under.
+    /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
+    /// [`FaultSpan::slug`]). In JSON, it is the key of the object that holds the other fields.
     #[serde(skip)]
     pub name: String,
-    /// `s`, `ms`, `1` (a count), `%`, `names`...
+    /// The unit, such as `s`, `ms`, `1` (a count), `%` or `names`.
     pub unit: String,
-    /// How many values.
+    /// The number of recorded values.
     pub n: u64,
     /// Smallest value.
     pub min: f64,
@@ -201,26 +208,27 @@ pub struct Measure {
     pub p99: f64,
     /// Largest value.
     pub max: f64,
-    /// What else is known of a distribution; `None` for a plain number.
+    /// The mean, deviation and bins of a distribution; `None` for a single number.
     #[serde(skip)]
     pub dispersion: Option<Box<Dispersion>>,
 }
 
-/// What can be put together from the distributions of many runs, as their percentiles cannot.
+/// Statistics of a distribution that, unlike percentiles, can be combined across runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Dispersion {
     /// The mean of the values.
     pub mean: f64,
-    /// Their standard deviation: the squares are divided by their number, not by one less.
+    /// The population standard deviation (divided by `n`, not `n - 1`).
     pub deviation: f64,
-    /// How many lie in each bin that has any, ascending; see [`edges`](super::distribution::edges).
+    /// The non-empty bins as `(index, count)`, in ascending order. See
+    /// [`edges`](super::distribution::edges).
     pub bins: Vec<(u16, u64)>,
 }
 
-/// A value over time.
+/// A time series for a chart.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Series {
-    /// Which chart it belongs to: `resolution`, `names-known`, `queue`...
+    /// The ID of the chart, such as `resolution`, `names-known` or `queue`.
     pub chart: String,
     /// The line's name in the legend: a server, a site, a kind of answer.
     pub line: String,
@@ -235,7 +243,7 @@ pub struct Series {
 /// Values to be drawn as a distribution.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Histogram {
-    /// Which chart: `replication-lag`, `resolve-time`...
+    /// The ID of the chart, such as `replication-lag` or `resolve-time`.
     pub chart: String,
     /// The line's name, such as `wins-a to wins-b`.
     pub line: String,
@@ -243,25 +251,26 @@ pub struct Histogram {
     pub unit: String,
     /// How many values were measured.
     pub count: u64,
-    /// The values, ascending; of very many as many as a chart can show, equally distant in rank.
+    /// The values in ascending order. If there are too many for a chart, evenly spaced quantiles.
     pub values: Vec<f64>,
 }
 
-/// Which faults the seed of a swarm had.
+/// The faults selected for one seed of a swarm.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct SwarmResult {
-    /// Families that were switched on.
+    /// The fault families that were enabled.
     pub on: Vec<String>,
-    /// And off.
+    /// The fault families that were disabled.
     pub off: Vec<String>,
-    /// Faults that a budget has withheld.
+    /// The number of faults withheld by a budget.
     pub withheld: u64,
-    /// When faults went beyond which budget, so that only safety is judged.
+    /// A description of when which budget was exceeded, if any was. Only safety is evaluated in
+    /// that case.
     pub beyond: Option<String>,
 }
 
 impl SwarmResult {
-    /// In a sentence.
+    /// Returns a one-line description of the selection.
     pub fn in_words(&self) -> String {
         let list = |word, names: &[String]| {
             (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))
@@ -277,63 +286,66 @@ impl SwarmResult {
     }
 }
 
-/// A fault as it happened.
+/// An occurrence of a fault in a run.
 #[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct FaultSpan {
-    /// What the scenario calls it, such as `power cut of wins-a`.
+    /// The fault's name in the scenario, such as `power cut of wins-a`.
     pub name: String,
-    /// When it began.
+    /// The start time of the fault.
     pub from: SimTimeSecs,
-    /// When it ended; the end of the run if it never did.
+    /// The end time of the fault, or the end of the run if the fault never ended.
     pub until: SimTimeSecs,
-    /// The hosts it really hit, in words: `node-2`, `nobody`. Empty for faults that hit no hosts.
+    /// The hosts actually affected, as text such as `node-2` or `nobody`. Empty for faults that do
+    /// not target hosts.
     pub hit: String,
-    /// Whether it found nothing to do; `hit` says why.
+    /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub is_in_vain: bool,
-    /// What it did to packets; `None` for faults that do nothing to any.
+    /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
 }
 
-/// What a fault did to packets.
+/// The effect of a fault on packets.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct PacketsHit {
-    /// `stopped`, `delayed` or `duplicated`.
+    /// The kind of effect: `stopped`, `delayed` or `duplicated`.
     pub how: &'static str,
-    /// How many.
+    /// The number of affected packets.
     pub count: u64,
 }
 
 /// Seconds since the start of the run.
 pub type SimTimeSecs = f64;
 
-/// A moment worth showing.
+/// An event shown in the timeline.
 #[derive(Clone, PartialEq, Debug)]
 pub struct NotableEvent {
-    /// When.
+    /// The simulation time of the event.
     pub at: SimTime,
-    /// Which host, link or fault.
+    /// The name of the host, link or fault concerned.
     pub who: String,
-    /// What happened, in a few words.
+    /// A short description of the event.
     pub what: String,
-    /// Whose doing it was.
+    /// Whether a host or a scenario step caused the event.
     pub by: By,
 }
 
-/// Whose doing a moment was.
+/// The origin of a notable event.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum By {
-    /// A host's own.
+    /// The host acted by itself.
     #[default]
     Host,
-    /// An operator's or user's: a step of the scenario. Charts mark it.
+    /// An operator or user acted, in a step of the scenario. Charts mark these events.
     Step,
 }
 
 impl FaultSpan {
-    /// Its name, and whom it hit where the name does not say so: `outage (node-2)`. What people read;
-    /// measures are named after [`FaultSpan::slug`], which is the same whoever was hit.
+    /// Returns the display name, followed by the affected hosts unless the name already mentions
+    /// them, as in `outage (node-2)`.
+    ///
+    /// Metric names use [`FaultSpan::slug`] instead, which does not depend on the affected hosts.
     pub fn title(&self) -> String {
         let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
         let said = self.name.split(|c| !is_part(c)).any(|word| word == self.hit);
@@ -343,20 +355,22 @@ impl FaultSpan {
         }
     }
 
-    /// The same fault at the same time, whomever it hit.
+    /// Returns `true` if `other` has the same name and times, regardless of the affected hosts.
     pub fn is_like(&self, other: &FaultSpan) -> bool {
         (&self.name, self.from, self.until) == (&other.name, other.from, other.until)
     }
 
-    /// The name as a part of a measure's name, such as `power-cut-of-wins-a`: lower case, with a dash for
-    /// everything but letters and digits. Measures of a fault are called `fault.SLUG.WHAT`.
+    /// Returns the name in the form used in metric names, such as `power-cut-of-wins-a`: lowercase,
+    /// with dashes for everything but letters and digits. A fault's metrics are named
+    /// `fault.SLUG.WHAT`.
     pub fn slug(&self) -> String {
         super::definition::slug(&self.name)
     }
 }
 
 impl ExpectationResult {
-    /// A rule that was broken. `name` is what summaries call it, `rule` its short name.
+    /// Creates the result for a violated invariant. `name` is shown in summaries, and `rule` is the
+    /// invariant's short name.
     pub fn broken(
         name: impl Into<String>,
         rule: &str,
@@ -372,30 +386,33 @@ impl ExpectationResult {
         }
     }
 
-    /// What it says, as reports show it; see [`Expected::title`].
+    /// Returns the title shown in reports. See [`Expected::title`].
     pub fn title(&self) -> String {
         self.kind.title(&self.name)
     }
 }
 
 impl RunResult {
-    /// Its impact, as that of one setting without a name.
+    /// Returns the run's impact, if any, as a list with a single unnamed setting.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
         self.impact.iter().map(|impact| (String::new(), impact.clone())).collect()
     }
 
-    /// See [`Sweep::only_asks`](super::sweep::Sweep::only_asks).
+    /// Returns `true` if the scenario requests an impact analysis and has no expectations. See
+    /// [`Sweep::only_asks`](super::sweep::Sweep::only_asks).
     pub fn only_asks(&self) -> bool {
         self.impact.is_some() && self.expectations.is_empty()
     }
 
-    /// The failure that came first in time; of two at once the rule, which says more.
+    /// Returns the earliest failure, if any. On a tie, an invariant is preferred because it is more
+    /// informative.
     pub fn first_failure(&self) -> Option<&ExpectationResult> {
         let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
         failed.min_by_key(|one| one.breach.as_ref().map(|it| (it.at, it.rule.is_none())))
     }
 
-    /// Fail if one expectation failed, else not judged if one was not, else pass.
+    /// Returns the overall verdict: fail if any expectation failed, otherwise inconclusive if any
+    /// was inconclusive, otherwise pass.
     pub fn verdict(&self) -> Verdict {
         self.expectations.iter().map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
     }

@@ -1,32 +1,34 @@
-//! What changes over time, as a row of a sweep keeps it: values at [`CELLS`] + 1 moments of a run, and as
-//! many more around a short fault, which would be a few of those cells.
+//! Time series as stored in a sweep's rows: [`CELLS`] + 1 samples over the whole run, and as many
+//! again around a fault that would span only a few cells.
 
 use super::result::{FaultSpan, Series};
 use winstorm_base::SimDuration;
 
-/// In how many cells the time from the first value to the last is divided.
+/// The number of intervals between the first sample and the last.
 pub const CELLS: usize = 240;
-/// No more lines than this are kept of a run: a scenario may have a series a host.
+/// The maximum number of series kept per run. A scenario may have one series per host.
 const LINES_MAX: usize = 24;
-/// The charts that tell the story of a fault, and are drawn a second time close to it.
+/// The charts that show the effect of a fault, and are drawn a second time as a close-up.
 const CLOSE: [&str; 2] = ["resolution", "names-known"];
-/// A fault shorter than this part of the run cannot be seen in a chart of the whole.
+/// The largest fraction of a run for which a close-up is drawn. Shorter periods are hard to see in
+/// a chart of the whole run.
 const SLIVER: f64 = 1.0 / 5.0;
-/// So many seconds before a moment count as the moment: sums of fractions are off by less.
+/// The tolerance for comparing times, in seconds. It exceeds the rounding error of summed
+/// fractions.
 const HAIR: f64 = 1e-6;
 
-/// A value over time at equally distant moments; not a number where there was none.
+/// A time series sampled at equal intervals. Missing values are NaN.
 #[derive(Clone, Debug)]
 pub struct Sampled {
-    /// The chart it belongs to.
+    /// The ID of the chart that the series belongs to.
     pub chart: String,
-    /// Its name there.
+    /// The series' name in the chart's legend.
     pub line: String,
-    /// Its unit.
+    /// The unit of the values.
     pub unit: String,
-    /// The moment of the first value, in seconds since the start of the run.
+    /// The time of the first sample, in seconds since the start of the run.
     pub from: f64,
-    /// The moment of the last value.
+    /// The time of the last sample, in seconds since the start of the run.
     pub until: f64,
     /// [`CELLS`] + 1 values.
     pub values: Vec<f32>,
@@ -42,19 +44,21 @@ impl PartialEq for Sampled {
 }
 
 impl Sampled {
-    /// Whether it is of this time: of a whole run, or around a fault.
+    /// Returns `true` if the series covers exactly the given interval, in seconds.
     pub fn is_of(&self, (from, until): (f64, f64)) -> bool {
         (self.from - from).abs() < HAIR && (self.until - until).abs() < HAIR
     }
 
-    /// The moment of a value.
+    /// Returns the time of the sample at index `cell`, in seconds since the start of the run.
     pub fn at(&self, cell: usize) -> f64 {
         self.from + (self.until - self.from) * cell as f64 / CELLS as f64
     }
 }
 
-/// What a run of this length keeps of its series: of those that tell the story of a fault also the time
-/// around the first one, which all runs have in common, and around the one that tells most.
+/// Samples the series of a run of length `duration`.
+///
+/// Series that show the effect of faults also get close-ups around the first fault, which all runs
+/// have in common, and around the first effective fault.
 pub fn sample(series: &[Series], faults: &[FaultSpan], duration: SimDuration) -> Vec<Sampled> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
@@ -72,14 +76,18 @@ pub fn sample(series: &[Series], faults: &[FaultSpan], duration: SimDuration) ->
     kept.flat_map(|s| -> Vec<Sampled> { one(s) }).collect()
 }
 
-/// The first fault that did anything, as far as is known: one that stopped no packet has nothing to show.
+/// Returns the index of the first fault not known to be ineffective, or 0 if there is none. A
+/// packet fault that affected no packets is ineffective.
 pub fn telling(faults: &[FaultSpan]) -> usize {
     let idle = |fault: &FaultSpan| fault.packets.is_some_and(|packets| packets.count == 0);
     faults.iter().position(|fault| !idle(fault)).unwrap_or(0)
 }
 
-/// From when until when a chart is drawn a second time: from a little before a fault to a while after its
-/// end. `None` for a chart that has nothing to say of faults, and if the fault can be seen well enough.
+/// Returns the interval of a close-up, from shortly before `fault` until a while after it, in
+/// seconds.
+///
+/// Returns `None` if the chart does not show the effect of faults, or if the fault is long enough
+/// to see without a close-up.
 pub fn close_up(chart: &str, fault: &FaultSpan, end: f64) -> Option<(f64, f64)> {
     if !CLOSE.contains(&chart) {
         return None;
@@ -100,7 +108,7 @@ fn between(series: &Series, (from, until): (f64, f64)) -> Sampled {
     sampled
 }
 
-/// The value that holds at a moment.
+/// Returns the value of a step series at time `at`, or NaN before its first point.
 fn held(points: &[(f64, f64)], at: f64) -> f32 {
     match points.partition_point(|p| p.0 <= at + HAIR) {
         0 => f32::NAN,
@@ -108,7 +116,8 @@ fn held(points: &[(f64, f64)], at: f64) -> f32 {
     }
 }
 
-/// The value of the window that begins at each moment or that it lies in; none where a window is missing.
+/// Returns the value of the window that contains each of `moments`, or NaN where that window is
+/// missing.
 fn windows(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
     let mut gaps: Vec<f64> = points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);

@@ -1,28 +1,28 @@
-//! How things are at a moment, as tables of texts.
+//! Snapshots of host state, as tables of text.
 
-/// What a table is called, and its columns behind the first, which is the host.
+/// A table's title and its column headings, excluding the first column, which is always the host.
 pub type StateHead = (&'static str, &'static [&'static str]);
 
-/// One kind of thing that hosts have: records, leases, queues.
+/// A table of one kind of host state, such as records, leases or queues.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateTable {
-    /// Its title and columns.
+    /// The table's title and column headings.
     pub head: StateHead,
-    /// Each with its host first.
+    /// The rows, each starting with the host's name.
     pub rows: Vec<Vec<String>>,
 }
 
-/// The tables that have any rows.
+/// A collection of non-empty state tables, built row by row.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct StateTables {
-    /// In the order in which they were begun.
+    /// The tables, in order of creation.
     pub tables: Vec<StateTable>,
-    /// Whose rows come next.
+    /// The name of the host to which new rows are attributed.
     pub host: String,
 }
 
 impl StateTables {
-    /// Adds a row.
+    /// Adds a row for the current host to the table `head`, creating the table if necessary.
     pub fn row(&mut self, head: StateHead, cells: &[&dyn ToString]) {
         debug_assert_eq!(head.1.len(), cells.len(), "{}", head.0);
         let row = [self.host.clone()]

@@ -1,8 +1,8 @@
-//! What a sweep leaves behind: a row for every run, small enough that ten thousand of them fit in memory.
+//! The result of a sweep: one row per run, small enough that ten thousand fit in memory.
 //!
-//! A row keeps verdicts, figures and what failed; of what changes over time it keeps a few [`Sampled`]
-//! values, and that only for the first [`LINES_SEEDS_MAX`] seeds. Rows stand in the order of combination and
-//! seed, whoever ran them: shards of a sweep, merged, are the whole sweep.
+//! A row holds verdicts, metrics and failures. Time series are kept only as [`Sampled`] values, and
+//! only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and seed regardless
+//! of which worker ran them, so merging the shards of a sweep reproduces the whole sweep.
 
 use super::catalogue::Catalogue;
 use super::definition::Definition;
@@ -13,112 +13,116 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
 
-/// Of so many seeds of a sweep the lines over time are kept: enough for a steady median.
+/// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
-/// The version of this program, which is in every result: another one may simulate otherwise.
+/// The version of winstorm, recorded in every result because another version may simulate
+/// differently.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// What an assertion of the program that failed counts as.
+/// The expectation name under which a failed assertion in winstorm itself is reported.
 pub const PROGRAM: &str = "the program keeps its own invariants";
 
-/// Many runs of a scenario.
+/// The results of running a scenario with many seeds and settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Sweep {
     /// The definitions by which reports name and rank the metrics of this sweep.
     pub catalogue: Catalogue,
     /// The scenario's title.
     pub title: String,
-    /// The seeds, both ends included.
+    /// The inclusive range of seeds.
     pub seeds: RangeInclusive<u64>,
-    /// Which part of how many this is, if it is a part.
+    /// The shard as `(number, count)`, numbered from 1, or `None` for a whole sweep.
     pub shard: Option<(u32, u32)>,
-    /// What the command that made it said besides: `--set` and `--vary` with their values.
+    /// The `--set` and `--vary` options of the command that produced the sweep, with their values.
     pub options: Vec<String>,
-    /// What varies.
+    /// The names of the settings that vary.
     pub axes: Vec<String>,
-    /// What was tried, in order.
+    /// The combinations of settings, in order.
     pub combinations: Vec<Combination>,
-    /// Every expectation of any combination, in the order of the file.
+    /// The titles of the expectations of all combinations, in file order.
     pub expectations: Vec<String>,
-    /// Name and unit of everything measured, by name once [`Sweep::finish`] was called.
+    /// The `(name, unit)` of every metric, sorted by name after [`Sweep::finish`].
     pub measures: Vec<(String, String)>,
-    /// The runs.
+    /// The result of each run.
     pub rows: Vec<Row>,
-    /// Of a comparison of different sweeps, which have no seeds in common that would say it: how many runs
-    /// all of them have. The first axis tells them apart then.
+    /// For a comparison of separate sweeps, the total number of runs, which cannot be derived from
+    /// a common seed range. The first axis then distinguishes the sweeps.
     pub compared: Option<u64>,
     ids: BTreeMap<String, u32>,
 }
 
-/// One of the settings that are compared.
+/// A combination of settings in a sweep.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Combination {
-    /// The scenario file as it was named; the same file may have other names elsewhere.
+    /// The scenario file's path as it was given. The same file may have a different path on another
+    /// computer.
     pub scenario: String,
-    /// A digest of everything that was simulated: of the expanded plan. `None` for a single run.
+    /// The digest of the expanded plan, which covers everything simulated. `None` for a single run.
     pub plan: Option<u64>,
-    /// The version of the program that ran it.
+    /// The version of winstorm that ran the combination.
     pub version: String,
     /// The value on each axis.
     pub values: Vec<String>,
-    /// Everything that is set, as `path=value`.
+    /// All overrides, as `path=value`.
     pub overrides: Vec<String>,
-    /// What named alternatives among that set and remove, in words.
+    /// Descriptions of what the named alternatives among the overrides set and remove.
     pub changes: Vec<String>,
-    /// How long a run is.
+    /// The simulated duration of each run.
     pub duration: SimDuration,
-    /// When which fault was, if it was the same in all runs.
+    /// The faults and their times, if they were the same in all runs.
     pub faults: Faults,
 }
 
-/// The faults of many runs.
+/// The faults common to all runs of a combination.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Faults {
-    /// No run yet.
+    /// No run has been added yet.
     Unknown,
-    /// The same in each.
+    /// Every run had these faults at the same times.
     Same(Vec<FaultSpan>),
-    /// Not the same.
+    /// The faults differed between runs.
     Different,
 }
 
-/// One run.
+/// The result of one run in a sweep.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Row {
-    /// Index of its combination.
+    /// The index of the run's combination.
     pub combination: u32,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// How it came out.
+    /// The overall verdict of the run.
     pub verdict: Verdict,
     /// The digest over every event.
     pub digest: u64,
-    /// How many events.
+    /// The number of events dispatched.
     pub events: u64,
-    /// Verdicts by expectation.
+    /// The verdicts, each with the index of its expectation.
     pub judged: Vec<(u32, Verdict)>,
-    /// What failed: the expectation, `None` for the program itself, and what was seen.
+    /// The failures, as `(expectation index, message)`. The index is `None` for a panic in
+    /// winstorm.
     pub failures: Vec<(Option<u32>, String)>,
-    /// What could not be judged, and why.
+    /// The inconclusive expectations, as `(index, reason)`.
     pub open: Vec<(u32, String)>,
-    /// Figures by measure.
+    /// The metric values, each with its index in [`Sweep::measures`].
     pub figures: Vec<(u32, Figures)>,
-    /// Values over time, of the first seeds only.
+    /// The sampled time series, kept only for the first seeds.
     pub lines: Vec<Sampled>,
-    /// What has come of a change, if the scenario asks.
+    /// The impact of a change, if the scenario requests it.
     pub impact: Option<Impact>,
 }
 
 impl Row {
-    /// Whether the program failed in it, so that nothing else is known of it.
+    /// Returns `true` if winstorm panicked during the run, in which case the row has no other
+    /// results.
     pub fn panicked(&self) -> bool {
         self.failures.iter().any(|(expectation, _)| expectation.is_none())
     }
 }
 
-/// A measure of one run.
+/// The values of one metric in one run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Figures {
-    /// How many values.
+    /// The number of recorded values.
     pub n: u64,
     /// Smallest value.
     pub min: f64,
@@ -130,33 +134,34 @@ pub struct Figures {
     pub p99: f64,
     /// Largest value.
     pub max: f64,
-    /// What else is known of a distribution; `None` for a plain number.
+    /// The mean, deviation and bins of a distribution; `None` for a single number.
     pub dispersion: Option<Box<Dispersion>>,
 }
 
 impl Figures {
-    /// One plain number.
+    /// Creates the values of a metric that is a single number.
     pub fn single(value: f64) -> Figures {
         let [min, p50, p90, p99, max] = [value; 5];
         Figures { n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
-    /// Whether it has one value only.
+    /// Returns `true` if the metric has exactly one value.
     pub fn is_single(&self) -> bool {
         self.n == 1 && self.min == self.max
     }
 }
 
-/// What a worker hands over of a run.
+/// The outcome of a run, as returned by a worker.
 pub enum Finished {
-    /// The run came to its end. The result needs no host digests and histograms.
+    /// The run completed, with this result and these sampled series. Host digests and histograms
+    /// may be omitted.
     Result(Box<RunResult>, Vec<Sampled>),
-    /// The program found a mistake of its own: the message.
+    /// The run panicked with this message.
     Panicked(String),
 }
 
 impl Sweep {
-    /// A sweep without runs.
+    /// Creates a sweep with no runs.
     pub fn new(
         catalogue: Catalogue,
         title: String,
@@ -181,7 +186,7 @@ impl Sweep {
         }
     }
 
-    /// How many runs the whole sweep has, or its part if it is one.
+    /// Returns the number of runs planned for the sweep, or for this shard of it.
     pub fn planned(&self) -> u64 {
         if let Some(all) = self.compared {
             return all;
@@ -194,7 +199,7 @@ impl Sweep {
         }
     }
 
-    /// Takes a finished run.
+    /// Adds a finished run as a new row.
     pub fn add(&mut self, combination: usize, seed: u64, finished: Finished) {
         let mut row = Row {
             combination: combination as u32,
@@ -256,7 +261,7 @@ impl Sweep {
         self.rows.push(row);
     }
 
-    /// The number of a measure, new if need be.
+    /// Returns the index of the metric `name`, adding the metric if it is new.
     pub fn measure_id(&mut self, name: &str, unit: &str) -> u32 {
         if let Some(&id) = self.ids.get(name) {
             return id;
@@ -267,7 +272,8 @@ impl Sweep {
         id
     }
 
-    /// What is counted only when it is seen counts 0 in the other runs that looked for it.
+    /// Fills in zero for metrics that are recorded only when seen, in the runs that could have
+    /// recorded them.
     fn count_what_was_not_seen(&mut self) {
         for id in 0..self.measures.len() as u32 {
             let name = self.measures[id as usize].0.clone();
@@ -275,8 +281,9 @@ impl Sweep {
             else {
                 continue;
             };
-            // Whoever records it records others of the same beginning in every run: `cluster.breaches` beside
-            // `cluster.broken.RULE`; and something, whatever it is, beside `events.ID`.
+            // A collector that can record this metric always records others with the same prefix:
+            // `cluster.breaches` accompanies `cluster.broken.RULE`, and any metric at all
+            // accompanies `events.ID`.
             let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
             let beside: Vec<u32> = (0u32..)
@@ -296,8 +303,8 @@ impl Sweep {
         }
     }
 
-    /// How many seeds were run, and whether each setting was run with all of them. Only of a sweep that is
-    /// finished.
+    /// Returns the number of distinct seeds run, and whether every combination was run with all of
+    /// them. Call [`Sweep::finish`] first.
     pub fn seeds_run(&self) -> (u64, bool) {
         let seeds = |c: usize| self.rows_of(c).iter().map(|row| row.seed);
         if (1..self.combinations.len()).all(|c| seeds(c).eq(seeds(0))) {
@@ -307,7 +314,8 @@ impl Sweep {
         (all.len() as u64, false)
     }
 
-    /// Brings rows and measures into their order, which does not depend on who ran what when.
+    /// Sorts the rows and metrics into an order that does not depend on which worker ran what, or
+    /// when.
     pub fn finish(&mut self) {
         self.count_what_was_not_seen();
         let places: BTreeMap<u32, u32> =
@@ -324,14 +332,15 @@ impl Sweep {
         self.rows.sort_by_key(|row| (row.combination, row.seed));
     }
 
-    /// The rows of a combination.
+    /// Returns the rows of a combination. Call [`Sweep::finish`] first.
     pub fn rows_of(&self, combination: usize) -> &[Row] {
         let from = self.rows.partition_point(|r| (r.combination as usize) < combination);
         let until = self.rows.partition_point(|r| r.combination as usize <= combination);
         &self.rows[from..until]
     }
 
-    /// The settings that ask for the impact of a change, by name, each with that of all its runs.
+    /// Returns the label and the worst-case impact of each combination that requests an impact
+    /// analysis.
     pub fn impacts(&self) -> Vec<(String, Impact)> {
         let of = |(c, combination): (usize, &Combination)| {
             let impact =
@@ -341,15 +350,19 @@ impl Sweep {
         self.combinations.iter().enumerate().filter_map(of).collect()
     }
 
-    /// Whether it only asks what breaks. Its runs pass whatever does, which would mislead as a verdict.
+    /// Returns `true` if the sweep is only an impact analysis. Its runs pass regardless of what
+    /// breaks, so showing a verdict would be misleading.
     pub fn only_asks(&self) -> bool {
         self.expectations.is_empty()
             && self.outcome() == Verdict::Pass
             && self.rows.iter().any(|row| row.impact.is_some())
     }
 
-    /// Fail if a run failed; not judged if none did, but one of the expectations was judged in none of its
-    /// runs, or there was no run; else pass. The table says how many runs could not be judged.
+    /// Returns the verdict over the runs present.
+    ///
+    /// The sweep fails if any run failed. Otherwise it is inconclusive if there are no runs or if
+    /// some expectation was inconclusive in all of its runs, and passes if not. The result table
+    /// reports the number of inconclusive runs.
     pub fn verdict(&self) -> Verdict {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
@@ -360,7 +373,8 @@ impl Sweep {
         }
     }
 
-    /// Expectations that were judged in none of the runs that have them, each with the first reason.
+    /// Returns the expectations that were inconclusive in every run that has them, as
+    /// `(index, first reason)`.
     pub fn never_judged(&self) -> Vec<(u32, &str)> {
         let all = 0..self.expectations.len() as u32;
         let verdicts = |id: u32| {
@@ -377,17 +391,17 @@ impl Sweep {
         open.map(|id| (id, why(id))).collect()
     }
 
-    /// Whether the program failed in a run.
+    /// Returns `true` if winstorm panicked in any run.
     pub fn panicked(&self) -> bool {
         self.rows.iter().any(Row::panicked)
     }
 
-    /// How many of its runs are not there.
+    /// Returns the number of planned runs that have no row.
     pub fn missing(&self) -> u64 {
         self.planned().saturating_sub(self.rows.len() as u64)
     }
 
-    /// The verdict, unless what is missing might change it.
+    /// Returns the verdict, downgrading a pass to inconclusive if runs are missing.
     pub fn outcome(&self) -> Verdict {
         match self.verdict() {
             Verdict::Pass if self.missing() > 0 => Verdict::NotJudged,
@@ -397,7 +411,8 @@ impl Sweep {
 }
 
 impl Combination {
-    /// What it is called: its values, each with the last part of its axis, or what is set in it.
+    /// Returns a display label: the axis values, prefixed by the last part of the axis name where
+    /// necessary, or else the overrides.
     pub fn label(&self, axes: &[String]) -> String {
         if self.values.is_empty() {
             return match self.overrides.is_empty() {
@@ -421,7 +436,7 @@ impl Combination {
 }
 
 impl Faults {
-    /// Takes in the faults of one more run.
+    /// Merges in the faults of one more run.
     pub fn add(&mut self, spans: &[FaultSpan]) {
         match self {
             Faults::Unknown => *self = Faults::Same(spans.to_vec()),
@@ -435,8 +450,10 @@ impl Faults {
     }
 }
 
-/// Whether two runs had the same faults at the same times. What was different about them is taken out of the
-/// first list: whom they hit, and what they did to packets.
+/// Returns `true` if two runs had the same faults at the same times.
+///
+/// If so, clears the run-specific details in `first`: the affected hosts where they differ, and the
+/// packet counts.
 pub fn in_common(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
     let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
     for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {
@@ -448,7 +465,7 @@ pub fn in_common(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
     same
 }
 
-/// Names told apart: a second one of the same text gets a number.
+/// Makes names unique by appending a number to repeated ones, as in `a (2)`.
 pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
     names

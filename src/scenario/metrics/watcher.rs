@@ -1,4 +1,5 @@
-//! Who measures a run for a protocol: fed by happenings that carry all it needs, and never given the world.
+//! The interface of metric collectors. A collector receives self-contained host events and has no
+//! access to the world.
 
 use super::definition::Definition;
 use super::{Histogram, Measure, Series};
@@ -7,107 +8,114 @@ use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 use winstorm_sim::Happening;
 
-/// Measures for one protocol.
+/// Collects the metrics of one protocol from host events.
 pub trait Watcher: Any + Send {
-    /// Something happened to a host. Returned is what the timeline shall say of it.
+    /// Handles a host event, and returns the text of its timeline entry, if it should have one.
     fn happened(&mut self, happening: &Happening<'_>) -> Option<String>;
 
-    /// The run is over: what it measured, and what its charts draw. What still lasts counts up to the end.
+    /// Adds the metrics and chart data to `out` at the end of the run. Ongoing intervals count up
+    /// to `end`.
     fn end(&mut self, end: SimTime, out: &mut Readings);
 
-    /// What it measured after the fault with this label, which ended then.
+    /// Returns a metric for the recovery from the fault with the given label and end time, if the
+    /// collector has one.
     fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Measure> {
         None
     }
 }
 
-/// Where measures stand among the others: what people came for is shown first.
+/// The section in which a metric is displayed. The most important sections come first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Heading {
-    /// Whether names were found, and known everywhere.
+    /// Name resolution and replication.
     Names,
-    /// What each fault did.
+    /// The effects of each fault.
     Faults,
-    /// What moved from host to host.
+    /// Resources and roles that moved between hosts.
     Failover,
-    /// What clients did.
+    /// Client activity.
     Clients,
-    /// What servers did, all together.
+    /// Totals over all servers.
     Servers,
-    /// What was logged.
+    /// Event log entries.
     Events,
-    /// What each server did.
+    /// The activity of individual servers.
     EachServer,
     /// Packets and addresses.
     Network,
 }
 
-/// Where measures stand when settings are compared; lower numbers come earlier.
+/// The position of a metric in comparisons of settings. Lower numbers come first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Rank {
-    /// What settings are chosen by.
+    /// A key metric for choosing between settings.
     First(u8),
-    /// Whatever has no other rank.
+    /// The default for metrics with no other rank.
     Middle,
-    /// Of use to who looks into a machine, not to who compares settings.
+    /// A detail that is useful for inspecting one state machine, but not for comparing settings.
     Detail(u8),
 }
 
-/// Name, title and axis text of a chart. A name that ends in `-` is a beginning: the rest ends the title.
+/// A chart's `(ID, title, axis label)`. An ID that ends in `-` is a prefix, and the rest of a
+/// matching ID is appended to the title.
 pub type Caption = (&'static str, &'static str, &'static str);
 
-/// What was measured in a run.
+/// The metrics and chart data collected in a run.
 #[derive(Default, Debug)]
 pub struct Readings {
-    /// The measures.
+    /// The metrics, grouped by display section.
     pub measures: BTreeMap<Heading, Vec<Measure>>,
-    /// See [`super::RunResult::labels`].
+    /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: BTreeMap<String, String>,
-    /// What charts draw over time.
+    /// The time series for the charts.
     pub series: Vec<Series>,
-    /// What they draw as distributions.
+    /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
-    /// What a reader must be told, since no figure says it by itself.
+    /// Warnings about the run that no metric conveys by itself.
     pub remarks: Vec<String>,
-    /// What has come of a change.
+    /// The impact of a change, if the scenario requests it.
     pub impact: Option<super::impact::Impact>,
 }
 
 impl Readings {
-    /// The measures under a heading.
+    /// Returns the list of metrics under `heading`, creating it if necessary.
     pub fn under(&mut self, heading: Heading) -> &mut Vec<Measure> {
         self.measures.entry(heading).or_default()
     }
 
-    /// A line of a chart, each value of which holds until the next.
+    /// Adds a step series to `chart`. Each value holds until the next point.
     pub fn steps(&mut self, chart: &str, line: &str, unit: &str, points: Vec<(f64, f64)>) {
         let (chart, line, unit) = (chart.into(), line.into(), unit.into());
         self.series.push(Series { chart, line, unit, steps: true, points });
     }
 }
 
-/// Measures that are plain counts, from 0.
+/// A set of counter metrics, each starting at zero.
 #[derive(Clone, Default, Debug)]
 pub struct Counts(Vec<(&'static Definition, u64)>);
 
 impl Counts {
-    /// Of those of a list that `counted` takes.
+    /// Creates counters for the definitions in `list` that satisfy `counted`.
     pub fn of(list: &[&'static Definition], counted: impl Fn(&Definition) -> bool) -> Counts {
         Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
     }
 
-    /// So many more of one of them.
+    /// Adds `more` to a counter.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `measure` is not in this set.
     pub fn add(&mut self, measure: &'static Definition, more: u64) {
         let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, measure));
         found.expect("what is counted is among the counts").1 += more;
     }
 
-    /// How many of one of them there are.
+    /// Returns the value of a counter, or zero if it is not in this set.
     pub fn get(&self, measure: &'static Definition) -> u64 {
         self.0.iter().filter(|(own, _)| std::ptr::eq(*own, measure)).map(|it| it.1).sum()
     }
 
-    /// The measures; `parts` as in [`Definition::count`].
+    /// Returns the counters as metrics. `parts` fill the placeholders as in [`Definition::count`].
     pub fn measures(&self, parts: &[&str]) -> impl Iterator<Item = Measure> {
         self.0.iter().map(move |(measure, n)| measure.count(parts, *n as f64))
     }

@@ -1,4 +1,4 @@
-//! What a live browser says of itself.
+//! Logs the observations of a live browser.
 
 use tracing::{debug, info, warn};
 use winstorm_base::word_of;

@@ -1,7 +1,11 @@
-//! The browser on real sockets: the [`NameHost`] and the [`BrowserHost`] of scenarios, on one subnet.
+//! The browser service on real sockets, which runs the simulator's [`NameHost`] and [`BrowserHost`]
+//! on one subnet.
 //!
-//! Promised: no input stops the loop; after SIGTERM it says farewell and releases its names. Not done: the
-//! domain master's role, which is a domain controller's; recordings.
+//! No input stops the event loop. After SIGTERM, the browser announces its shutdown and releases
+//! its names.
+//!
+//! Recordings are not supported, and neither is the domain master role, which belongs to a domain
+//! controller.
 
 mod log;
 mod options;
@@ -32,9 +36,10 @@ use winstorm_netbios::nbt::NbtInput;
 use winstorm_netbios::wins::StreamId;
 use winstorm_wire::name_service;
 
-/// All that is no stream: it is looked at in every turn.
+/// The poll token shared by every source except streams. These sources are checked in every
+/// iteration.
 const PORTS: Token = Token(0);
-/// The longest sleep, so that peers that stall are noticed.
+/// Maximum poll timeout, so that stalled peers are detected.
 const SLEEP_MAX: SimDuration = SimDuration::from_secs(10);
 
 struct LiveBrowser<'a> {
@@ -43,16 +48,18 @@ struct LiveBrowser<'a> {
     effects: NameEffects<'a>,
     browser: BrowserHost,
     out: Outbox<BrowserOutput>,
-    /// 137 and 138.
+    /// UDP ports 137 and 138.
     ports: &'a [SubnetPort; 2],
     listener: TcpListener,
     streams: StreamTable,
 }
 
-/// Serves until SIGINT or SIGTERM.
+/// Runs the browser service until SIGINT or SIGTERM.
 ///
 /// # Errors
-/// A name is none or taken, the address is not this machine's, or a port cannot be had.
+///
+/// Returns an error if a name is invalid or already in use, the address is not local, or a port
+/// cannot be opened.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let (address, mistake) = (options.listen, |why| ServeError::Settings(vec![why]));
     let machine = |error| ServeError::Machine("the network cannot be used", error);
@@ -116,7 +123,8 @@ impl LiveBrowser<'_> {
                 self.names.tell_netbt(NbtInput::ShutDown, now, &mut self.effects);
             }
             let has_more = self.turn(&events, now);
-            // A farewell under a name that is taken would strike its holder from the list.
+            // On a name conflict, stop silently: a shutdown announcement would remove the name's
+            // real holder from the browse list.
             if self.effects.has_stopped || self.effects.name_is_taken {
                 tracing::info!("stopped");
                 return Ok(());
@@ -134,7 +142,8 @@ impl LiveBrowser<'_> {
         }
     }
 
-    /// Takes what has come and what is due. Returns whether more datagrams may wait.
+    /// Handles received data and expired deadlines. Returns `true` if more datagrams may be
+    /// waiting.
     fn turn(&mut self, events: &Events, now: Now) -> bool {
         let [names, datagrams] = self.ports;
         let more_names = names.receive(|from, broadcast, bytes| {
@@ -158,8 +167,8 @@ impl LiveBrowser<'_> {
             });
             self.settle(now);
         }
-        // To the table a session request begins a message that never ends: a session that is silent for a
-        // minute is closed.
+        // The stream table interprets a session request as the start of a message that never ends,
+        // so this closes sessions that have been idle for a minute.
         self.streams.give_up_on_stalled(now.time);
         self.names.on_deadline(now, &mut self.effects);
         self.browser.on_deadline(now, &mut self.out);
@@ -172,7 +181,7 @@ impl LiveBrowser<'_> {
         self.settle(now);
     }
 
-    /// Carries out what the browser asks for and gives it the answers, until it asks no more.
+    /// Executes the browser's outputs and feeds the results back, until no outputs remain.
     fn settle(&mut self, now: Now) {
         loop {
             for reply in self.effects.replies.drain(..) {
@@ -203,7 +212,7 @@ impl LiveBrowser<'_> {
                 self.names.tell_netbt(NbtInput::Call(call), now, &mut self.effects)
             }
             BrowserOutput::Observed(_, ref observation) => log::observed(observation),
-            // Every broadcast comes here anyway, and no user browses.
+            // All broadcasts are received anyway, and there is no local user who browses.
             BrowserOutput::Listen { .. }
             | BrowserOutput::Overhear { .. }
             | BrowserOutput::Browsed { .. } => {}

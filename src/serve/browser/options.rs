@@ -1,4 +1,4 @@
-//! What `winstorm serve browser` is started with, and the machines that come of it.
+//! The options of `winstorm serve browser`, and the state machines built from them.
 
 use crate::log::LogFormat;
 use crate::settings::machine_name;
@@ -13,7 +13,7 @@ use winstorm_netbios::nameserver::NameHost;
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtProfile, Role};
 use winstorm_wire::NameError;
 
-/// The longest comment that every master takes (MS-BRWS 2.2.1).
+/// Maximum comment length that every master browser accepts (MS-BRWS 2.2.1).
 const COMMENT_MAX: usize = 42;
 
 /// The options of `winstorm serve browser`. It behaves as Windows Server 2003 does.
@@ -55,7 +55,7 @@ pub struct BrowserOptions {
 }
 
 impl BrowserOptions {
-    /// The host behind port 137 and the one behind 138 and 139, not yet started.
+    /// Creates the state machines for port 137 and for ports 138 and 139, without starting them.
     pub(super) fn machines(&self, streams: Streams) -> Result<(NameHost, BrowserHost), NameError> {
         let identity = Identity::new(&self.name, &self.workgroup, Role::Server)?;
         let config = Arc::new(NbtConfig::new(NbtProfile::w2k3(), None));

@@ -1,4 +1,4 @@
-//! The sockets of a browser, and what NetBT does through them.
+//! The browser's sockets, and the NetBT effects that use them.
 
 use crate::sockets;
 use mio::net::UdpSocket;
@@ -12,18 +12,19 @@ use winstorm_netbios::wins::{Observation, StoreOp, StreamId, WinsOutput};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::NameReply;
 
-/// Datagrams that are read from a socket before anything else has its turn.
+/// Maximum number of datagrams read from one socket before other work is done.
 const BATCH_MAX: usize = 256;
-/// More than any packet of NetBT has.
+/// Size of the receive buffer, which exceeds that of any NetBT packet.
 const DATAGRAM_MAX: usize = 4096;
 
-/// A UDP port on one subnet. A socket that is bound to an address gets no broadcasts, so there are two.
+/// A UDP port on one subnet. It needs two sockets, because a socket bound to a unicast address
+/// receives no broadcasts.
 pub(super) struct SubnetPort {
     own: (SocketAddrV4, UdpSocket),
     all: (SocketAddrV4, UdpSocket),
 }
 
-/// What NetBT has done that concerns the rest of the host.
+/// Sends NetBT's packets and collects the results that the rest of the host needs.
 pub(super) struct NameEffects<'a> {
     port: &'a SubnetPort,
     scratch: Scratch,
@@ -46,7 +47,8 @@ impl SubnetPort {
         Ok(SubnetPort { own: (at, own), all: (everybody, all) })
     }
 
-    /// Sends to one, or with `None` to the subnet. What the system does not take is lost, as on any network.
+    /// Sends `bytes` to `to`, or broadcasts them if `to` is `None`. A datagram that the OS rejects
+    /// is lost, as on any network.
     pub(super) fn send(&self, to: Option<SocketAddrV4>, bytes: &[u8]) {
         let to = to.unwrap_or(self.all.0);
         if let Err(error) = self.own.1.send_to(bytes, to.into()) {
@@ -54,8 +56,8 @@ impl SubnetPort {
         }
     }
 
-    /// Tells of what has come its sender, whether it was broadcast, and its bytes; not of own broadcasts.
-    /// Returns whether more may wait.
+    /// Calls `hear` with the sender, the broadcast flag and the payload of each received datagram,
+    /// except this host's own broadcasts. Returns `true` if more datagrams may be waiting.
     pub(super) fn receive(&self, mut hear: impl FnMut(SocketAddrV4, bool, &[u8])) -> bool {
         let (mut buffer, mut has_more) = ([0; DATAGRAM_MAX], false);
         for (socket, broadcast) in [(&self.own.1, false), (&self.all.1, true)] {
@@ -107,7 +109,7 @@ impl Effects for NameEffects<'_> {
         }
     }
 
-    // The rest is a WINS server's, and none runs here.
+    // The remaining effects belong to a WINS server, which does not run here.
     fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
     fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
     fn stream_close(&mut self, _: StreamId) {}

@@ -1,4 +1,4 @@
-//! A recording read again, entry by entry. Whatever its bytes are, an entry or an error comes out.
+//! Reads a recording entry by entry. Arbitrary bytes yield an entry or an error, never a panic.
 
 use super::*;
 use std::io::Read;
@@ -7,30 +7,28 @@ use std::ops::Range;
 use winstorm_base::{ByteReader, Misread, WallTime};
 use winstorm_netbios::wins::StreamId;
 
-/// One entry of a recording.
+/// An entry in a recording.
 #[derive(Debug)]
 pub enum RecordingEntry<'a> {
-    /// An input.
+    /// A recorded input.
     Input {
-        /// Counted from 1.
+        /// The number of the input, starting at 1.
         number: u64,
-        /// Its time.
+        /// The time of the input.
         now: Now,
-        /// What happened.
         input: HostInput<'a>,
-        /// The low half of the digest of everything the host had done after it.
+        /// The low 32 bits of the host's digest after this input.
         digest: u32,
     },
-    /// The end, reached in order.
+    /// The end of a complete recording.
     End(End),
-    /// The recording stops in the middle.
+    /// The recording is truncated.
     CutOff,
 }
 
 /// A recording in memory.
 #[derive(Debug)]
 pub struct Recording {
-    /// What it begins with.
     pub header: RecordingHeader,
     bytes: Vec<u8>,
     store: Range<usize>,
@@ -39,9 +37,9 @@ pub struct Recording {
     so_far: SoFar,
 }
 
-/// Why bytes are not what was asked for.
+/// The reason why an entry could not be parsed.
 enum BadEntry {
-    /// The recording ends before it.
+    /// The recording ends before the entry does.
     Short,
     Damaged(&'static str),
 }
@@ -54,13 +52,15 @@ impl Misread for BadEntry {
 }
 
 impl Recording {
-    /// Reads a recording.
+    /// Reads a recording into memory and verifies its header and initial database.
     ///
     /// # Errors
-    /// See [`RecordingError`].
+    ///
+    /// Returns a [`RecordingError`] if the file cannot be read, is not a recording of this format,
+    /// or is damaged.
     pub fn read(path: &Path) -> Result<Recording, RecordingError> {
         let (mut file, mut bytes) = (std::fs::File::open(path)?, Vec::new());
-        // What is no recording may have no end.
+        // Check the magic before reading the rest, because some other kind of file may be endless.
         (&file).take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
         if bytes == MAGIC {
             file.read_to_end(&mut bytes)?;
@@ -93,26 +93,27 @@ impl Recording {
         Ok(Recording { header, store, journal, at: reader.at(), bytes, so_far: SoFar::default() })
     }
 
-    /// The database file as it was at the start.
+    /// Returns the database file as it was when the recording started.
     pub fn store(&self) -> &[u8] {
         &self.bytes[self.store.clone()]
     }
 
-    /// Its journal.
+    /// Returns the journal as it was when the recording started.
     pub fn journal(&self) -> &[u8] {
         &self.bytes[self.journal.clone()]
     }
 
-    /// Bytes of inputs not yet read.
+    /// Returns the number of bytes not yet read.
     #[cfg(test)]
     pub(crate) fn bytes_left(&self) -> usize {
         self.bytes.len() - self.at
     }
 
-    /// The next entry.
+    /// Reads the next entry.
     ///
     /// # Errors
-    /// A byte of it, or of an entry before it, was changed.
+    ///
+    /// Returns [`RecordingError::Damaged`] if this entry or an earlier one is corrupt.
     pub fn next_entry(&mut self) -> Result<RecordingEntry<'_>, RecordingError> {
         let (input, at) = (self.so_far.inputs + 1, self.at as u64);
         self.entry().or_else(|unread| match unread {
@@ -121,7 +122,7 @@ impl Recording {
         })
     }
 
-    /// How many inputs were read, and up to which time.
+    /// Returns the number of inputs read so far and the time of the last one.
     pub fn reached(&self) -> (u64, SimTime) {
         (self.so_far.inputs, self.so_far.time)
     }
@@ -181,7 +182,7 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
     })
 }
 
-/// Bytes after their length.
+/// Reads a length-prefixed byte string.
 fn counted<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], BadEntry> {
     let length = varint(r)?;
     if length > INPUT_MAX { Err(BadEntry::Short) } else { r.take(length as usize) }

@@ -1,4 +1,5 @@
-//! Finding hosts: rounds of questions over UDP, each asking what the answers of the last have raised.
+//! Discovers hosts in rounds of UDP queries. Each round sends the queries that follow from the
+//! previous round's responses.
 
 use super::SurveyOrder;
 use super::findings::SurveyedHost;
@@ -17,22 +18,24 @@ use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use winstorm_wire::name_service::{NamePacket, NodeType, Rcode, TYPE_NB, TYPE_NBSTAT, compose};
 use winstorm_wire::{NetbiosName, Suffix, name_service};
 
-/// Who it says it is.
+/// The NetBIOS name with which the survey identifies itself.
 pub(super) const ASKER: NetbiosName = NetbiosName::from_bytes(*b"WINSTORM       \0");
-/// How often a question is sent that stays open.
+/// Number of times an unanswered query is sent.
 const TRIES: u8 = 2;
-/// From a master to its workgroup, to the members, to their status, with tries to spare.
+/// Maximum number of rounds: enough to get from a master to its workgroup, its members and their
+/// status, with retries to spare.
 const ROUNDS_MAX: usize = 8;
-/// Questions that answers may raise; further ones are not asked.
+/// Maximum number of queries. Follow-up queries beyond the limit are not sent.
 const QUESTIONS_MAX: usize = 1 << 16;
-/// Room for all hosts of a large subnet answering at once. The kernel may grant less.
+/// Receive buffer size, enough for all hosts of a large subnet to respond at once. The kernel may
+/// grant less.
 const RECEIVE_BUFFER_BYTES: usize = 4 << 20;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum CanvassQuestion {
     Holders(NetbiosName),
     Status,
-    /// Of the master that has this 1D name.
+    /// A request for the backup list of the master browser that holds this `<1D>` name.
     Backups(NetbiosName),
 }
 
@@ -42,15 +45,16 @@ pub(super) struct Canvass<'a> {
     socket: UdpSocket,
     id: u16,
     has_heard_wins: bool,
-    /// What is asked of whom, and how many more times.
+    /// The remaining attempts for each query and destination.
     questions: BTreeMap<(CanvassQuestion, Ipv4Addr), u8>,
     hosts: BTreeMap<Ipv4Addr, SurveyedHost>,
-    /// The names that each master has given for browsers.
+    /// The browser names in each master's backup list.
     backups: BTreeMap<Ipv4Addr, BTreeSet<NetbiosName>>,
 }
 
 impl<'a> Canvass<'a> {
-    /// One that asks at these broadcast addresses, and each address of `swept`.
+    /// Creates a discovery that queries the `broadcasts` addresses and every host address in
+    /// `swept`.
     pub(super) fn new(
         order: &'a SurveyOrder,
         broadcasts: Vec<Ipv4Addr>,
@@ -77,16 +81,18 @@ impl<'a> Canvass<'a> {
         })
     }
 
-    /// All that answer, in the order of their addresses, and whether the WINS server has.
+    /// Runs the discovery. Returns the responding hosts in address order, and whether the WINS
+    /// server responded.
     pub(super) fn hosts(mut self) -> io::Result<(Vec<SurveyedHost>, bool)> {
-        // Samba answers for `*`; Windows is found by its master, or by a workgroup that is known.
+        // Samba responds to `*`. Windows hosts are found through their master browser or a known
+        // workgroup.
         self.ask_subnets(NetbiosName::ANY);
         self.ask_subnets(NetbiosName::MSBROWSE);
         self.ask_about(name_of(b"WORKGROUP", Suffix::WORKSTATION));
         self.order.workgroups.iter().for_each(|&workgroup| self.ask_about(workgroup));
         for _ in 0..ROUNDS_MAX {
             let open = self.questions.iter().filter(|(_, left)| **left > 0);
-            // A host that cannot be sent to is one that does not answer.
+            // Treat a host to which sending fails as one that does not respond.
             if open.filter(|((inquiry, to), _)| self.send(*inquiry, *to).is_ok()).count() == 0 {
                 break;
             }
@@ -137,7 +143,8 @@ impl<'a> Canvass<'a> {
     }
 
     fn ask_for_backups(&self, master: NetbiosName, to: Ipv4Addr) -> io::Result<usize> {
-        // The header says where the answer is to go; the system tells which address that is.
+        // The datagram header carries the reply address. Connect a probe socket to learn which
+        // local address the OS uses.
         let probe = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
         probe.connect((to, datagram::PORT))?;
         let IpAddr::V4(own) = probe.local_addr()?.ip() else { return Ok(0) };
@@ -178,7 +185,8 @@ impl<'a> Canvass<'a> {
         Ok(())
     }
 
-    /// `None` for what answers no question of ours.
+    /// Handles a backup list response. Returns `None` if the packet does not answer a query of this
+    /// survey.
     fn hear_backups(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
         let BrowseFrame::GetBackupListResponse { names, .. } = peek_frame(bytes)?.1 else {
             return None;
@@ -190,7 +198,7 @@ impl<'a> Canvass<'a> {
         Some(())
     }
 
-    /// Likewise.
+    /// Handles a name service response. Returns `None` if the packet is ignored.
     fn hear_names(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Option<()> {
         let packet = NamePacket::decode(bytes).ok()?;
         let is_of_wins =

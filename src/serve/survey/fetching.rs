@@ -1,4 +1,4 @@
-//! Fetching the lists of all browsers side by side, with the sessions that a browser has.
+//! Fetches the lists of all browsers concurrently, using the browser service's own session code.
 
 use super::SurveyOrder;
 use super::asking::ASKER;
@@ -18,7 +18,7 @@ use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::StreamId;
 use winstorm_wire::Suffix;
 
-/// A fetch may take as long as so many rounds of questions.
+/// Timeout of a fetch, as a multiple of the timeout of one query round.
 const FETCH_ROUNDS: u64 = 20;
 
 struct NoLists;
@@ -34,7 +34,7 @@ impl ListSource for NoLists {
     }
 }
 
-/// Asks the browsers that have not been asked yet.
+/// Fetches the lists of the browsers that have not been queried yet.
 pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOrder) -> io::Result<()> {
     let timeout = SimDuration(order.timeout.0.saturating_mul(FETCH_ROUNDS));
     let profile = SessionProfile {

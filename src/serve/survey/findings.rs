@@ -1,4 +1,5 @@
-//! What the answers of a network come to: who is master, who is in which list, and what is wrong.
+//! Evaluates a survey's responses: which hosts are master browsers, which lists contain each
+//! server, and what is wrong.
 
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,50 +10,48 @@ use winstorm_browser::wire::browse::{ServerType, name_of};
 use winstorm_wire::name_service::NodeStatusName;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
-/// A workgroup or domain of which some host has answered.
+/// A workgroup or domain in which at least one host responded.
 #[derive(Clone, Debug, Serialize)]
 pub struct Workgroup {
-    /// Its name.
     pub name: String,
-    /// Those who keep lists, masters first.
+    /// The hosts that keep browse lists, masters first.
     pub browsers: Vec<SurveyedBrowser>,
-    /// All that answer as servers or are in a list, by name.
+    /// The hosts that responded as servers or appear in a list, sorted by name.
     pub servers: Vec<SurveyedServer>,
-    /// What is wrong, a sentence each.
+    /// The problems found, one sentence each.
     pub problems: Vec<String>,
 }
 
-/// A host that keeps lists.
+/// A host that keeps browse lists.
 #[derive(Clone, Debug, Serialize)]
 pub struct SurveyedBrowser {
-    /// Its name.
     pub name: String,
-    /// Where it answered.
+    /// The address from which the browser responded.
     pub address: Ipv4Addr,
     /// `domain master`, `master` or `backup`.
     pub role: &'static str,
-    /// The servers in its list; `None` if it gave none.
+    /// The servers in the browser's list, or `None` if it returned no list.
     pub servers: Option<Vec<String>>,
-    /// The workgroups that it knows; likewise.
+    /// The workgroups in the browser's list, or `None` if it returned no list.
     pub workgroups: Option<Vec<String>>,
 }
 
-/// A host that is in a list or ought to be.
+/// A host that appears in a browse list, or should.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct SurveyedServer {
-    /// Its name.
     pub name: String,
-    /// Where it answered; `None` if it is off, or on a subnet that was not asked.
+    /// The address from which the server responded, or `None` if it is off or on a subnet that was
+    /// not queried.
     pub address: Option<Ipv4Addr>,
-    /// What lists say beside its name.
+    /// The server's comment in the browse lists.
     pub comment: String,
-    /// The browsers that list it.
+    /// The browsers that list the server.
     pub listed_by: Vec<String>,
-    /// Those that ought to, and do not.
+    /// The browsers that should list the server but do not.
     pub missing_from: Vec<String>,
 }
 
-/// A host that has told its names. Names have suffix 00.
+/// A host that returned its name table. All names here have suffix `<00>`.
 pub(super) struct SurveyedHost {
     pub address: Ipv4Addr,
     pub name: NetbiosName,
@@ -61,11 +60,11 @@ pub(super) struct SurveyedHost {
     pub is_master: bool,
     is_domain_master: bool,
     pub is_backup: bool,
-    /// `None` until it is asked.
+    /// The result of fetching the host's lists, or `None` if they have not been requested.
     pub lists: Option<Result<HeldLists, FetchFailure>>,
 }
 
-/// What a browser has handed out.
+/// The lists that a browser returned.
 #[derive(Default)]
 pub(super) struct HeldLists {
     servers: BTreeMap<NetbiosName, (ServerType, String)>,
@@ -74,7 +73,7 @@ pub(super) struct HeldLists {
 }
 
 impl HeldLists {
-    /// From the list of servers and that of workgroups.
+    /// Converts the fetched server list and workgroup list, given in that order.
     pub(super) fn new(lists: &[FetchedList]) -> HeldLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
         let name = |text| name_of(text, Suffix::WORKSTATION);
@@ -94,7 +93,8 @@ impl HeldLists {
 }
 
 impl SurveyedHost {
-    /// `None` for one without a name of its own or without a workgroup.
+    /// Creates a host from its name table. Returns `None` if the table has no computer name or no
+    /// workgroup.
     pub(super) fn new(
         address: Ipv4Addr,
         names: impl Iterator<Item = NodeStatusName>,
@@ -148,7 +148,7 @@ impl SurveyedHost {
     }
 }
 
-/// Whom a list calls a backup is one.
+/// Marks the hosts that any browse list flags as backup browsers.
 pub(super) fn mark_backups(hosts: &mut [SurveyedHost]) {
     let listed = hosts.iter().flat_map(SurveyedHost::listed);
     let backups = listed.filter(|(_, (bits, _))| bits.contains(ServerType::BACKUP_BROWSER));
@@ -187,8 +187,11 @@ fn about_masters(members: &[&SurveyedHost], subnet: Prefix) -> Option<String> {
     }
 }
 
-/// A list ought to have who answers on its subnet, and who is in a master's list there. With a domain master
-/// the same holds across subnets; without one a workgroup ends at the router (Q117633).
+/// Returns the workgroup's servers and appends incomplete lists to `problems`.
+///
+/// A list should contain every server that responded on its subnet or appears in a master's list
+/// there. With a domain master this applies across subnets; without one, a workgroup ends at the
+/// router (Q117633).
 fn servers(
     members: &[&SurveyedHost],
     subnets: &[Prefix],
@@ -232,7 +235,8 @@ fn servers(
 mod tests {
     use super::*;
 
-    /// A server with a name of one letter on subnet 1 or 2; a master if it lists such names.
+    /// Returns a server with a one-letter name on subnet 1 or 2. It is a master browser if `lists`
+    /// gives the names in its list.
     fn host(letter: u8, subnet: u8, lists: Option<&str>) -> SurveyedHost {
         let name = |letter| name_of(&[letter], Suffix::WORKSTATION);
         let servers = |all: &str| all.bytes().map(|one| (name(one), Default::default())).collect();

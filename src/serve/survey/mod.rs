@@ -1,9 +1,10 @@
-//! Asking a real network for its browsers and their lists.
+//! Surveys a real network for its browsers and their browse lists.
 //!
-//! Hosts are found by name queries and say in their node status what they are; masters are asked for their
-//! backups; every browser is asked for its lists. All that needs no privilege, and no port that nmbd has.
+//! Hosts are found by name queries, and their node status shows their roles. Master browsers are
+//! asked for their backup browsers, and every browser is asked for its lists. The survey needs no
+//! privileges and none of nmbd's ports.
 //!
-//! Promised: nothing is registered and no election is forced; it ends whatever comes back.
+//! The survey registers no names, forces no election, and terminates regardless of the responses.
 
 mod asking;
 mod fetching;
@@ -19,39 +20,42 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The largest subnet of which each address is asked, as bits of its prefix: 1,022 addresses.
+/// Shortest prefix length for which every address of a subnet is queried (1,022 addresses).
 const SWEEP_BITS_MIN: u8 = 22;
 
-/// What is to be asked.
+/// The targets and timeout of a survey.
 #[derive(Clone, Debug)]
 pub struct SurveyOrder {
-    /// Subnets of which each address is asked. If there are none, this machine's are asked by broadcast.
+    /// Subnets in which every address is queried. If empty, the local subnets are queried by
+    /// broadcast.
     pub subnets: Vec<Prefix>,
-    /// Workgroups with suffix 00; all if there are none.
+    /// The workgroups to survey, with suffix `<00>`. If empty, all workgroups are surveyed.
     pub workgroups: Vec<NetbiosName>,
-    /// A WINS server that is asked for domain masters.
+    /// A WINS server to query for domain master browsers.
     pub wins: Option<Ipv4Addr>,
-    /// The scope of all names.
+    /// The NetBIOS scope of all names.
     pub scope: ScopeId,
-    /// How long each round of questions waits.
+    /// The time to wait for responses in each round of queries.
     pub timeout: SimDuration,
 }
 
-/// What came of it.
+/// The result of a survey.
 #[derive(Clone, Debug)]
 pub struct Survey {
-    /// The subnets that were asked.
+    /// The subnets that were queried.
     pub subnets: Vec<Prefix>,
-    /// The workgroups found there, in the order of their names.
+    /// The workgroups found, sorted by name.
     pub workgroups: Vec<Workgroup>,
-    /// Subnets and the WINS server that were named and stayed silent, a sentence each.
+    /// A sentence for each requested subnet or WINS server that did not respond.
     pub problems: Vec<String>,
 }
 
-/// Asks.
+/// Runs a survey.
 ///
 /// # Errors
-/// A subnet cannot be asked, or the system gives no socket.
+///
+/// Returns an error if there is no subnet to query, a remote subnet is too large, or a socket
+/// operation fails.
 pub fn survey(order: &SurveyOrder) -> Result<Survey, AskError> {
     let failed =
         |error: io::Error| AskError::Failed(format!("the network cannot be asked: {error}"));
@@ -83,7 +87,8 @@ pub fn survey(order: &SurveyOrder) -> Result<Survey, AskError> {
         silent.chain(wins.map(|at| format!("WINS server {at} did not answer"))).collect();
     hosts.retain(|host| order.workgroups.is_empty() || order.workgroups.contains(&host.workgroup));
     fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
-    // A master's list names backups that its answer has left out, or that answer went to port 138.
+    // A master's browse list reveals further backup browsers, if its backup list omitted them or
+    // was sent to port 138.
     findings::mark_backups(&mut hosts);
     fetching::fetch_lists(&mut hosts, order).map_err(failed)?;
     let workgroups = findings::workgroups(&hosts, &subnets);

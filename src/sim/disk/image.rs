@@ -1,18 +1,18 @@
-//! The bytes of one file: in pages, of which those that nobody wrote take no memory, or not made yet.
+//! The contents of one file, stored as sparse pages or generated lazily.
 
 use super::PAGE_BYTES;
 use std::any::Any;
 use std::sync::Arc;
 
-/// Bytes of a file that are made only when somebody reads them. They are the same each time.
+/// File content that is generated only when it is read. It must be the same on every call.
 pub trait LazyContent: Any + Send + Sync {
-    /// How many there are.
+    /// Returns the length of the content in bytes.
     fn size(&self) -> u64;
-    /// All of them.
+    /// Generates the whole content.
     fn bytes(&self) -> Vec<u8>;
 }
 
-/// Shared with the journal and with copies of the file, until somebody changes a part of it.
+/// A copy-on-write page, shared with the journal and with copies of the file.
 type Page = Arc<[u8]>;
 
 /// A file's bytes, sparse.
@@ -20,7 +20,7 @@ type Page = Arc<[u8]>;
 pub(super) struct FileImage {
     pub(super) len: u64,
     pages: Vec<Option<Page>>,
-    /// What the bytes are made from, as long as no page is there.
+    /// The lazy source of the bytes, until they are converted to pages.
     content: Option<Arc<dyn LazyContent>>,
 }
 
@@ -32,28 +32,29 @@ impl FileImage {
         image
     }
 
-    /// Bytes that are made when somebody reads or changes them.
+    /// Creates an image whose bytes are generated when they are read or modified.
     pub(super) fn later(content: Arc<dyn LazyContent>) -> FileImage {
         FileImage { len: content.size(), pages: Vec::new(), content: Some(content) }
     }
 
-    /// What it was made from, if nobody has changed it since.
+    /// Returns the lazy content, if the file was created from one and has not been modified.
     pub(super) fn content(&self) -> Option<Arc<dyn LazyContent>> {
         self.content.clone()
     }
 
-    /// The pages in memory; `None` for one that nobody wrote.
+    /// Returns the pages in memory; `None` marks a page that was never written.
     pub(super) fn pages(&self) -> &[Option<Page>] {
         &self.pages
     }
 
-    /// From where on it is all zeros: a database sets aside far more than it writes.
+    /// Returns an offset beyond which the file is all zeros. A database reserves far more space
+    /// than it writes.
     pub(super) fn written(&self) -> u64 {
         let pages = (self.pages.len() * PAGE_BYTES) as u64;
         if self.content.is_some() { self.len } else { self.len.min(pages) }
     }
 
-    /// Has the bytes in pages from now on.
+    /// Converts lazy content to pages.
     fn make(&mut self) {
         if let Some(content) = self.content.take() {
             self.len = 0;
@@ -75,7 +76,7 @@ impl FileImage {
         self.len = len;
     }
 
-    /// Copies bytes out; beyond the end they are zero.
+    /// Copies bytes at `offset` into `out`. Bytes beyond the end of the file read as zero.
     pub(super) fn read(&self, offset: u64, mut out: &mut [u8]) {
         if let Some(content) = &self.content {
             let bytes = content.bytes();
@@ -98,8 +99,8 @@ impl FileImage {
         }
     }
 
-    /// Writes within the file, and returns what stood there. A database writes whole pages, which change
-    /// places without a copy.
+    /// Writes within the file and returns the overwritten bytes. Whole pages, which is what a
+    /// database writes, are swapped without copying.
     pub(super) fn exchange(&mut self, offset: u64, new: &Arc<[u8]>) -> Arc<[u8]> {
         if new.len() == PAGE_BYTES
             && (offset as usize).is_multiple_of(PAGE_BYTES)
@@ -113,7 +114,7 @@ impl FileImage {
         old.into()
     }
 
-    /// Copies bytes in; what lies beyond the end of the file is dropped.
+    /// Writes `bytes` at `offset`, discarding any that fall beyond the end of the file.
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
         self.make();
         let room = self.len.saturating_sub(offset).min(bytes.len() as u64) as usize;

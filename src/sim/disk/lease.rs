@@ -1,14 +1,14 @@
-//! What a disk needs to be shared: leases, and what a bus does to it.
+//! Support for shared disks: leases, and the operations that a bus performs on a disk.
 //!
-//! A [`DiskLease`] is the right of one node to use a disk that stands on a shared bus while that node has it
-//! mounted. Files opened under it answer like those of a host's own disk until the lease ends; from then on
-//! every call through them fails, whoever holds the disk now.
+//! A [`DiskLease`] entitles one node to use a disk on a shared bus while that node has it mounted.
+//! Files opened under a lease behave like local files until the lease ends. After that, every call
+//! on them fails, regardless of which node now owns the disk.
 
 use super::{Disk, DiskChange, DiskFile, DiskState};
 use std::io;
 use winstorm_base::{SimDuration, SimTime};
 
-/// A node's right to a shared disk. Clones share it.
+/// A node's right to use a shared disk. Clones refer to the same lease.
 #[derive(Clone, Debug)]
 pub struct DiskLease {
     disk: Disk,
@@ -16,36 +16,38 @@ pub struct DiskLease {
 }
 
 impl DiskLease {
-    /// Opens a file under this lease, creating it empty if there is none of that name. Calls through it fail
-    /// when the lease has ended.
+    /// Opens a file under this lease, creating it empty if it does not exist. Calls on the file
+    /// fail once the lease has ended.
     pub fn open(&self, name: &str) -> DiskFile {
         let mut file = self.disk.open(name);
         file.lease = Some(self.number);
         file
     }
 
-    /// As [`Disk::submit`]; `None` also when the lease has ended.
+    /// Calls [`Disk::submit`], or returns `None` if the lease has ended.
     pub fn submit(&self, now: SimTime) -> Option<SimTime> {
         if self.is_valid() { self.disk.submit(now) } else { None }
     }
 
-    /// Whether calls may succeed: neither has the program given it up, nor the node lost the disk.
+    /// Returns `true` unless the lease has been released or the node has lost the disk.
     pub fn is_valid(&self) -> bool {
         self.disk.state().leases.0.contains(&self.number)
     }
 
-    /// The program that held it has stopped: its files are closed, what it wrote stays.
+    /// Releases the lease after its program has stopped. Open files become invalid, but written
+    /// data is kept.
     pub fn give_up(&self) {
         self.disk.state().leases.0.retain(|&lease| lease != self.number);
     }
 }
 
-/// Where a service keeps its file: on the disk of its host, or on a shared one while the host has that.
+/// The location of a service's file: on the host's local disk, or on a shared disk while the host
+/// owns it.
 #[derive(Copy, Clone, Debug)]
 pub enum Drive<'a> {
-    /// The host's own disk, and the file there.
+    /// The host's local disk and the file's path on it.
     Own(&'a Disk, &'a str),
-    /// A shared one.
+    /// A lease on a shared disk and the file's path on it.
     Shared(&'a DiskLease, &'a str),
 }
 
@@ -58,10 +60,11 @@ impl Drive<'_> {
         }
     }
 
-    /// As [`Disk::replace_file`].
+    /// Atomically replaces the file's content with [`Disk::replace_file`].
     ///
     /// # Errors
-    /// Also when the lease has ended.
+    ///
+    /// Fails if the disk is full, has failed or has stopped, or if the lease has ended.
     pub fn replace(self, bytes: &[u8]) -> io::Result<()> {
         match self {
             Drive::Own(disk, file) => disk.replace_file(file, bytes),
@@ -70,7 +73,7 @@ impl Drive<'_> {
         }
     }
 
-    /// As [`Disk::submit`].
+    /// Calls [`Disk::submit`], or returns `None` if the lease has ended.
     pub fn submit(self, now: SimTime) -> Option<SimTime> {
         match self {
             Drive::Own(disk, _) => disk.submit(now),
@@ -78,13 +81,13 @@ impl Drive<'_> {
         }
     }
 
-    /// As [`Disk::settle`].
+    /// Calls [`Disk::settle`] on the underlying disk.
     pub fn settle(self, now: SimTime) {
         let (Drive::Own(disk, _) | Drive::Shared(DiskLease { disk, .. }, _)) = self;
         disk.settle(now);
     }
 
-    /// The service has stopped: its files are closed, what it wrote stays.
+    /// Closes the service's files after it has stopped. Written data is kept.
     pub fn close(self) {
         match self {
             Drive::Own(disk, _) => disk.program_stopped(),
@@ -93,9 +96,9 @@ impl Drive<'_> {
     }
 }
 
-/// For the shared bus.
+/// Operations used by the shared bus.
 impl Disk {
-    /// A new lease.
+    /// Grants a new lease on the disk.
     pub(crate) fn lease(&self) -> DiskLease {
         let mut state = self.state();
         state.leases.1 += 1;
@@ -104,38 +107,39 @@ impl Disk {
         DiskLease { disk: self.clone(), number }
     }
 
-    /// Ends every lease. What programs wrote and never handed to the device is gone: returns how many bytes
-    /// that were.
+    /// Ends every lease and discards the writes not yet submitted to the device. Returns the number
+    /// of bytes discarded.
     pub(crate) fn end_leases(&self) -> usize {
         let mut state = self.state();
         state.leases.0.clear();
         state.drop_unsubmitted()
     }
 
-    /// Calls under leases fail from now on (or no longer): the bus does not answer.
+    /// Sets whether the bus is unresponsive, which makes all calls under a lease fail.
     pub(crate) fn set_unreachable(&self, unreachable: bool) {
         self.state().unreachable = unreachable;
     }
 
-    /// The device begins nothing before `until`: its bus is being reset.
+    /// Keeps the device from starting new operations before `until`, as during a bus reset.
     pub(crate) fn stall(&self, until: SimTime) {
         let mut state = self.state();
         state.busy_until = state.busy_until.max(until);
     }
 
-    /// When the device will have done everything it was given.
+    /// Returns the time at which the device queue becomes empty.
     pub(crate) fn busy_until(&self) -> SimTime {
         self.state().busy_until
     }
 
-    /// The device is busy for so long from `now`, or from when it is done. Returns until when.
+    /// Keeps the device busy for `time` after its queued work, starting no earlier than `now`.
+    /// Returns the completion time.
     pub(crate) fn occupy(&self, now: SimTime, time: SimDuration) -> SimTime {
         let mut state = self.state();
         state.busy_until = state.busy_until.max(now) + time * state.slow_factor;
         state.busy_until
     }
 
-    /// The names of all files that are not empty and begin with `prefix`, in order.
+    /// Returns the sorted names of all non-empty files that begin with `prefix`.
     pub fn names(&self, prefix: &str) -> Vec<String> {
         let state = self.state();
         let from = state.names.range(prefix.to_owned()..);
@@ -145,19 +149,19 @@ impl Disk {
             .collect()
     }
 
-    /// The length of a file, zero if there is none.
+    /// Returns the length of a file in bytes, or zero if it does not exist.
     pub(crate) fn len_of(&self, name: &str) -> u64 {
         let state = self.state();
         state.names.get(name).map_or(0, |&file| state.files[file].len)
     }
 
-    /// Whether the files may grow by so much.
+    /// Returns `true` if there is space for `bytes` more bytes.
     pub(crate) fn has_room(&self, bytes: u64) -> bool {
         self.state().has_room(bytes)
     }
 
-    /// The bytes as they lie on the platter and in its queue, without the cost of reading; empty if there is
-    /// no such file.
+    /// Returns a file's content, including pending writes, without charging read time. The result
+    /// is empty if the file does not exist.
     pub(crate) fn look(&self, name: &str) -> Vec<u8> {
         let state = self.state();
         let Some(&file) = state.names.get(name) else { return Vec::new() };
@@ -166,8 +170,8 @@ impl Disk {
         bytes
     }
 
-    /// Bytes that come to lie on the platter at once, past every queue and journal: a write that nobody
-    /// expected.
+    /// Writes bytes directly to the platter, bypassing the queue and the journal, to model a stray
+    /// write.
     pub(crate) fn strike(&self, name: &str, offset: u64, bytes: &[u8]) {
         let mut state = self.state();
         let file = state.file(name);
@@ -179,14 +183,15 @@ impl Disk {
         image.write(offset, bytes);
     }
 
-    /// The bytes every file together may reach.
+    /// Returns the maximum total size of all files, in bytes.
     pub(crate) fn capacity(&self) -> u64 {
         self.state().params.capacity
     }
 }
 
 impl DiskState {
-    /// Whether a handle opened under this lease may be used.
+    /// Fails if `lease` has ended or its bus is unresponsive. `None`, for a local disk, always
+    /// succeeds.
     pub(super) fn leased(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
         if !self.leases.0.contains(&lease) {

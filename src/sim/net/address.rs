@@ -1,18 +1,19 @@
-//! Addresses to subnets, and addresses to interfaces: arithmetic and dense tables.
+//! Lookup from addresses to subnets and interfaces, using arithmetic and dense tables.
 //!
-//! A subnet's hosts sit in pages of 256 addresses that exist once a host is in them, so a /8 with three
-//! hosts costs a few kilobytes and a full /16 four bytes an address.
+//! A subnet's hosts are stored in pages of 256 addresses that are allocated on first use. A /8 with
+//! three hosts therefore takes a few kilobytes, and a full /16 takes four bytes per address.
 
 use super::topology::SubnetId;
 use winstorm_base::{Prefix, prefetch};
 
-/// Up to so many networks all are compared, several at a time, instead of searching.
+/// Maximum number of networks for which a vectorised linear scan is used instead of a binary
+/// search.
 const SCANNED_MAX: usize = 32;
 
-/// All subnets' prefixes, sorted; they do not overlap.
+/// The sorted, non-overlapping prefixes of all subnets.
 #[derive(Clone, Default, Debug)]
 pub(super) struct PrefixTable {
-    /// Network addresses apart, so that a search reads one dense array.
+    /// The network addresses, stored separately so that a search reads one dense array.
     networks: Vec<u32>,
     entries: Vec<(u32, SubnetId)>,
 }
@@ -25,7 +26,7 @@ impl PrefixTable {
         self.entries.insert(at, (prefix.mask(), subnet));
     }
 
-    /// The subnet an address lies in.
+    /// Returns the subnet that contains `address`.
     #[inline(always)]
     pub(super) fn find(&self, address: u32) -> Option<SubnetId> {
         let networks = &self.networks[..];
@@ -40,12 +41,12 @@ impl PrefixTable {
     }
 }
 
-/// Who has which address in one subnet: offset from the network's address to an index.
+/// The owners of the addresses in one subnet, as a map from host offset to an index.
 #[derive(Clone, Default, Debug)]
 pub(super) struct AddressTable {
-    /// Page number plus one by `offset / 256`, zero for none.
+    /// The page number plus one for each `offset / 256`; zero if the page is not allocated.
     pages: Vec<u32>,
-    /// The pages' slots: index plus one, zero for nobody.
+    /// The slots of all pages, each holding an index plus one; zero if the address is unassigned.
     slots: Vec<u32>,
 }
 
@@ -62,7 +63,7 @@ impl AddressTable {
         self.slots[(page - 1) * PAGE + offset % PAGE].checked_sub(1)
     }
 
-    /// Asks for the entry of an address.
+    /// Prefetches the slot for `offset` into the CPU cache.
     #[inline(always)]
     pub(super) fn prefetch(&self, offset: u32) {
         let offset = offset as usize;
@@ -71,7 +72,7 @@ impl AddressTable {
         }
     }
 
-    /// Sets or clears who has the address.
+    /// Sets or clears the owner of the address at `offset`.
     pub(super) fn set(&mut self, offset: u32, index: Option<u32>) {
         let offset = offset as usize;
         if self.pages.len() <= offset / PAGE {
@@ -85,7 +86,7 @@ impl AddressTable {
         self.slots[page * PAGE + offset % PAGE] = index.map_or(0, |i| i + 1);
     }
 
-    /// Bytes it occupies.
+    /// Returns the heap memory used, in bytes.
     pub(super) fn bytes(&self) -> usize {
         (self.pages.capacity() + self.slots.capacity()) * size_of::<u32>()
     }
@@ -94,8 +95,8 @@ impl AddressTable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::net::Ipv4Addr;
     use std::collections::BTreeMap;
+    use std::net::Ipv4Addr;
 
     #[test]
     fn a_subnet_is_found_by_arithmetic() {

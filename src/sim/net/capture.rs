@@ -1,41 +1,41 @@
-//! Watching packets. A capture sees every frame at the moment it is put on a subnet or link and can
-//! change nothing; off, it costs one branch.
+//! Packet capture. A capture observes every frame as it is put on a subnet or link, and cannot
+//! affect the run. When disabled, capture costs one branch.
 
 use super::counters::DropCause;
 use super::packet::PacketHeader;
 use super::topology::{LinkId, SubnetId};
 use winstorm_base::SimTime;
 
-/// Where a frame was seen.
+/// The subnet or link on which a frame was observed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum FramePlace {
-    /// On a subnet.
+    /// The frame was sent on this subnet.
     Subnet(SubnetId),
-    /// On a link, from its first end to its second (`forward`) or back.
+    /// The frame was sent in one direction of a link.
     Link {
-        /// The link.
+        /// The link that carried the frame.
         link: LinkId,
-        /// From the first router named to the second.
+        /// `true` for the direction from the link's first router to its second.
         forward: bool,
     },
 }
 
-/// A frame being sent.
+/// A frame observed at the moment it is sent.
 #[derive(Copy, Clone, Debug)]
 pub struct Frame<'a> {
-    /// When.
+    /// The time at which the frame was put on the subnet or link.
     pub time: SimTime,
-    /// Where.
+    /// The subnet or link that carries the frame.
     pub place: FramePlace,
-    /// IPv4 and transport header.
+    /// The IPv4 and transport header fields.
     pub header: PacketHeader,
-    /// The bytes above UDP or TCP.
+    /// The UDP or TCP payload.
     pub payload: &'a [u8],
-    /// Why it will not arrive, when that is already known.
+    /// The reason why the frame will be dropped, if already known.
     pub dropped: Option<DropCause>,
 }
 
-/// Something that watches frames.
+/// An observer of all frames on the network.
 pub trait Capture {
     /// Called for each frame, in the order of sending.
     fn frame(&mut self, frame: &Frame<'_>);

@@ -1,58 +1,58 @@
-//! What is counted on every subnet and link, and why packets are dropped.
+//! Traffic counters for subnets and links, and the causes of packet drops.
 
 use std::fmt;
 
-/// Why a packet went no further.
+/// The reason why a packet was dropped.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum DropCause {
-    /// The odds of the subnet or link.
+    /// Random loss configured for the subnet or link.
     Loss,
-    /// A loss rule.
+    /// A loss rule dropped the packet.
     RuleLoss,
-    /// A corruption rule: the receiver's checksum does not match.
+    /// A corruption rule damaged the packet, so the receiver's checksum fails.
     Corrupted,
-    /// A partition rule.
+    /// A partition rule separates the sender from the receiver.
     Partition,
-    /// The queue in front of a slow link was full.
+    /// The queue of a bandwidth-limited link was full.
     QueueFull,
     /// The link or subnet is down, or went down while the packet was on it.
     MediumDown,
     /// The router is down.
     RouterDown,
-    /// The sending or receiving interface is down or has left.
+    /// The sending or receiving interface is down or has been detached.
     InterfaceDown,
-    /// No router knows a way to the destination.
+    /// There is no route to the destination.
     NoRoute,
-    /// Nobody has the destination address.
+    /// No host has the destination address.
     NoHost,
-    /// The time to live ran out.
+    /// The packet's time to live expired.
     TtlExpired,
-    /// A broadcast for another subnet, which the router does not forward.
+    /// The router does not forward directed broadcasts to another subnet.
     BroadcastRefused,
 }
 
-/// What happened on one subnet, or on one direction of a link.
+/// Traffic counters for one subnet or one direction of a link.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 #[repr(C)]
 pub struct MediumCounters {
-    /// Packets handed to it.
+    /// Packets put on the medium.
     pub sent: u64,
-    /// Packets that reached the host or router at its other end.
+    /// Packets that reached the host or router at the other end.
     pub delivered: u64,
-    /// Bytes handed to it: IPv4 and UDP or TCP headers included.
+    /// Bytes put on the medium, including IPv4 and UDP or TCP headers.
     pub bytes: u64,
-    /// Packets duplicated.
+    /// Packets that were sent twice.
     pub duplicated: u64,
     /// Packets sent out of order.
     pub reordered: u64,
-    /// The fullest its queue was, in bytes.
+    /// The peak queue length in bytes.
     pub queue_bytes_peak: u64,
     drops: [u64; DropCause::ALL.len()],
 }
 
 impl DropCause {
-    /// All causes.
+    /// All drop causes, indexed by `cause as usize`.
     pub const ALL: [DropCause; 12] = [
         DropCause::Loss,
         DropCause::RuleLoss,
@@ -89,17 +89,17 @@ impl fmt::Display for DropCause {
 }
 
 impl MediumCounters {
-    /// Packets dropped for this cause.
+    /// Returns the number of packets dropped for `cause`.
     pub fn dropped(&self, cause: DropCause) -> u64 {
         self.drops[cause as usize]
     }
 
-    /// Packets dropped for any cause.
+    /// Returns the number of packets dropped for any cause.
     pub fn dropped_total(&self) -> u64 {
         self.drops.iter().sum()
     }
 
-    /// Adds another's counts; the peak is the higher one.
+    /// Adds the counts of `other` to these counters, and keeps the higher queue peak.
     pub fn add(&mut self, other: &MediumCounters) {
         self.sent += other.sent;
         self.delivered += other.delivered;

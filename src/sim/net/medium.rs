@@ -1,36 +1,40 @@
-//! What carries packets: a subnet, or one direction of a link.
+//! The medium that carries packets: a subnet, or one direction of a link.
 //!
-//! A packet's way over a medium: is the medium up, do odds or rules take it, does it fit the queue, when
-//! does it arrive. With a fixed delay, no bandwidth limit and no odds, all of that is one comparison and
-//! the arrival goes through a channel.
+//! For each packet, the network checks whether the medium is up, whether random loss or a rule
+//! drops the packet and whether it fits in the queue, and then computes its arrival time. With a
+//! fixed delay, unlimited bandwidth and no random effects, this reduces to one comparison, and the
+//! arrival is scheduled on a channel.
 
 use super::capture::FramePlace;
 use super::counters::{DropCause, MediumCounters};
 use super::topology::MediumConfig;
 use winstorm_base::{ChannelId, SimDuration, SimTime, Stream, Streams};
 
-/// A medium. The first cache line holds all that a plain one needs for a packet.
+/// A subnet or one direction of a link. The first cache line holds everything that the fast path
+/// needs.
 #[derive(Clone, Debug)]
 #[repr(C, align(64))]
 pub(super) struct Medium {
-    /// Raised each time it goes down: packets sent in an earlier epoch were on it and are lost.
+    /// A counter incremented each time the medium goes down. Packets sent in an earlier epoch were
+    /// in flight and are lost.
     pub(super) epoch: u32,
     pub(super) up: bool,
-    /// Nothing but a fixed delay: neither odds nor bandwidth nor jitter.
+    /// Whether the medium has only a fixed delay, with no random effects, bandwidth limit or
+    /// jitter.
     pub(super) plain: bool,
-    /// The channel of its fixed delay.
+    /// The event channel for the medium's fixed delay.
     pub(super) channel: Option<ChannelId>,
     pub(super) counters: MediumCounters,
     pub(super) config: MediumConfig,
     pub(super) place: FramePlace,
-    /// When the last packet handed to it has left the queue.
+    /// The time at which the last queued packet finishes transmission.
     busy_until: SimTime,
-    /// When the last packet of a jittery medium arrives: the next does not arrive before.
+    /// The arrival time of the last packet, which keeps jitter from reordering packets.
     last_arrival: SimTime,
     chance: Option<Box<MediumChance>>,
 }
 
-/// The streams a medium draws from.
+/// The random streams of a medium.
 #[derive(Clone, Debug)]
 struct MediumChance {
     loss: Stream,
@@ -40,14 +44,14 @@ struct MediumChance {
     jitter: Stream,
 }
 
-/// What becomes of one packet.
+/// The effect of a medium and the rules on one packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct PacketFate {
-    /// Why it is dropped.
+    /// The reason for dropping the packet, or `None` if it is not dropped.
     pub(super) dropped: Option<DropCause>,
-    /// Held back this much longer.
+    /// Additional delay for the packet.
     pub(super) extra: SimDuration,
-    /// Sent twice.
+    /// Whether the packet is sent twice.
     pub(super) duplicate: bool,
 }
 
@@ -56,19 +60,19 @@ impl PacketFate {
         PacketFate { dropped: None, extra: SimDuration::ZERO, duplicate: false };
 }
 
-/// When a packet arrives.
+/// The arrival time of a packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Arrival {
-    /// After the medium's fixed delay.
+    /// The packet arrives after the medium's fixed delay.
     Fixed,
-    /// At this time.
+    /// The packet arrives at the given time.
     At(SimTime),
-    /// Never: the queue is full.
+    /// The packet is dropped because the queue is full.
     QueueFull,
 }
 
 impl Medium {
-    /// A medium that draws from the streams below `path` (`link/wan/forward`).
+    /// Creates a medium whose random streams are named under `path`, such as `link/wan/forward`.
     pub(super) fn new(
         config: MediumConfig,
         place: FramePlace,
@@ -102,14 +106,14 @@ impl Medium {
         }
     }
 
-    /// Whether all packets take the same time.
+    /// Returns `true` if all packets take the same time to cross the medium.
     pub(super) fn has_fixed_delay(&self) -> bool {
         self.config.delay.0 == self.config.delay.1
             && self.config.jitter.is_zero()
             && self.config.bandwidth_bits_per_s.is_none()
     }
 
-    /// Takes it down or up; what is on it when it goes down is lost.
+    /// Brings the medium up or down. Packets in flight are lost when it goes down.
     pub(super) fn set_up(&mut self, up: bool, now: SimTime) {
         if self.up && !up {
             self.epoch = self.epoch.wrapping_add(1);
@@ -119,7 +123,7 @@ impl Medium {
         self.up = up;
     }
 
-    /// What the medium's own odds say about one packet.
+    /// Draws random loss, duplication and reordering for one packet.
     pub(super) fn judge(&mut self) -> PacketFate {
         let Some(chance) = &mut self.chance else { return PacketFate::PASS };
         let mut verdict = PacketFate::PASS;
@@ -135,7 +139,8 @@ impl Medium {
         verdict
     }
 
-    /// When a packet of `bytes` sent now, held back by `extra`, arrives. Takes its place in the queue.
+    /// Queues a packet of `bytes` bytes sent at `now`, and returns its arrival time including the
+    /// `extra` delay.
     pub(super) fn arrival(&mut self, now: SimTime, bytes: u32, extra: SimDuration) -> Arrival {
         let mut leaves = now;
         if let Some(bits_per_s) = self.config.bandwidth_bits_per_s {
@@ -164,12 +169,13 @@ impl Medium {
         if let Some(chance) = &mut self.chance {
             delay += SimDuration(chance.jitter.between(0, self.config.jitter.0));
         }
+        // Jitter alone never reorders packets; only the extra delay can.
         let arrives = (leaves + delay).max(self.last_arrival);
         self.last_arrival = arrives;
         Arrival::At(arrives + extra)
     }
 
-    /// Bytes that wait for a slow medium, by arithmetic on the time until it is idle.
+    /// Returns the number of queued bytes, computed from the time until the medium is idle.
     fn queue_bytes(&self, now: SimTime) -> u64 {
         let bits_per_s = self.config.bandwidth_bits_per_s.unwrap_or(0);
         let wait = self.busy_until.since(now).0;

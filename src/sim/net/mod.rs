@@ -1,17 +1,19 @@
-//! The simulated network: subnets as broadcast domains, routers, links, datagrams, streams, and faults on
-//! packets.
+//! The simulated network: subnets as broadcast domains, routers, links, datagrams, TCP streams and
+//! packet faults.
 //!
-//! [`Network`] is a passive part of a world. It never runs by itself: the world hands it what hosts send
-//! ([`Network::send`]) and the events it asked for ([`Network::on_event`]), and gets deliveries back. It
-//! schedules through [`winstorm_base::Scheduler`] and draws from its own streams, `link/wan/loss` and alike,
-//! and only where the odds are not zero.
+//! [`Network`] is a passive component. The world passes it the packets that hosts send
+//! ([`Network::send`]) and the events that it scheduled ([`Network::on_event`]), and receives
+//! deliveries in return. The network schedules through [`winstorm_base::Scheduler`]. It has its own
+//! random streams, such as `link/wan/loss`, and draws from them only where a probability is
+//! non-zero.
 //!
-//! A packet costs one event a hop: each subnet or link it crosses. Crossing one of fixed delay goes through
-//! a channel of the event loop instead of its queue. A broadcast is one event, however many hosts listen.
-//! Nothing here grows with pairs of hosts: routes are kept per (router, subnet), and the host's subnet
-//! follows from its address.
+//! A packet costs one event per hop, that is, per subnet or link that it crosses. A hop with a
+//! fixed delay uses a channel of the event loop instead of its queue. A broadcast is a single
+//! event, regardless of the number of listeners. Nothing grows with the number of host pairs:
+//! routes are stored per (router, subnet), and a host's subnet is derived from its address.
 //!
-//! Events of the network carry [`NETWORK_EVENT`] in their payload; the rest of the payload is the packet.
+//! Network events have [`NETWORK_EVENT`] set in their payload; the remaining bits identify the
+//! packet.
 
 mod address;
 mod capture;

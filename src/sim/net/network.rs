@@ -1,4 +1,5 @@
-//! The network as the world uses it: build, start, send, be handed events, get deliveries.
+//! The network as the world sees it: building the topology, sending packets, handling events and
+//! receiving deliveries.
 
 use super::address::PrefixTable;
 use super::capture::{Capture, Frame, FramePlace};
@@ -22,49 +23,51 @@ use winstorm_base::{
     ActorId, ChannelId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams, prefetch,
 };
 
-/// Set in the payload of every event the network schedules, and to be left clear in everybody else's.
+/// The payload bit that marks events scheduled by the network. All other events must leave it
+/// clear.
 pub const NETWORK_EVENT: u32 = 1 << 31;
 
-/// The medium of packets a host sends to itself.
+/// The index of the medium that carries packets from a host to itself.
 const LOOPBACK: u32 = 0;
 
-/// So few interfaces and their addresses stay in the cache: asking for them costs more than it saves.
+/// Up to this many interfaces, the interface and address tables stay in the CPU cache, so
+/// prefetching costs more than it saves.
 const INTERFACES_CACHED: usize = 8192;
 
-/// A packet that has arrived. The world reads it with [`Network::packet`] and must give it back with
+/// A packet that has arrived. The world reads it with [`Network::packet`] and must free it with
 /// [`Network::release`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Delivery {
-    /// For one host.
+    /// A packet for a single host.
     Unicast {
-        /// The host.
+        /// The receiving host.
         host: ActorId,
-        /// The interface it came in by.
+        /// The interface on which the packet arrived.
         interface: InterfaceId,
-        /// The packet.
+        /// The handle with which to read and release the packet.
         packet: PacketHandle,
     },
-    /// For every host of a subnet but the sender: the world decides who cares, and asks
-    /// [`Network::hears`] about each.
+    /// A packet for every host on a subnet except the sender. The world selects the interested
+    /// hosts and calls [`Network::hears`] for each.
     Broadcast {
-        /// Where it is heard.
+        /// The subnet on which the broadcast is delivered.
         subnet: SubnetId,
-        /// Who sent it, maybe from another subnet if a router forwards broadcasts.
+        /// The sending interface, which may be on another subnet if a router forwards broadcasts.
         from: InterfaceId,
-        /// The packet.
+        /// The handle with which to read and release the packet.
         packet: PacketHandle,
     },
 }
 
-/// Why a packet cannot be sent at all.
+/// An error that prevents a packet from being sent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum SendError {
-    /// More than a packet holds.
+    /// The payload, whose length in bytes is given, exceeds [`PAYLOAD_MAX`].
     #[error("a payload of {0} bytes is longer than {PAYLOAD_MAX}")]
     TooLong(usize),
 }
 
-/// Subnets, routers, links, interfaces and the packets between them.
+/// A simulated network of subnets, routers, links and interfaces, and the packets in flight on it.
 pub struct Network {
     streams: Streams,
     packets: Packets,
@@ -77,23 +80,24 @@ pub struct Network {
     routes: Routes,
     rules: Rules,
     outages: Outages,
-    /// One channel for each fixed delay.
+    /// The event channel for each distinct fixed delay.
     channels: BTreeMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
     postmarks: Postmarks,
-    /// By host: packets that its dead interfaces stopped.
+    /// The number of packets dropped for each host because its interface was down.
     missed: BTreeMap<ActorId, u64>,
-    /// Whether a host may have several interfaces: none has while they come in the order of their hosts.
+    /// Whether any host may have several interfaces. Stays `false` while interfaces are added in
+    /// strictly increasing host order.
     multihomed: bool,
     started: bool,
     announced: Announced,
 }
 
-/// Building.
+/// Building the topology.
 impl Network {
-    /// An empty network that draws from these streams.
+    /// Creates an empty network that takes its random streams from `streams`.
     pub fn new(streams: Streams) -> Network {
-        // Nobody looks at the loopback's place: captures see subnets and links only.
+        // The loopback's location is never read, because captures see only subnets and links.
         let nowhere = FramePlace::Subnet(SubnetId(u32::MAX));
         let still = MediumConfig::fixed(SimDuration::ZERO);
         Network {
@@ -118,7 +122,12 @@ impl Network {
         }
     }
 
-    /// Adds a subnet. `actor` receives its broadcasts; its streams are `subnet/NAME/loss` and alike.
+    /// Adds a subnet whose broadcast events go to `actor`. Its random streams have paths such as
+    /// `subnet/NAME/loss`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `config` is invalid or `prefix` overlaps an existing subnet.
     pub fn add_subnet(
         &mut self,
         name: &str,
@@ -147,7 +156,16 @@ impl Network {
         Ok(id)
     }
 
-    /// Adds a router with an address on each of these subnets. `actor` receives what it forwards.
+    /// Adds a router with one address on each subnet in `attached`. Its forwarding events go to
+    /// `actor`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an address is taken or invalid for its subnet, or a subnet is listed twice.
+    ///
+    /// # Panics
+    ///
+    /// Panics if a subnet does not belong to this network.
     pub fn add_router(
         &mut self,
         name: &str,
@@ -182,8 +200,18 @@ impl Network {
         Ok(id)
     }
 
-    /// Adds a link between two routers. Each direction has its own queue and streams
-    /// (`link/NAME/forward/loss`, `link/NAME/back/loss`).
+    /// Adds a link between two routers.
+    ///
+    /// Each direction has its own queue and random streams (`link/NAME/forward/loss`,
+    /// `link/NAME/back/loss`).
+    ///
+    /// # Errors
+    ///
+    /// Fails if `config` is invalid or both ends are the same router.
+    ///
+    /// # Panics
+    ///
+    /// Panics if a router does not belong to this network.
     pub fn add_link(
         &mut self,
         name: &str,
@@ -207,8 +235,18 @@ impl Network {
         Ok(id)
     }
 
-    /// Gives a host a place on a subnet. A host may have several. With the address of a router it is a part
-    /// of that router, which runs no services of its own; with 0.0.0.0 it has none yet.
+    /// Adds an interface for `host` on `subnet`. A host may have several interfaces.
+    ///
+    /// If `address` belongs to a router, the host becomes part of that router, which runs no
+    /// services itself. The address 0.0.0.0 means that none is assigned yet.
+    ///
+    /// # Errors
+    ///
+    /// Fails if another host has `address` or it is invalid for the subnet.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `subnet` does not belong to this network, or beyond 2^30 interfaces.
     pub fn attach_host(
         &mut self,
         subnet: SubnetId,
@@ -228,8 +266,15 @@ impl Network {
         Ok(id)
     }
 
-    /// Moves an interface, attached or not, to an address on the same or another subnet (roaming); to none
-    /// with 0.0.0.0. Packets on their way to the old address are lost.
+    /// Moves an attached or detached interface to an address on the same or another subnet
+    /// (roaming).
+    ///
+    /// The address 0.0.0.0 leaves the interface without an address. Packets in flight to the old
+    /// address are lost.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `address` is taken or invalid for the subnet.
     pub fn move_interface(
         &mut self,
         interface: InterfaceId,
@@ -247,7 +292,7 @@ impl Network {
         Ok(())
     }
 
-    /// Takes an interface off its subnet; [`Network::move_interface`] brings it back.
+    /// Detaches an interface from its subnet. [`Network::move_interface`] attaches it again.
     pub fn detach(&mut self, interface: InterfaceId) {
         let old = &mut self.interfaces[interface.0 as usize];
         let had = std::mem::take(&mut old.address);
@@ -256,19 +301,24 @@ impl Network {
         }
     }
 
-    /// Takes the address from an interface that stays on its subnet: it hears broadcasts, and can send them,
-    /// until [`Network::move_interface`] gives it another one.
+    /// Removes an interface's address but leaves it attached.
+    ///
+    /// The interface can still send and receive broadcasts until [`Network::move_interface`]
+    /// assigns a new address.
     pub fn drop_address(&mut self, interface: InterfaceId) {
         let was_attached = self.interfaces[interface.0 as usize].attached;
         self.detach(interface);
         self.interfaces[interface.0 as usize].attached = was_attached;
     }
 
-    /// Makes the channels and computes the routes. Called once, when the network is built; parts added
-    /// later work too, without channels of their own.
+    /// Creates the event channels and computes the routes.
+    ///
+    /// Call once, after building the network. Parts added later also work, but have no channels of
+    /// their own.
     pub fn start<S: Scheduler>(&mut self, sched: &mut S) {
         self.started = true;
-        // The loopback is seldom used, and each channel makes the choice among all of them longer.
+        // Skip the rarely used loopback, because each extra channel slows down the selection of the
+        // next event.
         let media = (0..).zip(&mut self.media);
         for (_, medium) in media.filter(|(i, m)| *i != LOOPBACK && m.has_fixed_delay()) {
             let delay = medium.config.delay.0;
@@ -293,10 +343,11 @@ impl Network {
 
 /// Sending and receiving.
 impl Network {
-    /// Sends a packet from an interface. What stops it on its way is counted, not told: hosts do not
-    /// learn it either.
+    /// Sends a packet from an interface. Drops are counted but, as on a real network, not reported
+    /// to the sender.
     ///
     /// # Errors
+    ///
     /// Fails if the payload is longer than [`PAYLOAD_MAX`].
     #[inline(always)]
     pub fn send<S: Scheduler>(
@@ -353,7 +404,8 @@ impl Network {
         Ok(())
     }
 
-    /// Takes an event with [`NETWORK_EVENT`] in its payload. A delivery is the world's to act on.
+    /// Handles an event whose payload has [`NETWORK_EVENT`] set. Returns a delivery for the world
+    /// to process if the packet has arrived.
     #[inline]
     pub fn on_event<S: Scheduler>(&mut self, event: &Event, sched: &mut S) -> Option<Delivery> {
         debug_assert!(event.payload & NETWORK_EVENT != 0);
@@ -365,7 +417,8 @@ impl Network {
             self.drop_packet(index, DropCause::MediumDown);
             return None;
         }
-        // Two comparisons are resolved sooner than a jump through a table, and neither can be guessed.
+        // The outcome is unpredictable either way, and two comparisons resolve sooner than a jump
+        // table.
         if going == Going::Router {
             medium.counters.delivered += 1;
             self.forward(index, target, sched);
@@ -394,7 +447,8 @@ impl Network {
         })
     }
 
-    /// A broadcast has reached a subnet, which is returned with the sender, or a router that relays it.
+    /// Handles a broadcast that has reached a subnet or a relaying router. For a subnet, returns
+    /// the subnet and the sending interface.
     #[inline(never)]
     fn on_broadcast<S: Scheduler>(
         &mut self,
@@ -422,8 +476,7 @@ impl Network {
         }
     }
 
-    /// Asks for the packet of a coming event, so that it is near when the event is dispatched. Changes
-    /// nothing in a run.
+    /// Prefetches the packet of an upcoming event into the CPU cache. Affects only performance.
     #[inline(always)]
     pub fn prefetch(&self, payload: u32) {
         debug_assert!(payload & NETWORK_EVENT != 0);
@@ -434,9 +487,10 @@ impl Network {
         }
     }
 
-    /// Takes packets that were announced earlier a step further, now that what was asked for has come: from
-    /// the packet to its address's entry, from the entry to the interface. A packet that is gone meanwhile
-    /// only wastes the hint.
+    /// Advances the prefetch pipeline for earlier packets, whose data has now been loaded: from
+    /// packet to address entry, and from address entry to interface.
+    ///
+    /// If a packet has been freed in the meantime, the hint is merely wasted.
     #[inline(never)]
     fn prefetch_addressees(&self, index: u32) {
         let [for_entry, for_interface] = self.announced.shift(index).map(|index| {
@@ -452,7 +506,7 @@ impl Network {
         }
     }
 
-    /// A packet that was delivered and not yet released.
+    /// Returns a view of a packet that has been delivered and not yet released.
     #[inline(always)]
     pub fn packet(&self, handle: PacketHandle) -> PacketView<'_> {
         PacketView {
@@ -462,14 +516,14 @@ impl Network {
         }
     }
 
-    /// Gives a delivered packet back.
+    /// Frees a delivered packet. The handle must not be used afterwards.
     #[inline]
     pub fn release(&mut self, handle: PacketHandle) {
         self.packets.remove(handle.0);
     }
 
-    /// Whether an interface hears a broadcast: it is up, on that subnet, not the sender, and no partition
-    /// stands between them.
+    /// Returns `true` if `interface` receives the broadcast: it is up, on the subnet, not the
+    /// sender and not partitioned from the sender.
     pub fn hears(&mut self, handle: PacketHandle, interface: InterfaceId, now: SimTime) -> bool {
         let slot = self.packets.slot(handle.0);
         let listener = self.interfaces[interface.0 as usize];
@@ -508,7 +562,7 @@ impl Network {
         self.transmit(medium, index, Going::Router, router.0, actor, sched);
     }
 
-    /// A router has a packet.
+    /// Forwards a packet that has arrived at `router`.
     #[inline]
     fn forward<S: Scheduler>(&mut self, index: u32, router: u32, sched: &mut S) {
         let at = &self.routers[router as usize];
@@ -544,14 +598,14 @@ impl Network {
         }
     }
 
-    /// Puts a packet on the subnet of its destination.
+    /// Puts a packet on its destination subnet.
     #[inline(always)]
     fn deliver_on<S: Scheduler>(&mut self, index: u32, subnet: u32, sched: &mut S) {
         let slot = self.packets.slot(index);
         let from = slot.from;
         let on = &self.subnets[subnet as usize];
         let Some(holder) = on.holder(slot.destination).filter(|h| h & ROUTER_BIT == 0) else {
-            // Nobody has the address, or a router does, and routers run no services.
+            // The address is unassigned or belongs to a router, which runs no services.
             self.packets.slot_mut(index).medium = on.medium;
             return self.drop_packet(index, DropCause::NoHost);
         };
@@ -567,7 +621,7 @@ impl Network {
         self.transmit(medium, index, going, subnet, actor, sched);
     }
 
-    /// The forwarding routers of a subnet have heard a broadcast.
+    /// Relays a broadcast through every router on `subnet` that forwards broadcasts.
     fn relay_from<S: Scheduler>(&mut self, index: u32, subnet: u32, sched: &mut S) {
         for i in 0..self.subnets[subnet as usize].routers.len() {
             let router = self.subnets[subnet as usize].routers[i];
@@ -588,7 +642,7 @@ impl Network {
         }
     }
 
-    /// Puts copies of a broadcast on a router's subnets, except the one it came from.
+    /// Puts a copy of a broadcast on each of a router's subnets other than `except`.
     fn relay_onto<S: Scheduler>(
         &mut self,
         index: u32,
@@ -639,7 +693,7 @@ impl Network {
         self.transmit_with_care(medium, index, actor, true, sched);
     }
 
-    /// The same on a medium with odds, a queue, a fault or somebody watching.
+    /// Puts a packet on a medium that has random effects, a queue, an active fault or a capture.
     #[inline(never)]
     fn transmit_with_care<S: Scheduler>(
         &mut self,
@@ -688,7 +742,7 @@ impl Network {
         }
     }
 
-    /// What the medium and the rules say about a packet.
+    /// Determines the effect of the medium and the active rules on a packet.
     fn judge(&mut self, medium: u32, index: u32, now: SimTime) -> PacketFate {
         if medium == LOOPBACK {
             return PacketFate::PASS;
@@ -708,7 +762,7 @@ impl Network {
             let holder = self.holder_anywhere(slot.destination).filter(|_| !is_broadcast);
             let host = holder.map(|holder| self.interfaces[holder as usize].host);
             let source = (sender.subnet, sender.host);
-            // A broadcast inside a subnet is judged for each listener (`hears`).
+            // A broadcast within a subnet is evaluated separately for each listener, in `hears`.
             let concerned =
                 if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
             let port = Some((self.packets.header(index).destination.port(), is_broadcast));
@@ -718,7 +772,7 @@ impl Network {
         verdict
     }
 
-    /// A packet to or from a host whose interface is down.
+    /// Counts a packet dropped because an interface of `host` is down.
     #[cold]
     fn miss(&mut self, host: ActorId) {
         *self.missed.entry(host).or_default() += 1;
@@ -744,9 +798,11 @@ impl Network {
     }
 }
 
-/// Faults.
+/// Fault injection.
 impl Network {
-    /// Takes a link down or up. Packets on it when it goes down are lost; routes follow at once, as if the
+    /// Brings a link up or down.
+    ///
+    /// Packets in flight are lost when it goes down. Routes are updated immediately, as if the
     /// routing protocol had converged.
     pub fn set_link_up(&mut self, link: LinkId, up: bool, now: SimTime) {
         for medium in self.links[link.0 as usize].media {
@@ -756,40 +812,44 @@ impl Network {
         self.reroute();
     }
 
-    /// Takes a subnet (its hub or switch) down or up.
+    /// Brings a subnet (its hub or switch) up or down.
     pub fn set_subnet_up(&mut self, subnet: SubnetId, up: bool, now: SimTime) {
         let medium = self.subnets[subnet.0 as usize].medium;
         self.media[medium as usize].set_up(up, now);
         self.reroute();
     }
 
-    /// Takes a router down or up. Packets that reach it while it is down are lost.
+    /// Brings a router up or down. Packets that reach it while it is down are lost.
     pub fn set_router_up(&mut self, router: RouterId, up: bool) {
         self.routers[router.0 as usize].up = up;
         self.outages.set(Carrier::Router(router), up);
         self.reroute();
     }
 
-    /// Takes an interface down or up.
+    /// Brings an interface up or down. While down, it neither sends nor receives.
     pub fn set_interface_up(&mut self, interface: InterfaceId, up: bool) {
         self.interfaces[interface.0 as usize].up = up;
     }
 
-    /// Whether an interface is up.
+    /// Returns the state last set by [`Network::set_interface_up`]. Interfaces are initially up.
     pub fn is_interface_up(&self, interface: InterfaceId) -> bool {
         self.interfaces[interface.0 as usize].up
     }
 
-    /// Whether two interfaces of one subnet hear each other's broadcasts, their own state aside: no fault of
-    /// the subnet or partition stands between them.
+    /// Returns `true` if a broadcast from `from` can reach `to`: they share a subnet that is up,
+    /// and no partition separates them.
+    ///
+    /// The state of the interfaces themselves is ignored.
     pub fn reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
         let is_up = self.media[self.subnets[a.subnet.0 as usize].medium as usize].up;
         a.subnet == b.subnet && is_up && !self.rules.parts(&RuledPacket::between(a, b), now)
     }
 
-    /// Whether a packet from one interface to another can arrive now: both are up, what lies between them
-    /// is, and no partition parts them. Asking counts nowhere.
+    /// Returns `true` if a packet from `from` can currently reach `to`: both interfaces and the
+    /// path between them are up, and no partition separates them.
+    ///
+    /// Does not update any counters.
     pub fn connects(&self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
         let is_up = |i: Interface| {
@@ -801,74 +861,77 @@ impl Network {
             && self.rules.parting(&RuledPacket::between(a, b), now).is_none()
     }
 
-    /// Adds a rule, which acts in its time by itself.
+    /// Adds a fault rule, which takes effect automatically during its time window.
     pub fn add_rule(&mut self, rule: Rule) -> RuleId {
         self.rules.add(rule, self.streams)
     }
 
-    /// Ends a rule before its time.
+    /// Ends a rule early, at `now`.
     pub fn end_rule(&mut self, rule: RuleId, now: SimTime) {
         self.rules.end(rule, now);
     }
 
-    /// A rule, and what it has done so far.
+    /// Returns a rule and the counters of its effects so far.
     pub fn rule(&self, rule: RuleId) -> (&Rule, RuleCounters) {
         self.rules.get(rule)
     }
 }
 
-/// Looking at it.
+/// Observation and statistics.
 impl Network {
-    /// Watches frames from now on, or no longer.
+    /// Installs or removes the frame capture, and returns the previous one.
     pub fn set_capture(&mut self, capture: Option<Box<dyn Capture>>) -> Option<Box<dyn Capture>> {
         std::mem::replace(&mut self.capture, capture)
     }
 
-    /// Follows messages from now on, or no longer.
+    /// Enables or disables the recording of packet events for messages.
     pub fn follow(&mut self, on: bool) {
         self.postmarks.turn(on);
     }
 
-    /// What has happened to followed messages since this list was last emptied.
+    /// Returns the packet events recorded since the caller last cleared the list.
     pub fn postmarks(&mut self) -> &mut Vec<Postmark> {
         &mut self.postmarks.list
     }
 
-    /// A host acts on a packet that was delivered.
+    /// Records that host `by` processed a delivered packet.
     #[inline]
     pub fn mark_taken(&mut self, packet: PacketHandle, by: ActorId) {
         self.postmarks.mark(packet.0, |message| Postmark::Taken { message, by });
     }
 
-    /// Nobody will act on it.
+    /// Records that no host will process the packet, for the given cause.
     pub fn mark_lost(&mut self, packet: PacketHandle, cause: DropCause) {
         self.postmarks.mark(packet.0, |message| Postmark::Lost { message, cause, missed_by: None });
     }
 
-    /// Counters of a link, forward and back.
+    /// Returns a link's counters for the forward and the reverse direction.
     pub fn link_counters(&self, link: LinkId) -> [MediumCounters; 2] {
         self.links[link.0 as usize].media.map(|m| self.media[m as usize].counters)
     }
 
-    /// Packets that a link or router stopped while it was down, each counted for one.
+    /// Returns the number of packets dropped because this link or router was down. Each packet is
+    /// attributed to only one carrier.
     pub fn stopped_by(&self, carrier: Carrier) -> u64 {
         self.outages.stopped_by(carrier)
     }
 
-    /// Packets to or from a host that went no further because its interface was down.
+    /// Returns the number of packets to or from `host` that were dropped because its interface was
+    /// down.
     pub fn missed(&self, host: ActorId) -> u64 {
         self.missed.get(&host).copied().unwrap_or(0)
     }
 
-    /// Everything added up: hops, not packets end to end.
+    /// Returns the sum of the counters of all subnets and links. Packets are counted per hop, not
+    /// end to end.
     pub fn totals(&self) -> MediumCounters {
         let mut sum = MediumCounters::default();
         self.media.iter().for_each(|m| sum.add(&m.counters));
         sum
     }
 
-    /// A number that grows whenever a packet is lost on its way or touched by a fault. One for which nobody
-    /// is there does not count.
+    /// Returns a counter that increases whenever a packet is lost in transit or affected by a
+    /// fault. Packets without a live recipient are not counted.
     pub fn mishaps(&self) -> u64 {
         let totals = self.totals();
         let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
@@ -876,67 +939,69 @@ impl Network {
         totals.dropped_total() - unwanted + self.rules.acted()
     }
 
-    /// A subnet's name and addresses.
+    /// Returns a subnet's name and address prefix.
     pub fn subnet(&self, subnet: SubnetId) -> (&str, Prefix) {
         let subnet = &self.subnets[subnet.0 as usize];
         (&subnet.name, subnet.prefix)
     }
 
-    /// A link's name and its two routers.
+    /// Returns a link's name and the routers at its ends.
     pub fn link(&self, link: LinkId) -> (&str, [RouterId; 2]) {
         let link = &self.links[link.0 as usize];
         (&link.name, link.ends)
     }
 
-    /// A router's name, and whether it is up.
+    /// Returns a router's name and whether it is up.
     pub fn router(&self, router: RouterId) -> (&str, bool) {
         let router = &self.routers[router.0 as usize];
         (&router.name, router.up)
     }
 
-    /// How many interfaces there are; they are numbered from zero.
+    /// Returns the number of interfaces. Their ids are consecutive from zero.
     pub fn interfaces(&self) -> usize {
         self.interfaces.len()
     }
 
-    /// Where an interface is and whose it is.
+    /// Returns an interface's subnet, address and host.
     pub fn interface(&self, interface: InterfaceId) -> (SubnetId, Ipv4Addr, ActorId) {
         let i = &self.interfaces[interface.0 as usize];
         (i.subnet, Ipv4Addr::from(i.address), i.host)
     }
 
-    /// Who has an address now.
+    /// Returns the interface that currently has `address`, if any.
     pub fn interface_at(&self, address: Ipv4Addr) -> Option<InterfaceId> {
         self.holder_anywhere(u32::from(address)).map(InterfaceId)
     }
 
-    /// Whether a host could take this address: it belongs to a subnet, and no host or router has it.
+    /// Returns `true` if a host could take `address`: it belongs to a subnet and no host or router
+    /// has it.
     pub fn is_free(&self, address: Ipv4Addr) -> bool {
         let subnet = self.subnet_of(address).map(|id| &self.subnets[id.0 as usize]);
         subnet.is_some_and(|subnet| subnet.check_free(address).is_ok())
     }
 
-    /// The first host address of a subnet that nobody has.
+    /// Returns the first unassigned host address in `subnet`, or `None` if the subnet is full.
     pub fn first_free(&mut self, subnet: SubnetId) -> Option<Ipv4Addr> {
         self.subnets[subnet.0 as usize].first_free()
     }
 
-    /// The subnet an address lies in.
+    /// Returns the subnet that contains `address`, if any.
     pub fn subnet_of(&self, address: Ipv4Addr) -> Option<SubnetId> {
         self.prefixes.find(u32::from(address))
     }
 
-    /// Whether two subnets can reach each other over what is up, rules aside.
+    /// Returns `true` if a route from `from` to `to` exists over the links and routers that are up.
+    /// Rules are ignored.
     pub fn is_reachable(&self, from: SubnetId, to: SubnetId) -> bool {
         from == to || self.routes.first(from.0, to.0).is_some()
     }
 
-    /// Packets in flight or delivered and not yet released.
+    /// Returns the number of packets that are in flight, or delivered and not yet released.
     pub fn packets_live(&self) -> usize {
         self.packets.live()
     }
 
-    /// Bytes the network occupies, without names.
+    /// Returns the memory that the network uses in bytes, excluding names.
     pub fn bytes(&self) -> usize {
         let tables: usize = self.subnets.iter().map(|s| s.addresses.bytes()).sum();
         tables

@@ -1,31 +1,31 @@
-//! Which of the links and routers that are down stops a packet.
+//! Attribution of dropped packets to the failed link or router that caused the drop.
 //!
-//! A packet that was on a link when it fell, or that reaches a router that is down, was stopped by that one.
-//! One that finds no way was stopped by whatever cut the last: of all that is down now, taken in the order in
-//! which it fell, the first without which there is no way. So of two lines that lead to the same place the
-//! second to fall counts, and of two in a row the first.
+//! A packet that was in flight on a link when it failed, or that reaches a failed router, is
+//! attributed to that link or router. A packet without a route is attributed to the failure that
+//! cut the last route: the current failures are replayed in order until no route remains. Of two
+//! parallel links, the second to fail is therefore blamed, and of two links in series, the first.
 
 use super::medium::Medium;
 use super::topology::{Link, LinkId, Router, RouterId, Subnet, SubnetId};
 use petgraph::unionfind::UnionFind;
 use std::collections::BTreeMap;
 
-/// What carries packets from subnet to subnet.
+/// A link or router, which carries packets between subnets.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Carrier {
-    /// A link, both directions.
+    /// A link, in both directions.
     Link(LinkId),
-    /// A router.
+    /// A router, with all of its attachments.
     Router(RouterId),
 }
 
-/// What is down, and what it has stopped.
+/// The links and routers that are down, and the number of packets that each has stopped.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Outages {
-    /// In the order in which it fell.
+    /// The failed links and routers, in order of failure.
     down: Vec<Carrier>,
-    /// With nothing down, with the first down, with the first two down ...: a number for each subnet and then
-    /// each router, the same for those between which there is a way.
+    /// Connected components after the first `n` failures, indexed by `n`. Each entry holds a
+    /// component label for every subnet, followed by one for every router.
     islands: Vec<Vec<usize>>,
     stopped: BTreeMap<Carrier, u64>,
 }
@@ -39,7 +39,7 @@ impl Outages {
         }
     }
 
-    /// Finds the islands again.
+    /// Recomputes the connected components.
     pub(super) fn compute(
         &mut self,
         subnets: &[Subnet],
@@ -77,17 +77,19 @@ impl Outages {
         }
     }
 
-    /// A packet was stopped by this.
+    /// Attributes a dropped packet to `carrier`.
     #[cold]
     pub(super) fn count(&mut self, carrier: Carrier) {
         *self.stopped.entry(carrier).or_default() += 1;
     }
 
-    /// A packet finds no way to a subnet from `here`: a subnet or, counted behind those, a router.
+    /// Attributes a packet that has no route from `here` to subnet `to`. `here` is a subnet index,
+    /// or a router index plus the number of subnets.
     #[cold]
     pub(super) fn count_stranded(&mut self, here: usize, to: SubnetId) {
         let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];
-        // The first entry is without any outage: who is parted there was never joined.
+        // The first entry assumes no outages, so nodes separated there were never connected and no
+        // failure is to blame.
         if let Some(last) = self.islands.iter().position(parted).and_then(|n| n.checked_sub(1)) {
             self.count(self.down[last]);
         }

@@ -1,7 +1,8 @@
-//! Packets: a slab of 128-byte slots, reused last in, first out.
+//! Packet storage: a slab of 128-byte slots that are reused in LIFO order.
 //!
-//! A slot holds headers, place and the first bytes of the payload; a name service message fits whole. A
-//! longer payload lies in a spill buffer, reused the same way. In steady state nothing is allocated.
+//! A slot holds the headers, the packet's location and a short payload; a name service message fits
+//! entirely. Longer payloads go into spill buffers, which are reused in the same way. Nothing is
+//! allocated in the steady state.
 
 use super::stream::TcpSegment;
 use super::topology::InterfaceId;
@@ -9,60 +10,63 @@ use std::cell::Cell;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{hash_bytes, prefetch, reserve_in_large_pages};
 
-/// The longest payload: what an Ethernet frame holds besides IPv4 and UDP headers. Fragments are not
-/// simulated; no NetBIOS name service message needs them (RFC 1002 4.2.1.1 stops at 576 bytes).
+/// Maximum payload in bytes: what an Ethernet frame holds after the IPv4 and UDP headers.
+///
+/// IP fragmentation is not simulated; no NetBIOS name service message needs it (RFC 1002 4.2.1.1
+/// sets a limit of 576 bytes).
 pub const PAYLOAD_MAX: usize = 1472;
 
-/// The time to live NT 4.0 and later put in a packet (`DefaultTTL`; NT 3.5x used 32).
+/// The default time to live of NT 4.0 and later (`DefaultTTL`; NT 3.5x used 32).
 pub const TTL_DEFAULT: u8 = 128;
 
-/// Payload bytes a slot holds itself: enough for a 68-byte registration.
+/// The number of payload bytes stored inline in a slot, enough for a 68-byte registration.
 pub(super) const INLINE: usize = 72;
 
-/// A packet inside the network. Valid until released.
+/// A handle to a packet in the network, valid until the packet is released.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct PacketHandle(pub u32);
 
-/// What is above IPv4.
+/// The transport protocol of a packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Transport {
-    /// A datagram.
+    /// A UDP datagram.
     Udp,
-    /// A segment of a stream.
+    /// A TCP segment, with its header fields.
     Tcp(TcpSegment),
 }
 
-/// IPv4 and transport header as values.
+/// The IPv4 and transport header fields of a packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct PacketHeader {
-    /// From.
+    /// The source address and port.
     pub source: SocketAddrV4,
-    /// To. 255.255.255.255 and the subnet's own broadcast address reach all of the sender's subnet.
+    /// The destination address and port. Both 255.255.255.255 and the subnet's broadcast address
+    /// reach the sender's whole subnet.
     pub destination: SocketAddrV4,
-    /// Routers it may still pass.
+    /// The time to live, which each router decrements.
     pub ttl: u8,
-    /// Datagram or segment.
+    /// Whether the packet is UDP or TCP.
     pub transport: Transport,
 }
 
-/// A packet as the world sees it.
+/// A borrowed view of a delivered packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct PacketView<'a> {
-    /// Its headers.
+    /// The IPv4 and transport header fields.
     pub header: PacketHeader,
-    /// Its bytes above UDP or TCP.
+    /// The UDP or TCP payload.
     pub payload: &'a [u8],
-    /// The interface that sent it.
+    /// The interface that sent the packet.
     pub from: InterfaceId,
 }
 
 impl PacketHeader {
-    /// A datagram's header.
+    /// Creates the header of a UDP datagram with the default time to live.
     pub const fn udp(source: SocketAddrV4, destination: SocketAddrV4) -> PacketHeader {
         PacketHeader { source, destination, ttl: TTL_DEFAULT, transport: Transport::Udp }
     }
 
-    /// A segment's header.
+    /// Creates the header of a TCP segment with the default time to live.
     pub const fn tcp(
         source: SocketAddrV4,
         destination: SocketAddrV4,
@@ -71,12 +75,13 @@ impl PacketHeader {
         PacketHeader { source, destination, ttl: TTL_DEFAULT, transport: Transport::Tcp(segment) }
     }
 
-    /// Whether this is the port of its service: the lower of its two.
+    /// Returns `true` if `port` is the packet's service port, taken to be the lower of its source
+    /// and destination ports.
     pub fn has_port(&self, port: u16) -> bool {
         self.source.port().min(self.destination.port()) == port
     }
 
-    /// Bytes of IPv4 and UDP or TCP headers, without options.
+    /// Returns the size in bytes of the IPv4 header and the UDP or TCP header, without options.
     pub const fn header_bytes(&self) -> usize {
         match self.transport {
             Transport::Udp => 28,
@@ -85,7 +90,8 @@ impl PacketHeader {
     }
 }
 
-/// Where a packet on a medium is going; `target` is the index of that.
+/// The kind of receiver at the end of a packet's current hop. The slot's `target` field holds the
+/// receiver's index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Going {
     /// The slot is free.
@@ -93,15 +99,15 @@ pub(super) enum Going {
     Nowhere,
     Interface,
     Router,
-    /// To all of a subnet.
+    /// A broadcast to all hosts on a subnet.
     Subnet,
-    /// The same, already forwarded by a router.
+    /// A broadcast to a subnet that a router has already forwarded.
     SubnetRelayed,
-    /// To a router, which shall forward it as a broadcast.
+    /// A router that is to forward the packet as a broadcast.
     Relay,
 }
 
-/// One slot. The first cache line holds all that forwarding needs.
+/// The storage for one packet. The first cache line holds everything needed for forwarding.
 #[derive(Clone, Debug, Default)]
 #[repr(C, align(64))]
 pub(super) struct PacketSlot {
@@ -112,31 +118,32 @@ pub(super) struct PacketSlot {
     length: u16,
     pub(super) ttl: u8,
     pub(super) going: Going,
-    /// Index of what it is going to.
+    /// The index of the interface, router or subnet at the end of the current hop.
     pub(super) target: u32,
-    /// The medium it is on, and that medium's epoch when it was sent.
+    /// The index of the medium that carries the packet.
     pub(super) medium: u32,
+    /// The medium's epoch when the packet was put on it.
     pub(super) epoch: u32,
     /// The subnet of the destination.
     pub(super) subnet: u32,
     pub(super) from: InterfaceId,
-    /// Spill buffer plus one, zero for none.
+    /// The spill buffer's index plus one, or zero if the payload is inline.
     spill: u32,
     segment: Option<TcpSegment>,
-    /// In words, with zeros behind the payload.
+    /// The inline payload as 8-byte words, padded with zeros.
     inline: [[u8; 8]; INLINE / 8],
 }
 
 const _: () = assert!(size_of::<PacketSlot>() == 128);
 
 impl PacketSlot {
-    /// IPv4 length of the packet in bytes.
+    /// Returns the IPv4 total length of the packet in bytes.
     #[inline]
     pub(super) fn wire_bytes(&self) -> u32 {
         u32::from(self.length) + if self.segment.is_some() { 40 } else { 28 }
     }
 
-    /// A hash of the headers. Its products do not wait for each other.
+    /// Hashes the headers. The multiplications are independent, so the CPU can overlap them.
     #[inline(always)]
     fn hash_headers(&self) -> u64 {
         let addresses = u64::from(self.source) << 32 | u64::from(self.destination);
@@ -152,8 +159,8 @@ impl PacketSlot {
             ^ tcp.wrapping_mul(0x8EBC_6AF0_9C88_C6E3).rotate_left(42)
     }
 
-    /// A hash of the payload that it holds itself. Each 16 bytes are multiplied with keys of their place, and
-    /// no product waits for another.
+    /// Hashes the inline payload. Each 16-byte block is multiplied with position-dependent keys,
+    /// independently of the other blocks.
     #[inline(always)]
     fn hash_inline(&self) -> u64 {
         const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
@@ -172,7 +179,7 @@ impl PacketSlot {
     }
 }
 
-/// All packets.
+/// The slab that stores all packets.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Packets {
     slots: Vec<PacketSlot>,
@@ -183,7 +190,7 @@ pub(super) struct Packets {
 }
 
 impl Packets {
-    /// Stores a packet; the payload is at most [`PAYLOAD_MAX`] long.
+    /// Stores a packet and returns its slot index. The payload must not exceed [`PAYLOAD_MAX`].
     #[inline]
     pub(super) fn insert(
         &mut self,
@@ -213,7 +220,7 @@ impl Packets {
         index
     }
 
-    /// A second packet just like this one.
+    /// Copies a packet and returns the slot index of the copy.
     pub(super) fn duplicate(&mut self, index: u32) -> u32 {
         let copy = self.free.pop().unwrap_or_else(|| self.grow());
         let mut slot = self.slots[index as usize].clone();
@@ -225,7 +232,7 @@ impl Packets {
         copy
     }
 
-    /// Gives the slot back.
+    /// Frees the slot and its spill buffer.
     #[inline]
     pub(super) fn remove(&mut self, index: u32) {
         let slot = &mut self.slots[index as usize];
@@ -237,7 +244,7 @@ impl Packets {
         self.free.push(index);
     }
 
-    /// Touches both cache lines of a slot.
+    /// Prefetches both cache lines of a slot.
     #[inline(always)]
     pub(super) fn prefetch(&self, index: u32) {
         if let Some(slot) = self.slots.get(index as usize) {
@@ -277,7 +284,7 @@ impl Packets {
         }
     }
 
-    /// A hash of headers and payload, for the digest.
+    /// Returns a hash of the headers and payload for the run's digest.
     #[inline(always)]
     pub(super) fn content(&self, index: u32) -> u64 {
         let slot = &self.slots[index as usize];
@@ -287,12 +294,12 @@ impl Packets {
         })
     }
 
-    /// Packets in the network now.
+    /// Returns the number of packets currently stored.
     pub(super) fn live(&self) -> usize {
         self.slots.len() - self.free.len()
     }
 
-    /// Bytes all slots and spill buffers occupy.
+    /// Returns the memory used by slots and spill buffers, in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.slots.capacity() * size_of::<PacketSlot>()
             + (self.free.capacity() + self.free_spills.capacity()) * size_of::<u32>()
@@ -320,8 +327,9 @@ impl Packets {
     }
 }
 
-/// The packets that were last announced as upcoming; at first, slot zero. In cells, because a hint is given
-/// through a shared reference.
+/// A ring buffer of the most recently prefetched packets, initially all slot zero.
+///
+/// Uses cells because prefetching takes a shared reference.
 #[derive(Default, Debug)]
 pub(super) struct Announced {
     last: [Cell<u32>; 16],
@@ -329,8 +337,10 @@ pub(super) struct Announced {
 }
 
 impl Announced {
-    /// Notes a packet, and returns those of 6 and 11 announcements ago: the event loop announces 16 events
-    /// ahead, which leaves each of three dependent reads a third of the time.
+    /// Records a packet and returns the packets recorded 6 and 11 calls ago.
+    ///
+    /// The event loop prefetches 16 events ahead, which gives each of the three dependent reads a
+    /// third of that time.
     #[inline(always)]
     pub(super) fn shift(&self, index: u32) -> [u32; 2] {
         let count = self.count.replace(self.count.get().wrapping_add(1));

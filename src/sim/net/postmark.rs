@@ -1,51 +1,58 @@
-//! Following messages from end to end: who sent one, who took it, where it was lost. A capture sees frames,
-//! one a hop; this sees what hosts say to each other. It changes nothing; off, it costs one branch.
+//! End-to-end tracking of messages: their sender, their receivers and where they were lost.
+//!
+//! A capture sees one frame per hop, whereas these events describe the exchange between hosts.
+//! Tracking does not affect the run, and costs one branch when disabled.
 
 use super::counters::DropCause;
 use super::packet::PacketHeader;
 use winstorm_base::ActorId;
 
-/// What happened to a message. Messages are numbered in the order in which they were sent, from 1, as far as
-/// somebody followed; a copy that the network makes has the number of its original.
+/// An event in the life of a tracked message.
+///
+/// Tracked messages are numbered from 1 in sending order. A copy made by the network has the number
+/// of its original.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Postmark {
-    /// A host has sent it.
+    /// A host sent the message.
     Sent {
-        /// Its number.
+        /// The number assigned to the message.
         message: u64,
-        /// The host.
+        /// The sending host.
         by: ActorId,
-        /// The host that has its destination address now; `None` for a broadcast, or if nobody has.
+        /// The host that currently has the destination address; `None` for a broadcast or an
+        /// unassigned address.
         to: Option<ActorId>,
-        /// Its headers.
+        /// The IPv4 and transport header fields.
         header: PacketHeader,
-        /// Its bytes above UDP or TCP.
+        /// The UDP or TCP payload.
         payload: Vec<u8>,
     },
-    /// A host acts on it, after any wait for its processor. Of a broadcast: each host that it concerns.
+    /// A host processed the message, after any wait for its CPU. A broadcast yields one event for
+    /// each interested host.
     Taken {
-        /// Its number.
+        /// The number assigned when the message was sent.
         message: u64,
-        /// The host.
+        /// The receiving host.
         by: ActorId,
     },
-    /// It went no further.
+    /// The message was dropped.
     Lost {
-        /// Its number.
+        /// The number assigned when the message was sent.
         message: u64,
-        /// Why.
+        /// The reason for the drop.
         cause: DropCause,
-        /// The one host that misses a broadcast; `None` if the message is gone for all.
+        /// The single host that missed a broadcast; `None` if the message was lost for all
+        /// receivers.
         missed_by: Option<ActorId>,
     },
 }
 
-/// The postmarks since they were last fetched.
+/// The packet events recorded since they were last fetched.
 #[derive(Default, Debug)]
 pub(super) struct Postmarks {
     pub is_on: bool,
     pub list: Vec<Postmark>,
-    /// By slot: the message in it; 0 for one that was sent while nobody followed.
+    /// The message number for each packet slot; 0 if the packet was sent while tracking was off.
     messages: Vec<u64>,
     sent: u64,
 }
@@ -56,7 +63,7 @@ impl Postmarks {
         self.messages.clear();
     }
 
-    /// Notes a message, and returns its number.
+    /// Records a sent message and returns its number.
     #[cold]
     pub fn sent(
         &mut self,
@@ -87,7 +94,10 @@ impl Postmarks {
         }
     }
 
-    /// Notes something of the message in a slot, if it is followed. Several services of a host may take one.
+    /// Records an event for the message in `slot`, if it is tracked.
+    ///
+    /// Recent duplicates are suppressed, because several services on a host may process the same
+    /// message.
     #[inline]
     pub fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> Postmark) {
         if let Some(&message @ 1..) = self.messages.get(slot as usize) {

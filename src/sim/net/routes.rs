@@ -1,38 +1,39 @@
-//! Routes: the next hop of every (router, subnet), and the first router of every (subnet, subnet).
+//! Routing tables: the next hop for every (router, subnet) pair, and the first router for every
+//! (subnet, subnet) pair.
 //!
-//! Shortest paths by delay over the routers, subnets and links that are up (petgraph's Dijkstra from each
-//! subnet), ties to the lower number. Recomputed when something goes down or up; nothing is kept per pair
-//! of hosts. Hosts are assumed to know the right router of their subnet, as ICMP redirects and dead
-//! gateway detection would teach them.
+//! Routes are the shortest paths by delay over the routers, subnets and links that are up
+//! (petgraph's Dijkstra from each subnet), with ties going to the lower index. They are recomputed
+//! whenever something goes up or down, and nothing is stored per pair of hosts. Hosts are assumed
+//! to know the right router on their subnet, as ICMP redirects and dead gateway detection would
+//! teach them.
 
 use super::medium::Medium;
 use super::topology::{Link, Router, RouterId, Subnet};
 use petgraph::algo::dijkstra;
 use petgraph::graph::{NodeIndex, UnGraph};
 
-/// Where a router sends a packet next.
+/// A router's next hop for a destination subnet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Hop {
-    /// Nowhere.
+    /// There is no route.
     Unreachable,
-    /// Onto the destination's subnet.
+    /// The router is attached to the destination subnet and delivers directly.
     Deliver,
-    /// Over a link or a subnet to another router.
+    /// The packet goes to another router over a link or subnet.
     Router { medium: u32, router: RouterId },
 }
 
-/// All routes.
+/// The routing tables of the whole network.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Routes {
     subnets: usize,
-    /// By router, then destination subnet.
+    /// The next hop, indexed by router and then by destination subnet.
     next: Vec<Hop>,
-    /// By the sender's subnet, then destination subnet.
+    /// The first router, indexed by source subnet and then by destination subnet.
     first: Vec<Option<RouterId>>,
 }
 
 impl Routes {
-    /// Computes all routes.
     pub(super) fn compute(
         subnets: &[Subnet],
         routers: &[Router],
@@ -45,7 +46,7 @@ impl Routes {
             graph.add_node(());
         }
         let node = NodeIndex::<u32>::new;
-        // Every hop weighs at least one, so that a next hop is always nearer.
+        // Give every hop a weight of at least one, so that the next hop is always strictly closer.
         let weight = |medium: u32| media[medium as usize].config.delay.0.0.max(1);
         let is_up = |medium: u32| media[medium as usize].up;
         for (r, router) in routers.iter().enumerate().filter(|(_, router)| router.up) {
@@ -82,7 +83,8 @@ impl Routes {
             for (r, router) in routers.iter().enumerate().filter(|(_, router)| router.up) {
                 let over_subnets = router.attached.iter().filter_map(|&(s, _)| {
                     let (s, medium) = (s.0 as usize, subnets[s.0 as usize].medium);
-                    // Back to ourselves: the way over this subnet is no shorter.
+                    // If the subnet's best router is this one, the route over that subnet is no
+                    // shorter.
                     let next = routes.first[s * count + t].filter(|next| next.0 as usize != r);
                     let hop =
                         if s == t { Hop::Deliver } else { Hop::Router { medium, router: next? } };
@@ -101,19 +103,20 @@ impl Routes {
         routes
     }
 
-    /// Where a router sends packets for a subnet.
+    /// Returns the next hop from `router` towards `subnet`.
     #[inline]
     pub(super) fn next(&self, router: u32, subnet: u32) -> Hop {
         self.next[router as usize * self.subnets + subnet as usize]
     }
 
-    /// Which router of `from` hosts use for `to`.
+    /// Returns the router that hosts on subnet `from` use to reach subnet `to`, or `None` if there
+    /// is no route.
     #[inline]
     pub(super) fn first(&self, from: u32, to: u32) -> Option<RouterId> {
         self.first[from as usize * self.subnets + to as usize]
     }
 
-    /// Bytes the tables occupy.
+    /// Returns the memory used by the tables, in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.next.capacity() * size_of::<Hop>()
             + self.first.capacity() * size_of::<Option<RouterId>>()

@@ -1,8 +1,8 @@
-//! Faults on packets: rules with a target, an effect and a lifetime.
+//! Packet faults: rules with a target, an effect and a time window.
 //!
-//! A rule acts on packets put on a subnet or link while `begin <= now < end`. While no rule is alive, the
-//! whole matter is one comparison a packet. Each rule counts how often it acted and draws from a stream of
-//! its own, `fault/NAME`, so that adding one leaves all other chance as it was.
+//! A rule applies to packets put on a subnet or link while `begin <= now < end`. When no rule is
+//! active, the cost is one comparison per packet. Each rule counts its effects and has its own
+//! random stream, `fault/NAME`, so adding a rule leaves all other random draws unchanged.
 
 use super::capture::FramePlace;
 use super::counters::DropCause;
@@ -10,122 +10,125 @@ use super::medium::PacketFate;
 use super::topology::{Interface, LinkId, SubnetId};
 use winstorm_base::{ActorId, Odds, SimDuration, SimTime, Stream, Streams};
 
-/// A rule.
+/// The identifier of a [`Rule`] that has been added to a network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RuleId(pub u32);
 
-/// What a rule is.
+/// A packet fault that is active during a time window.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Rule {
-    /// Its name in reports, and of its stream.
+    /// The name used in reports and in the path of the rule's random stream.
     pub name: String,
-    /// It acts from here on...
+    /// The inclusive start of the time window.
     pub begin: SimTime,
-    /// ...until just before here.
+    /// The exclusive end of the time window.
     pub end: SimTime,
-    /// What it does.
+    /// The effect on matching packets.
     pub effect: RuleEffect,
 }
 
-/// What a rule does.
+/// The packets that a rule matches and its effect on them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RuleEffect {
-    /// Packets from `from` to `to` vanish, wherever they are put on a subnet or link; and those from `to`
-    /// to `from` too, if `both_ways`.
+    /// Drops packets from `from` to `to` as soon as they are put on a subnet or link.
     Partition {
-        /// One side.
+        /// The senders whose packets are dropped.
         from: SideMembers,
-        /// The other.
+        /// The receivers that are cut off from the senders.
         to: SideMembers,
-        /// Whether the way back is cut too.
+        /// Whether packets from `to` to `from` are dropped too.
         both_ways: bool,
     },
-    /// Some packets vanish as in a partition, and count as its drops.
+    /// Drops the packets that match a filter. The drops are counted as partition drops.
     Block(PacketFilter),
-    /// Packets on some subnets or links fare worse.
+    /// Degrades the delivery of packets on some subnets or links.
     Impair {
-        /// Which ones.
+        /// The packets that are affected.
         scope: RuleScope,
-        /// How.
+        /// The kind of degradation.
         how: Impairment,
     },
 }
 
-/// Which packets a firewall stops.
+/// A firewall filter that selects packets to drop.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PacketFilter {
-    /// Those of these; `None` for everybody's.
+    /// The senders to match; `None` matches all senders.
     pub from: Option<SideMembers>,
-    /// Those to these.
+    /// The receivers to match.
     pub to: SideMembers,
-    /// Those to these ports; to any, if there are none.
+    /// The destination ports to match; empty matches all ports.
     pub ports: Vec<u16>,
-    /// Whether unicasts pass.
+    /// Whether the filter matches only broadcasts and lets unicasts pass.
     pub only_broadcasts: bool,
 }
 
-/// Subnets and hosts on one side of a partition.
+/// The subnets and hosts on one side of a partition.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct SideMembers {
-    /// Everyone on these subnets.
+    /// The subnets whose hosts all belong to this side.
     pub subnets: Vec<SubnetId>,
-    /// These hosts.
+    /// Individual hosts that belong to this side.
     pub hosts: Vec<ActorId>,
 }
 
-/// Where a rule acts.
+/// The packets to which an impairment applies.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RuleScope {
-    /// On every subnet and link; a packet that crosses three is judged three times.
+    /// Packets on every subnet and link. The rule is evaluated once per hop.
     Everything,
-    /// On a subnet.
+    /// Packets on this subnet.
     Subnet(SubnetId),
-    /// On a link, both directions.
+    /// Packets on this link, in both directions.
     Link(LinkId),
-    /// On what one host sends and receives.
+    /// Packets that this host sends or receives.
     Host(ActorId),
-    /// On what one host sends on a subnet.
+    /// Packets that this host sends on this subnet.
     Sent(ActorId, SubnetId),
-    /// On what one host receives on a subnet, broadcasts aside.
+    /// Packets that this host receives on this subnet, excluding broadcasts.
     Received(ActorId, SubnetId),
 }
 
-/// How packets fare worse.
+/// A way in which a rule degrades packet delivery.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Impairment {
-    /// They are lost with these odds.
+    /// Drops a packet with this probability.
     Loss(Odds),
-    /// They take longer, by a time drawn between these two.
+    /// Delays each packet by a random duration between these bounds.
     Delay(SimDuration, SimDuration),
-    /// They arrive twice with these odds.
+    /// Duplicates a packet with this probability.
     Duplicate(Odds),
-    /// They are held back with these odds, so that later ones overtake them.
+    /// Delays a packet by the given duration with this probability, so that later packets overtake
+    /// it.
     Reorder(Odds, SimDuration),
-    /// A bit flips with these odds; the receiver's checksum finds it and drops the packet.
+    /// Corrupts a packet with this probability. The receiver's checksum detects the flipped bit,
+    /// and the packet is dropped.
     Corrupt(Odds),
 }
 
-/// What a rule has done.
+/// Statistics on the effects of a rule.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct RuleCounters {
-    /// Packets it looked at: those its target names, in its time.
+    /// The number of packets that matched the rule while it was active.
     pub judged: u64,
-    /// Packets it dropped, delayed or duplicated.
+    /// The number of packets that the rule dropped, delayed or duplicated.
     pub acted: u64,
-    /// When it first acted.
+    /// The time at which the rule first affected a packet, if it has.
     pub first: Option<SimTime>,
-    /// When it last acted.
+    /// The time at which the rule last affected a packet, if it has.
     pub last: Option<SimTime>,
 }
 
-/// A packet as rules see it.
+/// The attributes of a packet that rules match against.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct RuledPacket {
     pub(super) place: FramePlace,
     pub(super) source: (SubnetId, ActorId),
-    /// Subnet and, unless it is a broadcast or nobody's, host.
+    /// The destination subnet and host. The host is `None` for a broadcast or an unassigned
+    /// address.
     pub(super) destination: (Option<SubnetId>, Option<ActorId>),
-    /// Its destination port, and whether it is a broadcast; `None` where any packet is meant.
+    /// The destination port and whether the packet is a broadcast; `None` in a query about packets
+    /// in general.
     pub(super) port: Option<(u16, bool)>,
 }
 
@@ -136,20 +139,21 @@ struct RuleEntry {
     stream: Stream,
 }
 
-/// All rules of a run.
+/// All packet rules of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rules {
     entries: Vec<RuleEntry>,
-    /// Rules not known to be over. Nothing walks `entries`, which grow with every occurrence of a fault.
+    /// The rules not yet known to have ended. Avoids scanning `entries`, which grows with every
+    /// occurrence of a fault.
     unfinished: Vec<u32>,
-    /// Rules alive now.
+    /// The rules that are currently active.
     alive: Vec<u32>,
-    /// When `alive` must be looked at again.
+    /// The time at which `alive` must next be recomputed.
     next_change: SimTime,
 }
 
 impl RuledPacket {
-    /// One from an interface to another, where it arrives.
+    /// Describes a generic packet from `from` to `to`, located on the destination's subnet.
     pub(super) fn between(from: Interface, to: Interface) -> RuledPacket {
         let destination = (Some(to.subnet), Some(to.host));
         RuledPacket {
@@ -173,12 +177,12 @@ impl RuleCounters {
 }
 
 impl SideMembers {
-    /// Everyone on one subnet.
+    /// Creates a side that consists of all hosts on `subnet`.
     pub fn subnet(subnet: SubnetId) -> SideMembers {
         SideMembers { subnets: vec![subnet], hosts: Vec::new() }
     }
 
-    /// One host.
+    /// Creates a side that consists of `host` alone.
     pub fn host(host: ActorId) -> SideMembers {
         SideMembers { subnets: Vec::new(), hosts: vec![host] }
     }
@@ -198,7 +202,7 @@ impl Rules {
         RuleId(self.entries.len() as u32 - 1)
     }
 
-    /// Ends a rule now.
+    /// Ends a rule at `now`, unless it has already ended.
     pub(super) fn end(&mut self, id: RuleId, now: SimTime) {
         let rule = &mut self.entries[id.0 as usize].rule;
         rule.end = rule.end.min(now);
@@ -210,7 +214,7 @@ impl Rules {
         (&entry.rule, entry.counters)
     }
 
-    /// Whether any rule is alive.
+    /// Returns `true` if any rule is active at `now`.
     #[inline]
     pub(super) fn any_alive(&mut self, now: SimTime) -> bool {
         if now >= self.next_change {
@@ -219,7 +223,7 @@ impl Rules {
         !self.alive.is_empty()
     }
 
-    /// How often all of them have acted.
+    /// Returns the total number of times that any rule has affected a packet.
     pub(super) fn acted(&self) -> u64 {
         self.entries.iter().map(|entry| entry.counters.acted).sum()
     }
@@ -240,7 +244,8 @@ impl Rules {
         }
     }
 
-    /// Lets every rule alive judge a packet, on top of what the medium's own odds said.
+    /// Applies every active rule to a packet, on top of the medium's own random effects in
+    /// `verdict`.
     pub(super) fn judge(&mut self, packet: &RuledPacket, now: SimTime, verdict: &mut PacketFate) {
         for &i in &self.alive {
             let RuleEntry { rule, counters, stream } = &mut self.entries[i as usize];
@@ -250,13 +255,16 @@ impl Rules {
         }
     }
 
-    /// Whether a partition or filter keeps a broadcast from one listener.
+    /// Returns `true` if a partition or filter keeps a broadcast from one listener, and counts the
+    /// drop for that rule.
     pub(super) fn parts(&mut self, packet: &RuledPacket, now: SimTime) -> bool {
         let parting = if self.any_alive(now) { self.parting(packet, now) } else { None };
         parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
-    /// The partition or filter that would stop a packet now. A filter parts nobody altogether.
+    /// Returns the index of the partition or filter that would drop `packet` now.
+    ///
+    /// A filter never separates hosts completely, so it is ignored if the packet has no port.
     pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
         let parts = |&i: &usize| match self.entries[i].rule.effect {
             RuleEffect::Partition { .. } => true,
@@ -266,7 +274,7 @@ impl Rules {
         self.about(packet, now).find(parts)
     }
 
-    /// The rules that would judge a packet now.
+    /// Returns the indices of the active rules that match `packet`.
     fn about(&self, packet: &RuledPacket, now: SimTime) -> impl Iterator<Item = usize> {
         self.unfinished.iter().map(|&i| i as usize).filter(move |&i| {
             let rule = &self.entries[i].rule;
@@ -312,7 +320,7 @@ impl RuleEffect {
         }
     }
 
-    /// Acts on a packet it concerns; tells whether anything happened.
+    /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
     fn act(&self, stream: &mut Stream, verdict: &mut PacketFate) -> bool {
         use Impairment::*;
         let RuleEffect::Impair { how, .. } = *self else {

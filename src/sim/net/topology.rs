@@ -1,4 +1,4 @@
-//! The parts of a network: identities, settings and the mistakes a description can contain.
+//! The components of a network: identifiers, configuration and topology errors.
 
 use super::address::AddressTable;
 use std::net::Ipv4Addr;
@@ -6,111 +6,115 @@ use thiserror::Error;
 use winstorm_base::{ActorId, Odds, Prefix, SimDuration, index_type};
 
 index_type!(
-    /// A subnet: a broadcast domain with its own range of addresses.
+    /// The identifier of a subnet: a broadcast domain with its own address range.
     SubnetId
 );
 
 index_type!(
-    /// A router.
+    /// The identifier of a router, which forwards packets between subnets and links.
     RouterId
 );
 
 index_type!(
-    /// A point-to-point link between two routers.
+    /// The identifier of a point-to-point link between two routers.
     LinkId
 );
 
-/// A host's place on a subnet. Keeps its number when it moves.
+/// The identifier of a host's network interface. It stays the same when the interface moves.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct InterfaceId(pub u32);
 
-/// How a subnet, or each direction of a link, carries packets.
+/// The transmission characteristics of a subnet, or of each direction of a link.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct MediumConfig {
-    /// Delay of each packet: drawn anew between these two, so packets may overtake each other when they
-    /// differ.
+    /// The bounds between which each packet's delay is drawn. If they differ, packets may be
+    /// reordered.
     pub delay: (SimDuration, SimDuration),
-    /// Added delay between zero and this, without overtaking: a queue somewhere we do not model.
+    /// The maximum additional random delay. Jitter never reorders packets; it stands in for queues
+    /// that are not modelled.
     pub jitter: SimDuration,
-    /// Odds that a packet is lost.
+    /// The probability that a packet is lost.
     pub loss: Odds,
-    /// Odds that a packet arrives twice.
+    /// The probability that a packet arrives twice.
     pub duplicate: Odds,
-    /// Odds that a packet is held back by `reorder_extra`.
+    /// The probability that a packet is delayed by `reorder_extra`.
     pub reorder: Odds,
-    /// How long a packet is held back.
+    /// The additional delay of a reordered packet.
     pub reorder_extra: SimDuration,
-    /// Bits a second; none means that sending takes no time.
+    /// The bandwidth in bits per second; `None` means that transmission takes no time.
     pub bandwidth_bits_per_s: Option<u64>,
-    /// Bytes that may wait for a slow medium, the packet being sent included; more are dropped.
+    /// The queue capacity in bytes of a bandwidth-limited medium, including the packet being sent.
+    /// Packets that do not fit are dropped.
     pub queue_bytes_max: u64,
 }
 
-/// A router's settings.
+/// A router's broadcast forwarding options.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct RouterConfig {
-    /// Whether UDP broadcasts are put on the router's other subnets, and on those of neighbouring routers
-    /// that forward too. A broadcast is forwarded once, so that rings do not echo.
+    /// Whether UDP broadcasts are relayed to the router's other subnets, and to those of
+    /// neighbouring routers that also forward.
+    ///
+    /// A broadcast is forwarded only once, to prevent loops.
     pub forward_broadcasts: bool,
-    /// Whether packets to another subnet's broadcast address become broadcasts there.
+    /// Whether packets sent to another subnet's broadcast address are broadcast on that subnet.
     pub directed_broadcasts: bool,
 }
 
-/// What is wrong with a network's description.
+/// An error in the description of a network.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 pub enum TopologyError {
-    /// Two subnets share addresses.
+    /// The address ranges of two subnets overlap.
     #[error("subnet {0} overlaps {1}")]
     Overlap(Prefix, Prefix),
-    /// An address that is not one of the subnet's hosts.
+    /// An address is not a valid host address in its subnet.
     #[error("address {address} is no host address in {subnet}")]
     OutsideSubnet {
-        /// The address.
+        /// The rejected address.
         address: Ipv4Addr,
-        /// The subnet.
+        /// The subnet in which the address was requested.
         subnet: Prefix,
     },
-    /// An address that somebody has already.
+    /// A host or router already has the address.
     #[error("address {0} is already taken")]
     AddressTaken(Ipv4Addr),
-    /// A link from a router to itself.
+    /// The named link connects a router to itself.
     #[error("link {0} joins a router to itself")]
     LinkToItself(String),
-    /// A router that is attached twice to one subnet.
+    /// A router is attached to the same subnet twice.
     #[error("router {router} is attached twice to {subnet}")]
     AttachedTwice {
-        /// The router.
+        /// The name of the router.
         router: String,
-        /// The subnet.
+        /// The subnet that is listed twice.
         subnet: Prefix,
     },
-    /// A range whose low end is above its high end.
+    /// The lower bound of a delay is greater than its upper bound.
     #[error("{name}: the delay's low end {low} is above its high end {high}")]
     DelayRange {
-        /// Subnet or link.
+        /// The name of the subnet or link.
         name: String,
-        /// Low end.
+        /// The lower bound of the delay.
         low: SimDuration,
-        /// High end.
+        /// The upper bound of the delay.
         high: SimDuration,
     },
-    /// A bandwidth of zero bits a second.
+    /// The named subnet or link has a bandwidth of zero.
     #[error("{0}: nothing crosses a bandwidth of 0 bit/s; take the link down instead")]
     NoBandwidth(String),
 }
 
-/// The queue of a slow link when nothing else is said: 40 full packets, as routers of the time held.
+/// The default queue capacity of a slow link: 40 full packets, as in routers of the period.
 const QUEUE_BYTES_DEFAULT: u64 = 60_000;
 
 impl Default for MediumConfig {
-    /// A quiet local net: 200 us, nothing lost, no limit.
+    /// Returns an ideal local network: 200 us of delay, no loss and unlimited bandwidth.
     fn default() -> Self {
         MediumConfig::fixed(SimDuration::from_micros(200))
     }
 }
 
 impl MediumConfig {
-    /// A fixed delay and nothing else.
+    /// Creates a configuration with a fixed delay, no random effects and unlimited bandwidth.
     pub const fn fixed(delay: SimDuration) -> MediumConfig {
         MediumConfig {
             delay: (delay, delay),
@@ -136,27 +140,25 @@ impl MediumConfig {
     }
 }
 
-/// A subnet.
 #[derive(Clone, Debug)]
 pub(super) struct Subnet {
     pub(super) prefix: Prefix,
     pub(super) actor: ActorId,
     pub(super) medium: u32,
-    /// Routers attached, in order of attachment.
+    /// The attached routers, in order of attachment.
     pub(super) routers: Vec<RouterId>,
-    /// Whether any of them forwards broadcasts.
+    /// Whether any attached router forwards broadcasts.
     pub(super) relayed: bool,
-    /// Hosts: interface indices. Routers: [`ROUTER_BIT`] and router index.
+    /// The owner of each address: an interface index, or a router index with [`ROUTER_BIT`] set.
     pub(super) addresses: AddressTable,
-    /// No address below is free.
+    /// A bound below which all addresses are known to be taken.
     pub(super) full_below: u32,
     pub(super) name: String,
 }
 
-/// Marks a router's entry in a subnet's table of addresses.
+/// The bit that marks a router's entry in a subnet's address table.
 pub(super) const ROUTER_BIT: u32 = 1 << 30;
 
-/// A router.
 #[derive(Clone, Debug)]
 pub(super) struct Router {
     pub(super) actor: ActorId,
@@ -167,16 +169,15 @@ pub(super) struct Router {
     pub(super) name: String,
 }
 
-/// A link: two media, one a direction.
+/// A link, which consists of one medium for each direction.
 #[derive(Clone, Debug)]
 pub(super) struct Link {
     pub(super) ends: [RouterId; 2],
-    /// Carries packets from `ends[0]`, and from `ends[1]`.
+    /// The media that carry packets from `ends[0]` and from `ends[1]`, respectively.
     pub(super) media: [u32; 2],
     pub(super) name: String,
 }
 
-/// A host's interface.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Interface {
     pub(super) subnet: SubnetId,
@@ -187,7 +188,7 @@ pub(super) struct Interface {
 }
 
 impl Link {
-    /// The medium that leads away from one end, and the other end.
+    /// Returns the medium that leads away from `end`, and the router at the other end.
     pub(super) fn leaving(&self, end: RouterId) -> (u32, RouterId) {
         let side = usize::from(self.ends[0] != end);
         (self.media[side], self.ends[1 - side])
@@ -201,7 +202,8 @@ impl Interface {
 }
 
 impl Subnet {
-    /// Who has the address: an interface's index, or a router's with [`ROUTER_BIT`].
+    /// Returns the owner of `address`: an interface index, or a router index with [`ROUTER_BIT`]
+    /// set.
     #[inline]
     pub(super) fn holder(&self, address: u32) -> Option<u32> {
         self.addresses.get(address & !self.prefix.mask())
@@ -214,7 +216,7 @@ impl Subnet {
         self.addresses.set(u32::from(address) & !self.prefix.mask(), holder);
     }
 
-    /// The first host address that nobody has.
+    /// Returns the first unassigned host address.
     pub(super) fn first_free(&mut self) -> Option<Ipv4Addr> {
         let first = self.full_below.max(u32::from(self.prefix.network()) + 1);
         let free = (first..u32::from(self.prefix.broadcast())).find(|&a| self.holder(a).is_none());
@@ -222,7 +224,7 @@ impl Subnet {
         free.map(Ipv4Addr::from)
     }
 
-    /// Gives somebody an address that is free; 0.0.0.0 is none, and everybody can have it.
+    /// Assigns a free address to `holder`. Does nothing for 0.0.0.0, which means no address.
     pub(super) fn take(&mut self, address: Ipv4Addr, holder: u32) -> Result<(), TopologyError> {
         if !address.is_unspecified() {
             self.check_free(address)?;

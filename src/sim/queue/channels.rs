@@ -1,38 +1,39 @@
-//! Channels: queues of constant delay, merged by their heads.
+//! Channels: constant-delay FIFO queues, merged by their heads.
 //!
-//! What goes through a link comes out in the order it went in, so it needs no sorting: only the first
-//! event of each channel takes part in the merge, a tournament of which one path is played again when a
-//! head changes. The one exception are ties: events put in at the same nanosecond are ordered by id.
-//! One that has to overtake a few others moves up among the last of its channel; if it would have to go
-//! further it is refused.
+//! Events leave a link in the order they entered it, so they need no sorting. Only the head of each
+//! channel takes part in the merge, a tournament tree in which one path is replayed when a head
+//! changes. Ties are the exception: events added in the same nanosecond are ordered by ID. Such an
+//! event may overtake a few others at the tail of its channel; if it would have to move further, it
+//! is rejected.
 
 use super::fifo::EventFifo;
 use winstorm_base::{ChannelId, Event, SimDuration, prefetch};
 
-/// How far behind the head of a channel events are announced as upcoming: long enough for memory.
+/// The prefetch distance from the head of a channel, in events; enough to hide main memory latency.
 const AHEAD: usize = 16;
 
-/// The same while few are under way. What they need is in the second cache, and must stay in the small first.
+/// The prefetch distance when few events are pending. Their data is already in the L2 cache, and
+/// must not be evicted from the small L1 cache before use.
 const AHEAD_CACHED: usize = 2;
 
-/// How many events one may overtake.
+/// The maximum number of events that a new event may overtake.
 const OVERTAKEN_MAX: usize = 16;
 
-/// What so few events need stays in the second cache.
+/// The number of pending events up to which their data stays in the L2 cache.
 const CACHED: usize = 2048;
 
-/// Time and id: what orders events.
+/// The sort key of an event: `(time, id)`.
 type OrderKey = (u64, u64);
 
-/// The key of a channel without events. No event has it: ids end before.
+/// The key of an empty channel. No event has this key, because IDs never reach `u64::MAX`.
 const NOTHING: OrderKey = (u64::MAX, u64::MAX);
 
-/// All channels of a store.
+/// All channels of an event queue.
 #[derive(Default, Debug)]
 pub struct Channels {
     channels: Vec<QueueChannel>,
-    /// The tournament: the least of all at 1, the lesser of `2 n` and `2 n + 1` at n, the channels
-    /// themselves in the upper half.
+    /// The tournament tree of `(key, channel)` pairs. Index 1 holds the minimum, index `n` the
+    /// lesser of `2n` and `2n + 1`, and the upper half the leaves.
     heads: Vec<(OrderKey, u32)>,
     events: usize,
 }
@@ -40,11 +41,11 @@ pub struct Channels {
 /// Where [`Channels::push`] or [`Channels::overtake`] put an event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Pushed {
-    /// It is the head of its channel.
+    /// The event became the head of its channel.
     First,
-    /// It is behind others.
+    /// The event was queued after others.
     Behind,
-    /// Nowhere: it would have to overtake others, or too many.
+    /// The event was not added, because it would have to overtake more events than allowed.
     OutOfOrder,
 }
 
@@ -55,7 +56,7 @@ struct QueueChannel {
 }
 
 impl Channels {
-    /// Makes a channel.
+    /// Creates an empty channel with the given delay.
     pub fn add(&mut self, delay: SimDuration) -> ChannelId {
         self.channels.push(QueueChannel { delay, events: EventFifo::default() });
         let leaves = self.channels.len().next_power_of_two();
@@ -69,13 +70,13 @@ impl Channels {
         ChannelId(self.channels.len() as u32 - 1)
     }
 
-    /// The delay of a channel.
+    /// Returns the delay of `channel`.
     #[inline(always)]
     pub fn delay(&self, channel: ChannelId) -> SimDuration {
         self.channels[channel.0 as usize].delay
     }
 
-    /// Adds an event at the end of a channel, if that is its place.
+    /// Appends an event to a channel, unless it sorts before the channel's last event.
     #[inline(always)]
     pub fn push(&mut self, channel: ChannelId, event: Event) -> Pushed {
         let queue = &mut self.channels[channel.0 as usize].events;
@@ -86,7 +87,7 @@ impl Channels {
         queue.push(event);
         self.events += 1;
         if before > CACHED {
-            // A long circle has left the cache when it comes round.
+            // A long ring buffer has left the cache by the time it wraps around.
             prefetch(queue.at(before + AHEAD));
         }
         if before > 0 {
@@ -96,7 +97,7 @@ impl Channels {
         Pushed::First
     }
 
-    /// Puts an event before the last of its channel, if its place is near the end.
+    /// Inserts an event in sorted position, provided that is near the tail of the channel.
     pub fn overtake(&mut self, channel: ChannelId, event: Event) -> Pushed {
         let queue = &mut self.channels[channel.0 as usize].events;
         let near = (0..queue.len()).rev().take(OVERTAKEN_MAX + 1);
@@ -114,20 +115,21 @@ impl Channels {
         Pushed::First
     }
 
-    /// Time and id of the earliest head; [`u64::MAX`] both if there is none.
+    /// Returns the `(time, id)` of the earliest head, or [`u64::MAX`] for both if all channels are
+    /// empty.
     #[inline(always)]
     pub fn first(&self) -> (u64, u64) {
         self.heads.get(1).map_or(NOTHING, |&(key, _)| key)
     }
 
-    /// Takes the earliest event out; there must be one.
+    /// Removes and returns the earliest event. At least one channel must be non-empty.
     #[inline(always)]
     pub fn pop(&mut self, mut touch: impl FnMut(&Event)) -> Event {
         let channel = self.heads[1].1;
         let queue = &mut self.channels[channel as usize].events;
         let event = queue.pop();
         self.events -= 1;
-        // The processor's own reading ahead does not keep up with a circle that has left the cache.
+        // The hardware prefetcher does not keep up with a ring buffer that has left the cache.
         prefetch(queue.at(2 * AHEAD));
         let ahead = if self.events > CACHED { AHEAD } else { AHEAD_CACHED };
         if queue.len() > ahead {
@@ -138,7 +140,7 @@ impl Channels {
         event
     }
 
-    /// Plays the tournament again where this channel takes part.
+    /// Updates a channel's leaf and replays the tournament along its path to the root.
     #[inline(always)]
     fn set_head(&mut self, channel: u32, key: OrderKey) {
         let heads = &mut self.heads[..];
@@ -154,22 +156,22 @@ impl Channels {
         }
     }
 
-    /// How many channels there are.
+    /// Returns the number of channels.
     pub fn count(&self) -> usize {
         self.channels.len()
     }
 
-    /// How many events are in them.
+    /// Returns the total number of events in all channels.
     pub fn events(&self) -> usize {
         self.events
     }
 
-    /// Bytes held for the events.
+    /// Returns the bytes allocated for events.
     pub fn event_bytes(&self) -> usize {
         self.channels.iter().map(|channel| channel.events.bytes()).sum()
     }
 
-    /// Bytes held, without the events.
+    /// Returns the bytes allocated for the channels, excluding their events.
     pub fn bytes(&self) -> usize {
         self.channels.capacity() * size_of::<QueueChannel>()
             + self.heads.capacity() * size_of::<(OrderKey, u32)>()
@@ -181,7 +183,8 @@ fn key_of(event: &Event) -> OrderKey {
     (event.time.0, event.id.0)
 }
 
-/// A key as one number: compared without a branch, which would be mispredicted half of the time.
+/// Packs a key into one integer so that it can be compared without a branch, which would be
+/// mispredicted half of the time.
 #[inline(always)]
 fn whole((time, id): OrderKey) -> u128 {
     u128::from(time) << 64 | u128::from(id)

@@ -1,26 +1,29 @@
-//! Room for events: chunks of sixteen, linked into bags, reused last-in first-out.
+//! Event storage: chunks of sixteen events, linked into bags and reused in last-in, first-out
+//! order.
 //!
-//! A bag is a cursor (`u32`): the index of the next free place, zero when empty. Its chunks are linked
-//! backwards: order is of no matter, a bag is sorted when its time has come. Growing by an eighth keeps the
-//! free room small; nothing is given back before the end.
+//! A bag is an unordered collection, represented by a `u32` cursor: the index of its next free
+//! slot, or zero if it is empty. Its chunks are linked backward; order does not matter, because a
+//! bag is sorted when its time comes. Storage grows by an eighth to keep spare capacity small, and
+//! never shrinks.
 
 use std::ops::Range;
 use winstorm_base::{ActorId, Event, EventId, SimTime, prefetch, reserve_in_large_pages};
 
-/// Events in a chunk. Sixteen of 24 bytes are exactly six cache lines.
+/// The number of events in a chunk. Sixteen 24-byte events fill exactly six cache lines.
 const CHUNK: usize = 16;
 const LOW: u32 = CHUNK as u32 - 1;
 const BITS: u32 = CHUNK.trailing_zeros();
-/// No chunk.
+/// The null link, meaning no chunk or timer.
 pub const NONE: u32 = u32::MAX;
-/// Places are numbered below this; the bit above tells timers from events in a run.
+/// The exclusive upper bound of slot indices. Bit 31 distinguishes timers from events in a sorted
+/// run.
 pub const PLACES_MAX: usize = 1 << 31;
 
-/// What stands in a place that was never used.
+/// The placeholder stored in unused slots.
 pub const EMPTY: Event =
     Event { time: SimTime::ZERO, id: EventId(0), target: ActorId(0), payload: 0 };
 
-/// All chunks of a store.
+/// The pool of chunks of an event queue.
 #[derive(Debug)]
 pub struct Chunks {
     chunks: Vec<[Event; CHUNK]>,
@@ -35,13 +38,13 @@ impl Default for Chunks {
 }
 
 impl Chunks {
-    /// The event at a place.
+    /// Returns the event in slot `place`.
     #[inline(always)]
     pub fn get(&self, place: u32) -> &Event {
         &self.chunks.as_flattened()[place as usize]
     }
 
-    /// Adds an event to a bag. Whether the bag was empty before can be seen from `*bag == 0`.
+    /// Adds an event to a bag. An empty bag has `*bag == 0`.
     #[inline(always)]
     pub fn push(&mut self, bag: &mut u32, event: Event) {
         let mut place = *bag;
@@ -54,7 +57,7 @@ impl Chunks {
         *bag = place + 1;
     }
 
-    /// Asks for all of a chunk.
+    /// Prefetches a whole chunk.
     #[inline(always)]
     fn prefetch(&self, chunk: u32) {
         let events = &self.chunks[chunk as usize];
@@ -63,8 +66,8 @@ impl Chunks {
         }
     }
 
-    /// Lists the chunks of a bag, each with the places in use, and asks for them: a walk over the small links
-    /// is soon done, and the events come from memory side by side.
+    /// Appends the range of used slots in each chunk of a bag to `parts`, and prefetches the
+    /// chunks. Walking the small link array is quick, so the events load from memory in parallel.
     pub fn gather(&self, bag: u32, parts: &mut Vec<Range<u32>>) {
         let mut end = bag;
         while end != 0 {
@@ -75,13 +78,13 @@ impl Chunks {
         }
     }
 
-    /// The events of one part of a bag.
+    /// Returns the events in a range produced by [`Chunks::gather`].
     #[inline(always)]
     pub fn part(&self, places: &Range<u32>) -> &[Event] {
         &self.chunks.as_flattened()[places.start as usize..places.end as usize]
     }
 
-    /// Gives back the chunk of one part of a bag.
+    /// Puts the chunk that contains `places` on the free list.
     #[inline(always)]
     pub fn release_part(&mut self, places: &Range<u32>) {
         let chunk = places.start >> BITS;
@@ -89,8 +92,8 @@ impl Chunks {
         self.free = chunk;
     }
 
-    /// Writes an event field by field: as a whole it would go through the stack, written in words and
-    /// read back in vectors, which stalls.
+    /// Writes an event field by field. A whole-struct copy would go through the stack, written as
+    /// words and read back as vectors, which stalls the processor.
     #[inline(always)]
     fn put(&mut self, place: u32, event: Event) {
         let room = &mut self.chunks.as_flattened_mut()[place as usize];
@@ -100,7 +103,7 @@ impl Chunks {
         room.payload = event.payload;
     }
 
-    /// Bytes held.
+    /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.chunks.capacity() * size_of::<[Event; CHUNK]>() + self.links.capacity() * 4
     }

@@ -1,18 +1,18 @@
-//! Events in a row, as in a channel: a circle in one piece of memory, so that what lies ahead is found by
-//! adding.
+//! A FIFO of events in one contiguous ring buffer, so that upcoming events can be located by
+//! addition.
 //!
-//! A `VecDeque` does the same, but takes its events through the stack, written in words and read back in
-//! vectors, which stalls.
+//! `VecDeque` is equivalent, but copies events through the stack, written as words and read back as
+//! vectors, which stalls the processor.
 
 use super::chunks::EMPTY;
 use winstorm_base::{Event, reserve_in_large_pages};
 
-/// Events, first in, first out. Room is never given back.
+/// A first-in, first-out queue of events. The capacity never shrinks.
 #[derive(Debug)]
 pub struct EventFifo {
-    /// A power of two of places.
+    /// The ring buffer, whose length is a power of two.
     room: Vec<Event>,
-    /// The place of the first event, before it is wrapped.
+    /// The index of the first event, before wrapping.
     first: usize,
     len: usize,
 }
@@ -24,13 +24,14 @@ impl Default for EventFifo {
 }
 
 impl EventFifo {
-    /// How many events it holds.
+    /// Returns the number of queued events.
     #[inline(always)]
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// The event so far behind the first. Beyond the last it is a place without meaning.
+    /// Returns the event `behind` positions after the first. Past the last event, the result is
+    /// meaningless but safe to prefetch.
     #[inline(always)]
     pub fn at(&self, behind: usize) -> &Event {
         &self.room[self.place(behind)]
@@ -49,7 +50,7 @@ impl EventFifo {
         self.len += 1;
     }
 
-    /// Adds an event so far behind the first; those from there on move back.
+    /// Inserts an event `behind` positions after the first, shifting later events back.
     pub fn insert(&mut self, behind: usize, event: Event) {
         self.push(event);
         for at in (behind + 1..self.len).rev() {
@@ -58,17 +59,17 @@ impl EventFifo {
         }
     }
 
-    /// Takes the first event out; there must be one.
+    /// Removes and returns the first event. The queue must not be empty.
     #[inline(always)]
     pub fn pop(&mut self) -> Event {
-        // Field by field, which keeps it in registers.
+        // Copying field by field keeps the event in registers.
         let &Event { time, id, target, payload } = self.at(0);
         self.first = self.first.wrapping_add(1);
         self.len -= 1;
         Event { time, id, target, payload }
     }
 
-    /// Bytes held.
+    /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.room.capacity() * size_of::<Event>()
     }
@@ -78,7 +79,8 @@ impl EventFifo {
         self.first.wrapping_add(behind) & (self.room.len() - 1)
     }
 
-    /// Twice the room, with the same in both halves: every event is at its place under the wider mask too.
+    /// Doubles the buffer by duplicating its contents, so that every event is also at the right
+    /// index under the wider mask.
     #[cold]
     #[inline(never)]
     fn grow(&mut self) {

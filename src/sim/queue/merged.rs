@@ -1,15 +1,18 @@
-//! The store that runs use: rings of unsorted buckets, channels, and timers linked into the same rings.
+//! The production event queue: rings of unsorted buckets, channels, and timers linked into the same
+//! rings.
 //!
-//! Nothing is sorted before its bucket is next. Then the bucket becomes the run: one 64-bit key an event
-//! (time within the bucket, place), sorted by counting; ties of time are ordered by id. What is scheduled
-//! into the bucket while it runs is late and goes to small heaps. The next event is the least of the
-//! run's, the late events', the late timers' and the channels' heads; the last three are summed up in one
-//! remembered key, so that the usual case is a single comparison.
+//! A bucket is sorted only when it is next. It then becomes the *run*: one 64-bit key per event
+//! (time within the bucket, slot), sorted by counting sort, with ties ordered by ID. Events and
+//! timers scheduled into a bucket that is already open are *late* and go to small heaps. The next
+//! event is the minimum of the heads of the run, the late events, the late timers and the channels.
+//! The minimum of the last three, the *side* queues, is cached, so the common case is a single
+//! comparison.
 //!
-//! The width of buckets follows what was executed; what is pending only says, within bounds, how many events
-//! a bucket should hold. So a million far timers and one near event do not widen it for ever.
-//! It changes only when as many events were executed (or came late) as
-//! are pending, so that moving everything costs a constant share.
+//! The bucket width adapts to the events executed. The number of pending events only determines,
+//! within bounds, how many a bucket should hold, so a million distant timers and one near event do
+//! not widen the buckets indefinitely. The width changes only after as many events have been
+//! executed (or arrived late) as are pending, so the amortized cost of moving everything is
+//! constant.
 
 use super::channels::{Channels, Pushed};
 use super::chunks::Chunks;
@@ -23,74 +26,77 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
-/// Fewest events wanted in a bucket: enough to sort in bulk and to know what comes soon.
+/// The minimum target number of events per bucket: enough to sort in bulk and to prefetch ahead.
 const WANTED_MIN: u64 = 64;
-/// Most events wanted in a bucket: few enough to stay in the second cache.
+/// The maximum target number of events per bucket: few enough to fit in the L2 cache.
 const WANTED_MAX: u64 = 4096;
-/// The width is left alone while buckets hold from a fourth of what is wanted to four times as many.
+/// The factor by which bucket occupancy may differ from the target before the width is changed.
 const TOLERANCE: u64 = 4;
-/// A bucket this full is looked at before it is sorted: perhaps it can be cut up.
+/// The size at which a bucket is considered for splitting before it is sorted.
 const CROWD: usize = 1024;
-/// Fewest executed events, or late arrivals, between two changes of the width.
+/// The minimum number of executed events, or late arrivals, between two changes of the width.
 const REVIEW_MIN: u64 = 1024;
-/// Width at first: 2^20 ns, a millisecond.
+/// The base-2 logarithm of the initial bucket width: 2^20 ns, about a millisecond.
 const SHIFT_FIRST: u32 = 20;
-/// How far ahead events of the run are announced: long enough for what they need to come from memory, and
-/// no more at once than a processor can wait for.
+/// The prefetch distance in the run, in events: enough to hide memory latency, but no more loads
+/// than a processor can have outstanding.
 const AHEAD: usize = 16;
-/// Events that are put into their buckets together.
+/// The number of new events that are batched before being put into their buckets.
 const FRESH_MAX: usize = 64;
-/// In a key of the run: a timer, not an event.
+/// The bit that marks a key of the run as a timer rather than an event.
 const TIMER: u32 = 1 << 31;
 
-/// Rings, channels and timers behind one order.
+/// An event queue that merges rings of buckets, channels and timers into one order.
 #[derive(Debug)]
 pub struct Merged {
-    /// Sorted keys of the opened bucket: nanoseconds since `run_begin` above, place or timer below.
+    /// The sorted keys of the open bucket. The high half is nanoseconds since `run_begin`; the low
+    /// half is a slot or timer index.
     run: Vec<u64>,
     run_at: usize,
-    /// Up to where events of the run were announced.
+    /// The index in `run` up to which events have been prefetched.
     announced: usize,
     run_begin: u64,
-    /// Nothing in the rings lies before this time.
+    /// A lower bound on the times of all entries in the rings, in nanoseconds.
     horizon: u64,
-    /// The least of late events, late timers and channels.
+    /// The earliest head among late events, late timers and channels.
     side: LeastAside,
     rings: Rings,
     chunks: Chunks,
     timers: TimerWheel,
     channels: Channels,
     late: BinaryHeap<Reverse<(u64, u64, u32, u32)>>,
-    /// Events on their way into the rings. The bucket of an event is known late in its dispatch, and writing
-    /// there at once was measured to hold up the next dispatch; the end of this list is known early.
+    /// New events not yet put into the rings. An event's bucket is known only late in a dispatch,
+    /// and writing there immediately was measured to delay the next dispatch, whereas the tail of
+    /// this list is known early.
     fresh: EventFifo,
-    /// Events that are fresh, in the rings or in the run.
+    /// The number of events in `fresh`, the rings and the run.
     stored: usize,
-    /// Chunks of the run, to be released when it is through.
+    /// The chunks of the run, released once it is exhausted.
     run_chunks: Vec<Range<u32>>,
     spill: Vec<Contents>,
     sorter: KeySorter,
     last: u64,
     pace: Pace,
-    /// The most events wanted in a bucket. It only falls, so that the width does not swing.
+    /// The current cap on the target number of events per bucket. It only decreases, so that the
+    /// width does not oscillate.
     wanted_most: u64,
     tuning: Tuning,
 }
 
-/// How the store has tuned itself so far.
+/// Statistics on the self-tuning of a [`Merged`] queue.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct Tuning {
-    /// Width of the finest buckets.
+    /// The width of the finest buckets, in nanoseconds.
     pub width_ns: u64,
-    /// How often everything was placed anew.
+    /// The number of times that all entries were redistributed.
     pub rebuilds: u64,
-    /// How many events and timers were moved by that.
+    /// The total number of events and timers moved by rebuilds.
     pub moved: u64,
-    /// The most events that were in the late heaps together.
+    /// The peak combined size of the late heaps.
     pub late_most: usize,
 }
 
-/// The least of what is not in the run.
+/// The earliest entry outside the run and the rings.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct LeastAside {
     time: u64,
@@ -109,18 +115,19 @@ enum EventSource {
 const NO_SIDE: LeastAside =
     LeastAside { time: u64::MAX, id: u64::MAX, source: EventSource::Nowhere };
 
-/// What was executed since the width was last thought about.
+/// Execution statistics since the bucket width was last reviewed.
 #[derive(Copy, Clone, Default, Debug)]
 struct Pace {
     buckets: u64,
     /// Events executed from the run and the late heaps.
     executed: u64,
-    /// Different times among them.
+    /// The number of distinct times among the executed events.
     times: u64,
-    /// Events executed from the late heaps, and the sum of how many were in there.
+    /// The number of events executed from the late heaps. `late_together` sums the heaps' size at
+    /// each of them.
     late: u64,
     late_together: u64,
-    /// Events that came late.
+    /// The number of events and timers added to the late heaps.
     arrived_late: u64,
 }
 
@@ -221,7 +228,8 @@ impl Queue for Merged {
     fn pop(&mut self, end: SimTime, mut touch: impl FnMut(&Event)) -> Option<Event> {
         loop {
             let Some(&key) = self.run.get(self.run_at) else {
-                // The run is through; what is late or in channels may still come before the next bucket.
+                // The run is exhausted, but late or channel events may still precede the next
+                // bucket.
                 if self.side.time < self.horizon {
                     return self.pop_side(end, touch);
                 }
@@ -233,7 +241,7 @@ impl Queue for Merged {
             let time = self.run_begin + (key >> 32);
             if time >= self.side.time {
                 if self.is_stale(key as u32) {
-                    // Its id is another one by now and must not be compared.
+                    // The timer was cancelled, so its ID may have changed and must not be compared.
                     self.run_at += 1;
                     continue;
                 }
@@ -315,8 +323,10 @@ impl Merged {
         self.came_late();
     }
 
-    /// Takes the event in parts: as a whole it would be put together on the stack for every push, and read
-    /// back in wider pieces than it was written, which stalls.
+    /// Inserts an event that sorts before the tail of its channel.
+    ///
+    /// The fields are passed separately. A whole event would be assembled on the stack for every
+    /// push and read back in wider pieces than it was written, which stalls the processor.
     #[cold]
     #[inline(never)]
     fn push_out_of_order(
@@ -335,12 +345,12 @@ impl Merged {
         }
     }
 
-    /// How the store has tuned itself so far.
+    /// Returns the self-tuning statistics so far.
     pub fn tuning(&self) -> Tuning {
         Tuning { width_ns: 1 << self.rings.shift(), ..self.tuning }
     }
 
-    /// Remembers a new head of the side stores if it is the least.
+    /// Records a new head of a side queue if it is earlier than the cached one.
     #[inline(always)]
     fn offer(&mut self, time: u64, id: u64, source: EventSource) {
         if (time, id) < (self.side.time, self.side.id) {
@@ -348,7 +358,7 @@ impl Merged {
         }
     }
 
-    /// Finds the least of the side stores anew.
+    /// Recomputes the earliest head of the side queues.
     #[inline(always)]
     fn look_aside(&mut self) {
         let (time, id) = self.channels.first();
@@ -377,12 +387,13 @@ impl Merged {
             self.look_aside();
             return Some(event);
         }
-        // Taken apart, or every event of `pop` would go through the memory in which this one comes.
+        // Destructure the event; otherwise every event in `pop` would pass through this call's
+        // return slot in memory.
         let Event { time, id, target, payload } = self.pop_late()?;
         Some(Event { time, id, target, payload })
     }
 
-    /// Takes out the least of what is late.
+    /// Removes and returns the earliest late event or timer.
     #[inline(never)]
     fn pop_late(&mut self) -> Option<Event> {
         let together = self.late.len() + self.timers.late();
@@ -409,7 +420,8 @@ impl Merged {
         self.last = time;
     }
 
-    /// Whether a key of the run names a timer that was cancelled since the run was sorted.
+    /// Returns `true` if a key of the run refers to a timer that was cancelled after the run was
+    /// sorted.
     #[inline(always)]
     fn is_stale(&self, what: u32) -> bool {
         what & TIMER != 0 && !self.timers.is_in_run(what & !TIMER)
@@ -420,7 +432,7 @@ impl Merged {
         if what & TIMER == 0 { self.chunks.get(what).id.0 } else { self.timers.id(what & !TIMER) }
     }
 
-    /// Shows the next events of the run to `touch`.
+    /// Passes the upcoming events of the run to the prefetch hint `touch`.
     #[inline(always)]
     fn announce(&mut self, touch: &mut impl FnMut(&Event)) {
         let upto = (self.run_at + AHEAD).min(self.run.len());
@@ -435,7 +447,8 @@ impl Merged {
         }
     }
 
-    /// Makes the next bucket the run, if it begins at or before `end`. Whether there is a new run.
+    /// Makes the next bucket the run, if it begins at or before `end`. Returns `true` if a new run
+    /// was opened.
     #[inline(never)]
     fn open_next(&mut self, end: SimTime) -> bool {
         self.close_run();
@@ -465,7 +478,8 @@ impl Merged {
         }
     }
 
-    /// Puts the fresh events into their buckets, none of which has been opened since.
+    /// Moves the batched new events into their buckets, none of which has been opened in the
+    /// meantime.
     #[inline(never)]
     fn place_fresh(&mut self) {
         while self.fresh.len() > 0 {
@@ -518,9 +532,9 @@ impl Merged {
         }
     }
 
-    /// Places anew what came within reach of finer rings.
+    /// Redistributes the contents of coarse buckets that are now within range of a finer ring.
     fn place_spill(&mut self) {
-        // There is no run meanwhile, so its list of chunks is free.
+        // There is no run at this point, so its chunk list can be used as scratch space.
         debug_assert!(self.run_chunks.is_empty());
         let mut parts = std::mem::take(&mut self.run_chunks);
         while let Some((bag, strands)) = self.spill.pop() {
@@ -551,13 +565,13 @@ impl Merged {
         (self.stored + self.timers.counts().1 + self.late.len()) as u64
     }
 
-    /// Events wanted in a bucket: so many that the finest ring holds most of what is pending, because all
-    /// that waits in a coarser one is moved once more.
+    /// Returns the target number of events per bucket. The target lets the finest ring hold most
+    /// pending entries, because those in a coarser ring have to be moved again.
     fn wanted_each(&self) -> u64 {
         (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
     }
 
-    /// Looks at how full buckets were and changes their width if it is far off.
+    /// Changes the bucket width if the observed occupancy is far from the target.
     fn review(&mut self) {
         let Pace { buckets, executed, times, late, late_together, .. } = self.pace;
         if executed < self.pending_in_rings() {
@@ -588,8 +602,8 @@ impl Merged {
         }
     }
 
-    /// Narrows the buckets if the run just loaded is a crowd that a finer width would divide. Whether
-    /// it did; the run is empty then.
+    /// Narrows the buckets if the run just loaded is crowded and a finer width would divide it.
+    /// Returns `true` if the queue was rebuilt, which empties the run.
     #[cold]
     fn cut_up(&mut self) -> bool {
         let count = self.run.len() as u64;
@@ -608,8 +622,8 @@ impl Merged {
         true
     }
 
-    /// Late arrivals so many that the heaps grow: begin anew at the present time, and narrower if the
-    /// present bucket itself is the crowd.
+    /// Records a late arrival. If the late heaps have grown large, rebuilds the queue at the
+    /// current time, with narrower buckets if the current bucket is itself crowded.
     #[inline(always)]
     fn came_late(&mut self) {
         self.pace.arrived_late += 1;
@@ -635,7 +649,8 @@ impl Merged {
         }
     }
 
-    /// Places everything anew in buckets of another width, beginning at the present time.
+    /// Redistributes all entries into buckets of 2^`shift` nanoseconds, starting at the current
+    /// time.
     #[cold]
     #[inline(never)]
     fn rebuild(&mut self, shift: u32) {

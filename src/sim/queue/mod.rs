@@ -1,6 +1,7 @@
-//! Stores of pending events. All of them hand out the same order, by `(time, id)`; they differ in speed.
+//! Queues of pending events. All implementations yield events in `(time, id)` order and differ only
+//! in speed.
 //!
-//! [`Merged`] is what runs use. [`Reference`] is a `BTreeMap`, obviously right, for tests.
+//! Runs use [`Merged`]. [`Reference`] is a simple `BTreeMap` implementation for tests.
 
 mod channels;
 mod chunks;
@@ -18,53 +19,56 @@ pub use reference::Reference;
 
 use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
-/// Bytes and counts of a store, see [`crate::kernel::Engine::memory`].
+/// The memory usage of an event queue. See [`crate::kernel::Engine::memory`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct QueueMemory {
-    /// Events pending that are no timers: scheduled freely or through channels.
+    /// The number of pending events other than timers, whether scheduled directly or through a
+    /// channel.
     pub events: usize,
-    /// Bytes held for them, free room included.
+    /// Bytes allocated for pending events, including spare capacity.
     pub event_bytes: usize,
-    /// Timers made.
+    /// The number of timers created.
     pub timers: usize,
-    /// Timers armed.
+    /// The number of timers currently armed.
     pub timers_armed: usize,
-    /// Bytes held for timers, armed or not.
+    /// Bytes allocated for timers, armed or not.
     pub timer_bytes: usize,
-    /// Channels made.
+    /// The number of channels created.
     pub channels: usize,
-    /// Bytes held for channels, without the events in them.
+    /// Bytes allocated for channels, excluding their events.
     pub channel_bytes: usize,
-    /// Bytes that depend on no count: rings, bit maps, scratch room.
+    /// Bytes of fixed overhead: rings, bitmaps and scratch buffers.
     pub fixed_bytes: usize,
 }
 
-/// A store of pending events, merged from free events, channels and timers.
+/// A priority queue that merges directly scheduled events, channels and timers.
 ///
-/// The engine promises that no time handed in lies before the last event popped, that channel times
-/// never fall within a channel, and that ids are unique.
+/// The engine guarantees that no event is earlier than the last one popped, that times never
+/// decrease within a channel, and that IDs are unique.
 pub trait Queue: Default {
-    /// Adds an event.
+    /// Adds an event that belongs to no channel or timer.
     fn push(&mut self, event: Event);
-    /// Makes a channel.
+    /// Creates a channel with a constant delay.
     fn new_channel(&mut self, delay: SimDuration) -> ChannelId;
-    /// The delay a channel was made with.
+    /// Returns the delay that `channel` was created with.
     fn delay(&self, channel: ChannelId) -> SimDuration;
-    /// Adds an event behind the others in the channel.
+    /// Appends an event to `channel`.
     fn push_on(&mut self, channel: ChannelId, event: Event);
-    /// Makes a timer.
+    /// Creates an unarmed timer that delivers `payload` to `target`.
     fn new_timer(&mut self, target: ActorId, payload: u32) -> TimerId;
     /// Arms a timer, or moves its deadline.
     fn arm(&mut self, timer: TimerId, at: SimTime, id: EventId);
-    /// Unlinks the timer's deadline. Whether it had one.
+    /// Disarms `timer`. Returns `true` if it was armed.
     fn cancel(&mut self, timer: TimerId) -> bool;
-    /// The timer's deadline.
+    /// Returns the deadline of `timer`, or `None` if it is not armed.
     fn deadline(&self, timer: TimerId) -> Option<SimTime>;
-    /// Takes out the earliest event if it is not later than `end`. `touch` is called with events that
-    /// will come soon, at most once each, in no particular order: a hint and nothing else.
+    /// Removes and returns the earliest event, unless it is later than `end`.
+    ///
+    /// `touch` is a prefetch hint. It is called with upcoming events, at most once each and in no
+    /// particular order.
     fn pop(&mut self, end: SimTime, touch: impl FnMut(&Event)) -> Option<Event>;
-    /// The time of the earliest event.
+    /// Returns the time of the earliest event, or `None` if the queue is empty.
     fn next_time(&mut self) -> Option<SimTime>;
-    /// Counts and bytes.
+    /// Returns the queue's current memory usage.
     fn memory(&self) -> QueueMemory;
 }

@@ -1,10 +1,11 @@
-//! The obviously right store: one ordered map. Slow, and the judge of all others.
+//! The reference event queue: a single ordered map. It is slow but simple, and other
+//! implementations are tested against it.
 
 use super::{Queue, QueueMemory};
 use std::collections::BTreeMap;
 use winstorm_base::{ActorId, ChannelId, Event, EventId, SimDuration, SimTime, TimerId};
 
-/// A `BTreeMap` from `(time, id)` to what happens.
+/// An event queue backed by a `BTreeMap` keyed by `(time, id)`.
 #[derive(Default, Debug)]
 pub struct Reference {
     pending: BTreeMap<(SimTime, EventId), (ActorId, u32, Option<TimerId>)>,

@@ -1,27 +1,30 @@
-//! Time cut into buckets: rings of 512 buckets, each ring 64 times coarser than the one below.
+//! A hierarchical timing wheel: rings of 512 buckets, each ring 64 times coarser than the one
+//! below.
 //!
-//! A bucket is a bag of events and some lists of timers, none in any order. The finest ring reaches at least
-//! 448 buckets ahead of the one opened last; what comes later waits in a coarser ring and moves down
-//! once as the finer ring's end passes it. Bit maps find the next bucket in use, so empty time costs
-//! nothing, and a store with few events stays small: coarse rings are made when first needed.
+//! A bucket holds a bag of events and several lists of timers, all unordered. The finest ring
+//! extends at least 448 buckets beyond the last one opened. Later entries wait in a coarser ring
+//! and move down when the end of the finer ring passes them. Bitmaps locate the next non-empty
+//! bucket, so idle time costs nothing. Coarse rings are allocated on first use, so a queue with few
+//! events stays small.
 
 use super::chunks::NONE;
 
 /// Buckets in a ring.
 pub const BUCKETS: u64 = 1 << 9;
-/// How many bits coarser the next ring is.
+/// The base-2 logarithm of the ratio between the bucket widths of adjacent rings.
 const COARSER: u32 = 6;
 const WORDS: usize = BUCKETS as usize / 64;
 const MASK: usize = BUCKETS as usize - 1;
-/// Rings there can be: the finest width at 2^2 ns needs eight to span 2^64 ns.
+/// The maximum number of rings. At the finest width of 2^2 ns, eight are needed to span 2^64 ns.
 const LEVELS_MAX: usize = 10;
-/// Narrowest bucket: 4 ns.
+/// The base-2 logarithm of the minimum bucket width, 4 ns.
 pub const SHIFT_MIN: u32 = 2;
-/// Widest bucket: 4.3 s, so that a time within a bucket fits 32 bits.
+/// The base-2 logarithm of the maximum bucket width, 4.3 s, which lets an offset within a bucket
+/// fit in 32 bits.
 pub const SHIFT_MAX: u32 = 32;
 
-/// Lists of timers in a bucket. Along one list each timer is waited for before the next is known; several
-/// are walked side by side.
+/// The number of timer lists per bucket. Walking a linked list waits for each load in turn, so
+/// several lists are walked in parallel.
 pub const STRANDS: usize = 8;
 
 /// The first timer of each list of a bucket.
@@ -30,7 +33,7 @@ pub type Strands = [u32; STRANDS];
 /// A bucket without timers.
 pub const NO_STRANDS: Strands = [NONE; STRANDS];
 
-/// One ring.
+/// A ring of buckets of equal width, with a bitmap of the non-empty ones.
 #[derive(Debug)]
 pub struct RingLevel {
     bags: Box<[u32; BUCKETS as usize]>,
@@ -44,21 +47,21 @@ pub struct RingLevel {
 /// The rings, and how far they have been opened.
 #[derive(Debug)]
 pub struct Rings {
-    /// Width of the finest buckets: 2^shift nanoseconds.
+    /// The base-2 logarithm of the finest bucket width in nanoseconds.
     shift: u32,
-    /// The first finest bucket not opened yet.
+    /// The number of the first unopened bucket of the finest ring.
     next: u64,
     levels: Vec<RingLevel>,
 }
 
-/// Which bucket of which ring.
+/// The position of a bucket: its ring and its index in that ring.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RingPlace {
     pub level: usize,
     pub index: usize,
 }
 
-/// The contents of a bucket: its bag and its lists.
+/// The contents of a bucket: its bag of events and its timer lists.
 pub type Contents = (u32, Strands);
 
 impl RingLevel {
@@ -86,8 +89,8 @@ impl RingLevel {
         }
     }
 
-    /// The first bucket in use among those numbered from `from` up to `to`, not included. The two
-    /// must lie within what the ring holds.
+    /// Returns the number of the first non-empty bucket in `from..to`. The range must lie within
+    /// the ring.
     fn next_used(&self, from: u64, to: u64) -> Option<u64> {
         let start = from as usize & MASK;
         let word = start >> 6;
@@ -95,7 +98,8 @@ impl RingLevel {
         let found = if first != 0 {
             (word << 6) + first.trailing_zeros() as usize
         } else {
-            // The word itself comes last: its low bits lie almost one turn ahead.
+            // The starting word is searched last, because its low bits are almost a full revolution
+            // ahead.
             let above = self.summary & (!1 << word);
             let words = if above != 0 { above } else { self.summary };
             if words == 0 {
@@ -117,7 +121,8 @@ impl RingLevel {
     }
 }
 
-/// The list that a timer belongs to. By a hash: a world numbers the timers of one kind at a fixed stride.
+/// Returns the index of the list that a timer belongs to. A hash is used because the world numbers
+/// timers of one kind at a fixed stride.
 #[inline(always)]
 fn strand_of(timer: u32) -> usize {
     (timer.wrapping_mul(0x9E37_79B9) >> (32 - STRANDS.ilog2())) as usize
@@ -128,34 +133,34 @@ fn end_above(next: u64) -> u64 {
 }
 
 impl Rings {
-    /// Empty rings with buckets of 2^shift nanoseconds, opened up to `time`.
+    /// Creates empty rings with buckets of 2^`shift` nanoseconds, opened up to `time`.
     pub fn new(shift: u32, time: u64) -> Rings {
         let next = time >> shift;
         Rings { shift, next, levels: vec![RingLevel::new(end_above(next))] }
     }
 
-    /// The width's logarithm.
+    /// Returns the base-2 logarithm of the finest bucket width in nanoseconds.
     pub fn shift(&self) -> u32 {
         self.shift
     }
 
-    /// The first finest bucket not opened yet.
+    /// Returns the number of the first unopened bucket of the finest ring.
     pub fn next(&self) -> u64 {
         self.next
     }
 
-    /// The time from which on buckets have not been opened.
+    /// Returns the start time of the first unopened bucket, in nanoseconds.
     pub fn opened_up_to(&self) -> u64 {
         self.next << self.shift
     }
 
-    /// Whether this time lies in a bucket that has been opened.
+    /// Returns `true` if `time` lies in a bucket that has been opened.
     #[inline(always)]
     pub fn is_open(&self, time: u64) -> bool {
         time >> self.shift < self.next
     }
 
-    /// The bucket of a time that is not open.
+    /// Returns the position of the bucket for `time`, which must not lie in an opened bucket.
     #[inline(always)]
     pub fn place(&mut self, time: u64) -> RingPlace {
         let number = time >> self.shift;
@@ -181,7 +186,7 @@ impl Rings {
         }
     }
 
-    /// The bag of a bucket, about to receive an event.
+    /// Marks a bucket as non-empty and returns its bag, so that an event can be added.
     #[inline(always)]
     pub fn bag(&mut self, place: RingPlace) -> &mut u32 {
         let level = &mut self.levels[place.level];
@@ -192,7 +197,7 @@ impl Rings {
         &mut level.bags[index]
     }
 
-    /// Puts a timer first in its list of a bucket; returns the one that was first.
+    /// Makes `timer` the head of its list in a bucket, and returns the previous head.
     #[inline(always)]
     pub fn replace_first(&mut self, place: RingPlace, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
@@ -200,7 +205,7 @@ impl Rings {
         std::mem::replace(&mut level.lists[place.index & MASK][strand_of(timer)], timer)
     }
 
-    /// Says who is first in a list of a bucket now that the first has left.
+    /// Makes `timer` the head of a bucket's list after the previous head, `left`, has been removed.
     #[inline(always)]
     pub fn set_first(&mut self, place: RingPlace, left: u32, timer: u32) {
         let level = &mut self.levels[place.level];
@@ -211,9 +216,10 @@ impl Rings {
         }
     }
 
-    /// Opens the next bucket in use, if it begins at or before `end`. Buckets of coarser rings that
-    /// come within reach are handed to `spill` once the rings stand where they have to; what is in them must
-    /// then be placed anew. Returns the bucket's begin and contents.
+    /// Opens the next non-empty bucket, if it begins at or before `end`.
+    ///
+    /// The contents of coarser buckets that come within range of a finer ring are appended to
+    /// `spill`, and the caller must redistribute them.
     pub fn open_next(&mut self, end: u64, spill: &mut Vec<Contents>) -> Opened {
         let levels = &mut self.levels;
         if let Some(number) = levels[0].next_used(self.next, levels[0].end) {
@@ -237,7 +243,7 @@ impl Rings {
         Opened::Nothing(u64::MAX)
     }
 
-    /// Takes the contents of every bucket.
+    /// Moves the contents of every bucket to `spill`.
     pub fn take_all(&mut self, spill: &mut Vec<Contents>) {
         for level in &mut self.levels {
             while level.summary != 0 {
@@ -248,7 +254,7 @@ impl Rings {
         }
     }
 
-    /// Changes the width and goes back (or on) to `time`. Every bucket must be empty.
+    /// Changes the bucket width and repositions the rings at `time`. Every bucket must be empty.
     pub fn restart(&mut self, shift: u32, time: u64) {
         debug_assert!(self.levels.iter().all(|level| level.summary == 0));
         self.shift = shift;
@@ -271,7 +277,7 @@ impl Rings {
 
     fn move_ends(&mut self, spill: &mut Vec<Contents>) {
         let mut end = end_above(self.next);
-        // The part of a ring that the finer one has taken over: nothing, for the finest.
+        // The range of a ring that the next finer ring has taken over; empty for the finest ring.
         let (mut from, mut to) = (0, 0);
         for level in &mut self.levels {
             let old_end = std::mem::replace(&mut level.end, end);
@@ -286,25 +292,26 @@ impl Rings {
         }
     }
 
-    /// Bytes held.
+    /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.levels.capacity() * size_of::<RingLevel>()
             + self.levels.len() * BUCKETS as usize * size_of::<Contents>()
     }
 }
 
-/// What [`Rings::open_next`] did.
+/// The result of [`Rings::open_next`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Opened {
-    /// Nothing begins by then; the next bucket begins at this time or later.
+    /// No bucket begins early enough. The next one begins at this time or later.
     Nothing(u64),
-    /// Coarser buckets came within reach: place what was spilled, then try again.
+    /// Coarser buckets came within range. The caller must redistribute the spilled contents and try
+    /// again.
     Moved,
-    /// A bucket, which begins then.
+    /// A bucket was opened.
     Bucket {
-        /// Its first nanosecond.
+        /// The start time of the bucket, in nanoseconds.
         begin: u64,
-        /// What is in it.
+        /// The events and timers of the bucket.
         contents: Contents,
     },
 }

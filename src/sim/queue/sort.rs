@@ -1,16 +1,17 @@
-//! Sorting the keys of a bucket by counting.
+//! A counting sort for the keys of a bucket.
 //!
-//! Times within a bucket are mostly spread evenly. Dealt out by their highest bits to some more bins than
-//! there are keys, nearly all stand where they belong, and no comparison had to be guessed by the processor.
+//! Times within a bucket are usually spread evenly. Distributing the keys by their high bits into
+//! somewhat more bins than there are keys puts nearly all of them in order, without comparisons
+//! that the processor could mispredict.
 
-/// Fewer keys are sorted as fast by comparing.
+/// The key count below which a comparison sort is just as fast.
 const KEYS_MIN: usize = 24;
-/// More keys would want more bins than stay in the cache.
+/// The key count above which the bins would not fit in the cache.
 const KEYS_MAX: usize = 1 << 14;
-/// The most keys in one bin: putting them in order by insertion is quadratic.
+/// The maximum number of keys in one bin, because the final insertion sort is quadratic.
 const CLUMP_MAX: u16 = 32;
 
-/// Room for sorting, kept from bucket to bucket.
+/// Scratch buffers for sorting, reused across buckets.
 #[derive(Default, Debug)]
 pub struct KeySorter {
     bins: Vec<u16>,
@@ -48,13 +49,14 @@ impl KeySorter {
         sort_by_insertion(keys);
     }
 
-    /// Bytes held.
+    /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.bins.capacity() * size_of::<u16>() + self.dealt.capacity() * size_of::<u64>()
     }
 }
 
-/// Sorts keys that are nearly in order. A step of one place, which is most of them, takes no branch.
+/// Sorts keys that are nearly in order. Moving a key by one position, the most common case, takes
+/// no branch.
 fn sort_by_insertion(keys: &mut [u64]) {
     let mut greatest = keys[0];
     for next in 1..keys.len() {

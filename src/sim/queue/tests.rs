@@ -1,4 +1,5 @@
-//! The merged store against the reference, and the cases in which self-tuning stores die.
+//! Tests of the merged queue against the reference queue, and on workloads that defeat self-tuning
+//! queues.
 
 use super::{Merged, Queue, Reference};
 use crate::kernel::{Actors, Engine};
@@ -6,7 +7,7 @@ use crate::trace::{Dispatched, Observer};
 use proptest::prelude::*;
 use winstorm_base::{ActorId, ChannelId, Event, Scheduler, SimDuration, SimTime, TimerId};
 
-/// A world of arbitrary behaviour: each dispatch schedules, arms, cancels and folds at random.
+/// A world in which each dispatch randomly schedules, arms, cancels and folds.
 struct Chaos {
     state: u64,
     actors: u32,
@@ -107,7 +108,8 @@ impl<K: Scheduler> Actors<K> for Chaos {
     }
 }
 
-/// Runs the chaos in slices with interference from outside; returns all that can be seen of it.
+/// Runs `world` in slices with interference from outside the loop, and returns everything
+/// observable about the run.
 fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64>) {
     let mut kernel = Engine::<Q>::new();
     for _ in 0..world.actors {
@@ -138,7 +140,8 @@ fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64
 
 #[test]
 fn a_cancelled_timer_in_the_run_does_not_hide_what_stands_behind_it() {
-    // Its key stays in the run, its id is a new one since: compared, it would let a late event pass.
+    // A cancelled timer's key stays in the run while its ID changes. Comparing the new ID would let
+    // a late event jump ahead.
     let chaos = || Chaos::new(14_785_628_368_615_278_292, &[2, 29], false, 48);
     assert_eq!(chaos_on::<Merged>(chaos(), false), chaos_on::<Reference>(chaos(), false));
 }
@@ -165,7 +168,7 @@ proptest! {
     }
 }
 
-/// What the load tests' worlds do: each event follows itself after a delay of its own law.
+/// A load test's world, in which a closure reschedules each event after a delay.
 struct Law<F>(F);
 
 impl<K: Scheduler, F: FnMut(&Event, &mut K)> Actors<K> for Law<F> {
@@ -179,7 +182,7 @@ fn mix(n: u64) -> u64 {
     (n ^ (n >> 29)).wrapping_mul(0xBF58_476D_1CE4_E5B9) >> 16
 }
 
-/// Runs the law on the store, and how often the store was rebuilt.
+/// Runs a load model on a queue of type `Q`.
 fn driven<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
     far: u32,
     near: u32,
@@ -201,7 +204,7 @@ fn driven<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
 
 #[test]
 fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
-    // The driver comes every microsecond; all else is an hour away and is only moved about.
+    // The driver fires every microsecond; all other timers are an hour away and are only rearmed.
     const FAR: u32 = 50_000;
     fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
         let mut n = 0u64;
@@ -224,7 +227,7 @@ fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
 
 #[test]
 fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
-    // 100,000 hosts act at once, each answers within the microsecond and comes again a second later.
+    // 100,000 hosts act at once. Each responds within a microsecond and repeats a second later.
     fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
         move |event: &Event, kernel: &mut Engine<Q>| {
             let delay =
@@ -240,13 +243,13 @@ fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
     let slow = driven::<Reference, _>(0, 100_000, 600_000, law());
     assert_eq!(fast.digest(), slow.digest());
     let tuning = fast.queue().tuning();
-    // Moving everything must stay a constant share of the work.
+    // Rebuilding must remain a constant share of the work.
     assert!(tuning.moved <= 6 * 600_000, "{} events were moved by rebuilding", tuning.moved);
 }
 
 #[test]
 fn short_delays_among_many_far_timers_do_not_make_the_width_swing() {
-    // So much is pending that wide buckets are wanted, and in wide ones all 300 near events would be late.
+    // The many pending timers call for wide buckets, in which all 300 near events would be late.
     fn law<Q: Queue>() -> impl FnMut(&Event, &mut Engine<Q>) {
         move |event: &Event, kernel: &mut Engine<Q>| {
             let delay = 1 + mix(event.id.0) % 1_000_000;
@@ -260,7 +263,8 @@ fn short_delays_among_many_far_timers_do_not_make_the_width_swing() {
 
 #[test]
 fn a_long_channel_keeps_the_order_of_ties() {
-    // Lanes in no order send at the same instants: some overtake a few in the channel, some too many.
+    // Lanes send in arbitrary order at the same instants. Some events overtake a few in the
+    // channel, and some would overtake too many.
     fn digest<Q: Queue>() -> u64 {
         let mut kernel = Engine::<Q>::new();
         let channel = kernel.new_channel(SimDuration(1000));
@@ -301,7 +305,7 @@ fn memory_stays_within_its_bounds() {
         kernel.cancel(other);
         kernel.arm(other, at);
     });
-    // A payload of one is also timer 1's: it only leaves that timer idle.
+    // Timer 1 also has payload 1; the only effect is that this timer stays idle.
     kernel.run_some(SimTime::MAX, 2_000_000, &mut law);
     let memory = kernel.memory();
     let events = memory.queue.event_bytes / memory.queue.events;
@@ -335,7 +339,8 @@ fn a_cancelled_timer_leaves_nothing_behind() {
 
 #[test]
 fn idle_time_costs_nothing() {
-    // A century between events, at the far ends of the range too: a bounded number of bucket moves.
+    // A century between events, even at the ends of the time range, takes a bounded number of
+    // bucket moves.
     let mut kernel = Engine::<Merged>::new();
     let actor = kernel.add_actor();
     for at in [0, 1, 1 << 20, 1 << 45, 3_000_000_000_000_000_000, u64::MAX - 1, u64::MAX] {

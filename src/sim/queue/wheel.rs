@@ -1,8 +1,8 @@
-//! Timers: slots that link themselves into the buckets of the rings, and really leave when cancelled.
+//! Timers, stored as slots that are linked into the rings' buckets and unlinked when cancelled.
 //!
-//! A slot is 32 bytes and is all that a timer ever takes. Armed, it is in one of three places: in a
-//! list of a bucket, in the run (the bucket being dispatched, which has sorted keys of its own), or,
-//! when its deadline falls into a bucket already open, in a heap that knows its position in it.
+//! A timer takes one 32-byte slot. An armed timer is in a bucket's list, in the run (the sorted
+//! keys of the bucket being dispatched), or, if its deadline falls in a bucket that is already
+//! open, in the indexed heap of late timers.
 
 use super::chunks::NONE;
 use super::ring::{BUCKETS, RingPlace, Rings, STRANDS, Strands};
@@ -11,12 +11,13 @@ use winstorm_base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve
 const IDLE: u32 = u32::MAX;
 const IN_RUN: u32 = u32::MAX - 1;
 const LATE: u32 = u32::MAX - 2;
-/// In `previous`: first in the list of the bucket that the other bits name.
+/// The bit in `previous` that marks the head of a list. The other bits then identify the bucket.
 const FIRST: u32 = 1 << 31;
-/// Timers are numbered below this: the bit above tells them from events, here and in a run.
+/// The exclusive upper bound of timer numbers. Bit 31 is reserved as a tag, both here and in the
+/// run.
 const TIMERS_MAX: usize = FIRST as usize;
 
-/// All timers of a store.
+/// All timers of an event queue.
 #[derive(Default, Debug)]
 pub struct TimerWheel {
     slots: Vec<WheelSlot>,
@@ -31,7 +32,7 @@ struct WheelSlot {
     target: ActorId,
     payload: u32,
     previous: u32,
-    /// The next in the list, or the position in the late heap.
+    /// The next timer in the list, or this timer's position in the late heap.
     next: u32,
 }
 
@@ -52,7 +53,7 @@ fn decode(previous: u32) -> RingPlace {
 }
 
 impl TimerWheel {
-    /// Makes a timer.
+    /// Creates an unarmed timer.
     pub fn add(&mut self, target: ActorId, payload: u32) -> TimerId {
         let count = self.slots.len();
         assert!(count < TIMERS_MAX, "2^31 timers");
@@ -80,7 +81,7 @@ impl TimerWheel {
         false
     }
 
-    /// Puts an armed timer that is in no list into the list of its bucket, or the late heap.
+    /// Puts an armed but unlinked timer into its bucket's list, or into the late heap.
     pub fn relink(&mut self, timer: u32, rings: &mut Rings) {
         let slot = &mut self.slots[timer as usize];
         let time = slot.time;
@@ -105,7 +106,7 @@ impl TimerWheel {
         (slot.previous, slot.next) = (code(place), first);
     }
 
-    /// Disarms a timer. Returns where it was.
+    /// Disarms a timer and returns its previous state.
     #[inline(always)]
     pub fn cancel(&mut self, timer: u32, rings: &mut Rings) -> Was {
         let slot = &mut self.slots[timer as usize];
@@ -134,13 +135,14 @@ impl TimerWheel {
         Was::Linked
     }
 
-    /// The deadline of a timer.
+    /// Returns the deadline of a timer, or `None` if it is not armed.
     pub fn deadline(&self, timer: u32) -> Option<SimTime> {
         let slot = &self.slots[timer as usize];
         (slot.previous != IDLE).then_some(SimTime(slot.time))
     }
 
-    /// Walks the lists of a bucket that was opened: its timers are in the run now.
+    /// Marks the timers of an opened bucket as part of the run, and calls `each` with the number
+    /// and time of each.
     #[inline(always)]
     pub fn enter_run(&mut self, strands: Strands, mut each: impl FnMut(u32, u64)) {
         self.walk(strands, |wheel, timer| {
@@ -150,13 +152,13 @@ impl TimerWheel {
         });
     }
 
-    /// Walks the lists of a bucket that was taken down and places its timers anew.
+    /// Relinks the timers of a spilled bucket into their new buckets.
     pub fn respread(&mut self, strands: Strands, rings: &mut Rings) {
         self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
     }
 
-    /// Visits the timers of these lists, one of each in turn, so that the next of a list is on its way from
-    /// memory while the others have theirs.
+    /// Visits the timers of several lists round-robin, so that each list's next timer loads from
+    /// memory while the other lists are processed.
     #[inline(always)]
     fn walk(&mut self, strands: Strands, mut visit: impl FnMut(&mut Self, u32)) {
         let (mut heads, mut count) = ([NONE; STRANDS], 0);
@@ -168,7 +170,7 @@ impl TimerWheel {
             for at in 0..std::mem::take(&mut count) {
                 let timer = heads[at];
                 let next = self.slots[timer as usize].next;
-                // Without a branch: where a list ends cannot be guessed.
+                // Avoid a branch, because the end of a list is unpredictable.
                 prefetch(&self.slots[if next == NONE { timer } else { next } as usize]);
                 heads[count] = next;
                 count += usize::from(next != NONE);
@@ -177,24 +179,24 @@ impl TimerWheel {
         }
     }
 
-    /// Takes every late timer off the heap; they must be relinked.
+    /// Moves every late timer from the heap to `into`. The caller must relink them.
     pub fn take_late(&mut self, into: &mut Vec<u32>) {
         into.extend(self.late.drain(..).map(|late| late.timer));
     }
 
-    /// Whether a timer of the run has not been cancelled since.
+    /// Returns `true` if a timer is still in the run, and so has not been cancelled.
     #[inline(always)]
     pub fn is_in_run(&self, timer: u32) -> bool {
         self.slots[timer as usize].previous == IN_RUN
     }
 
-    /// The id of an armed timer's event.
+    /// Returns the ID of an armed timer's event.
     #[inline(always)]
     pub fn id(&self, timer: u32) -> u64 {
         self.slots[timer as usize].id
     }
 
-    /// The event of an armed timer.
+    /// Returns the event of an armed timer.
     #[inline(always)]
     pub fn event(&self, timer: u32) -> Event {
         let slot = &self.slots[timer as usize];
@@ -202,7 +204,7 @@ impl TimerWheel {
         Event { time, id, target: slot.target, payload: slot.payload }
     }
 
-    /// Fires a timer of the run, if it has not been cancelled since.
+    /// Fires a timer of the run and returns its event, or `None` if it has been cancelled.
     #[inline(always)]
     pub fn fire(&mut self, timer: u32) -> Option<Event> {
         let slot = &mut self.slots[timer as usize];
@@ -215,18 +217,22 @@ impl TimerWheel {
         Some(Event { time, id, target: slot.target, payload: slot.payload })
     }
 
-    /// Time and id of the earliest late timer.
+    /// Returns the `(time, id)` of the earliest late timer, if any.
     #[inline(always)]
     pub fn first_late(&self) -> Option<(u64, u64)> {
         self.late.first().map(|late| (late.time, late.id))
     }
 
-    /// How many timers are late.
+    /// Returns the number of late timers.
     pub fn late(&self) -> usize {
         self.late.len()
     }
 
-    /// Fires the earliest late timer; there must be one.
+    /// Fires the earliest late timer.
+    ///
+    /// # Panics
+    ///
+    /// Panics if there are no late timers.
     pub fn pop_late(&mut self) -> Event {
         let timer = self.late[0].timer;
         self.remove_late(0);
@@ -281,25 +287,25 @@ impl TimerWheel {
         self.slots[late.timer as usize].next = at as u32;
     }
 
-    /// Timers made, and how many of them are armed.
+    /// Returns the numbers of `(created, armed)` timers.
     pub fn counts(&self) -> (usize, usize) {
         (self.slots.len(), self.armed)
     }
 
-    /// Bytes held.
+    /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.slots.capacity() * size_of::<WheelSlot>() + self.late.capacity() * size_of::<Late>()
     }
 }
 
-/// Where a timer was when it was cancelled.
+/// The state that a timer was in when it was cancelled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Was {
-    /// It was not armed.
+    /// Not armed.
     Idle,
     /// In the list of a bucket.
     Linked,
-    /// In the run, where a key without a timer remains until its turn comes.
+    /// In the run, where its stale key remains until it is reached.
     InRun,
     /// In the late heap.
     Late,

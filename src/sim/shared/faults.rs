@@ -1,4 +1,4 @@
-//! What breaks: cables, terminators, disks, media.
+//! Faults of the shared bus: cables, terminators, disks and media.
 
 use super::volume::{Harm, Volume};
 use super::{
@@ -7,55 +7,57 @@ use super::{
 use crate::disk::{DiskLoss, SECTOR_BYTES};
 use winstorm_base::{SimTime, Stream};
 
-/// A fault of the bus, and its end.
+/// The start or end of a fault on a shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BusFault {
-    /// A node's storage cable is pulled, or put back. No valid test of a failover (Q197047): where its
-    /// adapter terminates the bus, everybody's bus is down.
+    /// A node's storage cable is unplugged or reconnected.
+    ///
+    /// This is not a valid failover test (Q197047): if the node's adapter terminates the bus, the
+    /// bus goes down for all nodes.
     NodeCable {
-        /// The node.
+        /// The node whose cable is affected.
         node: Initiator,
-        /// Whether it is out.
+        /// `true` to unplug the cable, `false` to reconnect it.
         out: bool,
     },
-    /// A disk's cable is pulled, or put back; the disk keeps its power and its reservation.
+    /// A disk's cable is unplugged or reconnected. The disk keeps its power and its reservation.
     DiskCable {
-        /// The disk.
+        /// The disk whose cable is affected.
         disk: Signature,
-        /// Whether it is out.
+        /// `true` to unplug the cable, `false` to reconnect it.
         out: bool,
     },
     /// The bus loses a terminator, or gets it back.
     Termination {
-        /// Whether it is missing.
+        /// `true` to remove the terminator, `false` to restore it.
         missing: bool,
     },
-    /// The disk fails for everybody, or works again.
+    /// A disk fails for all nodes, or recovers.
     DiskFailed {
-        /// The disk.
+        /// The signature of the affected disk.
         disk: Signature,
-        /// Whether it fails.
+        /// `true` to fail the disk, `false` to repair it.
         failed: bool,
     },
-    /// Nothing can grow any more, or again.
+    /// A disk becomes full, so that no file can grow, or has space again.
     DiskFull {
-        /// The disk.
+        /// The signature of the affected disk.
         disk: Signature,
-        /// Whether it is full.
+        /// `true` to make the disk full, `false` to free space again.
         full: bool,
     },
-    /// Operations take so many times as long; 1 is normal.
+    /// A disk's operations are slowed down.
     DiskSlow {
-        /// The disk.
+        /// The signature of the affected disk.
         disk: Signature,
-        /// How many times.
+        /// The multiplier for operation times; 1 is normal speed.
         factor: u32,
     },
-    /// Something on the medium goes bad.
+    /// A disk's medium is damaged.
     Media {
-        /// The disk.
+        /// The signature of the affected disk.
         disk: Signature,
-        /// What.
+        /// The kind of damage.
         error: MediaError,
     },
 }
@@ -65,33 +67,34 @@ pub enum BusFault {
 pub enum MediaError {
     /// The volume is marked dirty; a check finds nothing.
     Dirty,
-    /// The file system is hurt a little: a check ends with 2.
+    /// Minor file system damage; `chkdsk` exits with status 2.
     Minor,
-    /// It is hurt badly: a check ends with 1.
+    /// Major file system damage; `chkdsk` exits with status 1.
     Major,
-    /// No check can complete: it ends with 3.
+    /// Damage that keeps `chkdsk` from completing; it exits with status 3.
     Severe,
-    /// A sector of a file cannot be read any more; a check puts an empty one in its place.
+    /// A sector of a file becomes unreadable; `chkdsk` replaces it with an empty one.
     Unreadable {
-        /// The file.
+        /// The path of the damaged file.
         file: String,
-        /// A byte in the sector.
+        /// The file offset of any byte in the damaged sector.
         offset: u64,
     },
-    /// A sector of a file reads as something else, and nobody is told.
+    /// A sector of a file is silently corrupted.
     Changed {
-        /// The file.
+        /// The path of the damaged file.
         file: String,
-        /// A byte in the sector.
+        /// The file offset of any byte in the damaged sector.
         offset: u64,
     },
 }
 
 impl SharedBus {
-    /// Something breaks, or is mended.
+    /// Injects or repairs a fault.
     ///
     /// # Errors
-    /// There is no such disk or node, or the file to damage is not there.
+    ///
+    /// Fails if the disk, the node or the file sector to be damaged does not exist.
     pub fn fault(&mut self, fault: &BusFault, now: SimTime) -> Result<(), ScsiError> {
         self.on_deadline(now);
         let place = |disk: Signature| self.index(disk).ok_or(ScsiError::NoSuchDisk);
@@ -123,11 +126,13 @@ impl SharedBus {
         Ok(())
     }
 
-    /// Another disk is put in the place of one: with its signature and content, or without. The old one and
-    /// its reservation are gone.
+    /// Replaces `disk` with a new disk, which may have the same signature. The old disk and its
+    /// reservation are discarded.
     ///
     /// # Errors
-    /// Another disk has the new signature.
+    ///
+    /// Returns [`SignatureTaken`] if another disk has the new signature, or if `disk` does not
+    /// exist.
     pub fn replace_disk(
         &mut self,
         disk: Signature,
@@ -147,11 +152,13 @@ impl SharedBus {
         Ok(())
     }
 
-    /// Writes another signature on a disk: what an administrator does with a new disk that shall pass for the
-    /// old one (Q243195), or what an accident does.
+    /// Changes a disk's signature, either by accident or as an administrator does to make a new
+    /// disk stand in for an old one (Q243195).
     ///
     /// # Errors
-    /// Another disk has it, or there is none with the old one.
+    ///
+    /// Returns [`SignatureTaken`] if another disk has the new signature, or if `disk` does not
+    /// exist.
     pub fn sign(
         &mut self,
         disk: Signature,
@@ -168,8 +175,10 @@ impl SharedBus {
         }
     }
 
-    /// Somebody with access to the bare disk changes a file: `change` is given what programs would read, and
-    /// gives what they will read; nothing is no file. Nothing happens if there is no such disk.
+    /// Modifies a file directly on the disk, bypassing all nodes.
+    ///
+    /// `change` receives the current content and returns the new content; `None` or empty content
+    /// deletes the file. Does nothing if the disk does not exist.
     pub fn tamper(
         &mut self,
         disk: Signature,
@@ -186,17 +195,19 @@ impl SharedBus {
         }
     }
 
-    /// The names of all files on a disk that begin with `prefix`, in order, without the cost of looking.
+    /// Returns the sorted names of the files on `disk` that begin with `prefix`, without charging
+    /// read time.
     pub fn file_names(&self, disk: Signature, prefix: &str) -> Vec<String> {
         self.index(disk).map_or(Vec::new(), |i| self.disks[i].platter.names(prefix))
     }
 
-    /// The content of a file as it lies on the disk, without the cost of reading; empty if there is none.
+    /// Returns a file's content on the disk, without charging read time. The result is empty if the
+    /// file does not exist.
     pub fn file_bytes(&self, disk: Signature, file: &str) -> Vec<u8> {
         self.index(disk).map_or(Vec::new(), |i| self.disks[i].platter.look(file))
     }
 
-    /// Makes a file system on a disk that has none. Nothing if there is no such disk.
+    /// Creates a file system on an unformatted disk. Does nothing if the disk does not exist.
     pub fn format(&mut self, disk: Signature) {
         if let Some(i) = self.index(disk) {
             let raw = self.disks[i].volume.raw;
@@ -204,8 +215,8 @@ impl SharedBus {
         }
     }
 
-    /// The disks' cabinet loses its power and gets it back: every reservation is gone, writes in flight are
-    /// kept, dropped or torn, and nodes find their volumes lost.
+    /// Power-cycles the disk enclosure. All reservations are cleared, writes in flight are kept,
+    /// dropped or torn, and nodes lose their mounted volumes.
     pub fn enclosure_power_cut(&mut self, now: SimTime, chance: &mut Stream) {
         self.on_deadline(now);
         for i in 0..self.disks.len() {

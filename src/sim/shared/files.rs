@@ -1,18 +1,19 @@
-//! Files on a shared disk, and the cache of the node that has it mounted.
+//! Files on a shared disk, and the write cache of the node that has it mounted.
 //!
-//! Files are named by their whole path, compared byte by byte. A file without bytes does not exist. Programs
-//! of the node read what they wrote at once; what an answer promises to be on the platter is there at the
-//! answer's time, and until then falls under the rules of [`Disk`](crate::disk::Disk) if the node dies.
+//! Files are identified by their full path, compared byte by byte. An empty file does not exist. A
+//! node's programs can read their writes back immediately. A write-through operation is durable at
+//! the time of its response; if the node crashes before that, the rules of
+//! [`Disk`](crate::disk::Disk) apply.
 //!
-//! | call | a crash leaves |
+//! | call | state after a crash |
 //! | --- | --- |
 //! | `replace` | the old file or the new one |
-//! | `overwrite`, `write_at` | any mixture, in sectors |
-//! | `append` | the old file and any part of what was added |
+//! | `overwrite`, `write_at` | any mixture of old and new sectors |
+//! | `append` | the old file plus any part of the new data |
 //! | `delete` | no file |
 //!
-//! What a node writes behind waits in its own cache. When the node loses the disk it is lost (event 26), or,
-//! by the quirk of Q289863, it is written all the same: see [`BusQuirks`](super::BusQuirks).
+//! Write-behind data waits in the node's cache. If the node loses the disk, the data is lost
+//! (event 26) or, under the quirk of Q289863, written anyway. See [`BusQuirks`](super::BusQuirks).
 
 use super::volume::Cached;
 use super::{
@@ -24,18 +25,18 @@ use redb::StorageBackend;
 use std::io;
 use winstorm_base::SimTime;
 
-/// How bytes come to lie in a file.
+/// A way of writing to a file.
 enum FileChange<'a> {
-    /// As a whole, or not at all.
+    /// Replaces the whole file atomically.
     Replace(&'a [u8]),
-    /// As a whole, in the place of the old ones.
+    /// Overwrites the whole file in place.
     Overwrite(&'a [u8]),
-    /// From there on.
+    /// Writes at the given offset.
     At(u64, &'a [u8]),
 }
 
 impl SharedBus {
-    /// The content of a file.
+    /// Reads a whole file, including the writes still in the node's cache.
     pub fn read(
         &mut self,
         node: Initiator,
@@ -57,7 +58,7 @@ impl SharedBus {
         })
     }
 
-    /// The names of all files that begin with `prefix`, in order.
+    /// Lists the names of the files that begin with `prefix`, in sorted order.
     pub fn list(
         &mut self,
         node: Initiator,
@@ -77,8 +78,8 @@ impl SharedBus {
         })
     }
 
-    /// Replaces a file as a whole, or makes it: whatever happens, it is afterwards the old one or the new
-    /// one.
+    /// Atomically replaces or creates a file. After any fault, the file has either the old or the
+    /// new content.
     pub fn replace(
         &mut self,
         node: Initiator,
@@ -90,7 +91,7 @@ impl SharedBus {
         self.write(node, disk, file, FileChange::Replace(bytes), now)
     }
 
-    /// Writes a file as a whole in its own place: a power cut leaves a mixture.
+    /// Overwrites a whole file in place. A power cut can leave a mixture of old and new content.
     pub fn overwrite(
         &mut self,
         node: Initiator,
@@ -102,7 +103,7 @@ impl SharedBus {
         self.write(node, disk, file, FileChange::Overwrite(bytes), now)
     }
 
-    /// Writes bytes in the middle of a file, or beyond its end.
+    /// Writes `bytes` at `offset`, extending the file if necessary.
     pub fn write_at(
         &mut self,
         node: Initiator,
@@ -118,7 +119,7 @@ impl SharedBus {
         }
     }
 
-    /// Writes bytes at the end of a file, or makes it.
+    /// Appends bytes to a file, creating it if necessary.
     pub fn append(
         &mut self,
         node: Initiator,
@@ -138,7 +139,7 @@ impl SharedBus {
         })
     }
 
-    /// Deletes a file, at once and for good.
+    /// Deletes a file immediately and durably.
     pub fn delete(
         &mut self,
         node: Initiator,
@@ -158,7 +159,7 @@ impl SharedBus {
         })
     }
 
-    /// Writes what waits in the node's cache.
+    /// Writes the node's cached data to the disk.
     pub fn flush(
         &mut self,
         node: Initiator,
@@ -168,11 +169,13 @@ impl SharedBus {
         self.operate(node, disk, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
     }
 
-    /// The platter, for a program that brings its own file format (the WINS database): valid until the node
-    /// dismounts the volume, loses the disk or dies.
+    /// Returns a lease for direct disk access by a program with its own file format, such as the
+    /// WINS database. The lease is valid until the node dismounts the volume, loses the disk or
+    /// stops.
     ///
     /// # Errors
-    /// The node does not have the volume online.
+    ///
+    /// Fails if the node does not have the volume online, or has lost it to another node.
     pub fn lease(
         &mut self,
         node: Initiator,
@@ -180,7 +183,8 @@ impl SharedBus {
         now: SimTime,
     ) -> Result<DiskLease, FileError> {
         let i = self.begin(node, disk, now)?;
-        // Nobody breaks a reservation for a database: its writes do not pass the judge.
+        // Writes under a lease bypass the two-writer check, so only the last node to mount the
+        // volume may have one.
         let own = self.disks[i].last_mounter == Some(node);
         if own {
             Ok(self.disks[i].platter.lease())
@@ -189,7 +193,7 @@ impl SharedBus {
         }
     }
 
-    /// The node's volume, if it is online and the disk lets the node in.
+    /// Returns the disk's index if the volume is online on `node` and the node may access the disk.
     fn begin(
         &mut self,
         node: Initiator,
@@ -205,8 +209,8 @@ impl SharedBus {
         Ok(i)
     }
 
-    /// Whether the disk lets the node in. A refusal ends the mount, except for a loser that breaks the
-    /// reservation and tries again (Q289863).
+    /// Checks that `node` may access the disk. A refusal ends the mount, unless the node breaks the
+    /// reservation and retries (Q289863).
     pub(super) fn access(
         &mut self,
         i: usize,
@@ -229,7 +233,7 @@ impl SharedBus {
         }
     }
 
-    /// Does something with the volume, if the node may, and answers.
+    /// Runs a file operation if the node has access, and computes the time of its response.
     fn operate<T>(
         &mut self,
         node: Initiator,
@@ -260,7 +264,7 @@ impl SharedBus {
         now: SimTime,
     ) -> BusAnswer<(), FileError> {
         self.operate(node, disk, now, |bus, i| {
-            // In the order in which programs wrote.
+            // Flush the cache first, to preserve the order of writes.
             bus.drain(i, node, now)?;
             Ok((bus.land(i, node, file, change, now)?, ()))
         })
@@ -285,7 +289,8 @@ impl SharedBus {
             let offset = offset.unwrap_or(old);
             let new = old.max(offset + bytes.len() as u64);
             let waiting: usize = mount.cache.iter().map(|write| write.bytes.len()).sum();
-            // All that waits counts as growth: more than enough room, seldom too much.
+            // Count all cached bytes as growth. This can overestimate the space needed, but rarely
+            // by enough to matter.
             if new > old && !disk.platter.has_room(new - old + waiting as u64) {
                 return Err(FileError::Full);
             }
@@ -301,8 +306,8 @@ impl SharedBus {
         })
     }
 
-    /// The cache writes what it has, before something else. Its own losses are no matter of the caller's,
-    /// unless the volume is gone with them.
+    /// Flushes the cache before another operation. Write errors are ignored unless the volume was
+    /// lost.
     pub(super) fn drain(
         &mut self,
         i: usize,
@@ -315,7 +320,7 @@ impl SharedBus {
         }
     }
 
-    /// The cache writes what it has. What cannot be written is lost (event 26).
+    /// Writes all cached data to the disk. Data that cannot be written is lost (event 26).
     pub(super) fn write_cache(
         &mut self,
         i: usize,
@@ -341,7 +346,8 @@ impl SharedBus {
         outcome
     }
 
-    /// Bytes reach the disk. Every write of every node passes here, and is judged.
+    /// Applies a write to the disk after checking the two-writer invariant, and returns its
+    /// completion time.
     fn land(
         &mut self,
         i: usize,
@@ -367,7 +373,8 @@ impl SharedBus {
         Ok(disk.platter.occupy(now, self.params.command))
     }
 
-    /// The invariant of two writers: whether this write is by the node that mounted the volume last.
+    /// Checks the two-writer invariant. Returns `true` if `node` was the last to mount the volume;
+    /// otherwise damages the volume and emits a violation.
     fn judge(&mut self, i: usize, node: Initiator, now: SimTime) -> bool {
         let disk = &mut self.disks[i];
         let Some(owner) = disk.last_mounter.filter(|&owner| owner != node) else { return true };
@@ -379,14 +386,14 @@ impl SharedBus {
 }
 
 impl super::volume::Mount {
-    /// How long the file is for programs of this node.
+    /// Returns the file's length as the node's programs see it, including cached writes.
     fn cached_len(&self, file: &str, on_disk: u64) -> u64 {
         let writes = self.cache.iter().filter(|write| write.file == file);
         writes.map(|write| write.offset + write.bytes.len() as u64).fold(on_disk, u64::max)
     }
 }
 
-/// What programs of a node read: the platter's bytes under those of its cache.
+/// Overlays the cached writes to `file` on the bytes read from the platter.
 fn with_cached(mut bytes: Vec<u8>, cache: &[Cached], file: &str) -> Vec<u8> {
     for write in cache.iter().filter(|write| write.file == file) {
         let (start, end) = (write.offset as usize, write.offset as usize + write.bytes.len());
@@ -398,7 +405,7 @@ fn with_cached(mut bytes: Vec<u8>, cache: &[Cached], file: &str) -> Vec<u8> {
     bytes
 }
 
-/// An orderly write, on the platter at the time returned.
+/// Performs a normal, synced write and returns the time at which it is durable.
 fn put(
     platter: &Disk,
     name: &str,

@@ -1,52 +1,52 @@
-//! A bus as plain data that can be compared: for tests, and for those who show it.
+//! Comparable snapshots of a shared bus, for tests and for display.
 
 use super::{Initiator, MountPhase, NodeLife, SharedBus, Signature};
 use std::collections::BTreeMap;
 use winstorm_base::{SimTime, hash_bytes};
 
-/// A bus at a time.
+/// The state of a bus at one instant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BusLook {
-    /// Its nodes, in order.
+    /// The nodes, indexed by initiator.
     pub nodes: Vec<NodeLook>,
-    /// Its disks, by place.
+    /// The disks, in order of position.
     pub disks: Vec<DiskLook>,
 }
 
-/// A node of a bus.
+/// The state of a node on a bus.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NodeLook {
-    /// Whether its system is up, paused or not.
+    /// Whether the node's operating system is up, even if paused.
     pub up: bool,
-    /// Whether it is paused.
+    /// Whether the node is paused.
     pub paused: bool,
-    /// Whether it has power.
+    /// Whether the node has power.
     pub powered: bool,
-    /// Whether it reaches the bus, and the bus works.
+    /// Whether the node is up and connected to a working bus.
     pub on_bus: bool,
 }
 
-/// A disk of a bus.
+/// The state of a disk on a bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DiskLook {
-    /// Its number.
+    /// The signature that identifies the disk.
     pub signature: Signature,
-    /// Who holds it.
+    /// The node that holds the reservation, if any.
     pub reserved_by: Option<Initiator>,
-    /// Who mounted its volume last.
+    /// The node that mounted the volume last, if any.
     pub last_mounter: Option<Initiator>,
-    /// What each node's volume is doing, if it is doing anything.
+    /// The mount phase on each node where the volume is not offline.
     pub phases: Vec<(Initiator, MountPhase)>,
-    /// Bytes in each node's cache that nobody has written, if there are any.
+    /// The number of unwritten bytes for each node whose cache is not empty.
     pub unwritten: Vec<(Initiator, usize)>,
     /// Whether the next mount would check the volume.
     pub needs_check: bool,
-    /// Its files, each with a hash of what programs of the last node to mount it would read, its cache aside.
+    /// A hash of each file's content on the disk, by file name. Cached writes are not included.
     pub files: BTreeMap<String, u64>,
 }
 
 impl SharedBus {
-    /// The bus as it is at `now`.
+    /// Returns a snapshot of the bus at `now`.
     pub fn look(&self, now: SimTime) -> BusLook {
         let nodes = self.nodes.iter().enumerate().map(|(n, node)| NodeLook {
             up: node.life != NodeLife::Down,

@@ -1,27 +1,31 @@
-//! Shared storage: a SCSI bus that joins the nodes of a cluster to disks, and a file system on each disk.
+//! Shared storage: a SCSI bus that connects the nodes of a cluster to disks, with a file system on
+//! each disk.
 //!
-//! Plain data: every call happens at once and gives a [`BusAnswer`], which says what came of it and when the
-//! program that asked is told; the caller schedules that. Nothing is called back. What nobody asked for (a
-//! reset, a lost write, a broken invariant) is kept for [`SharedBus::take_events`]. What happens by itself (a
-//! driver's renewals after a reset, a cache that is written) happens before the next call; whoever wants it
-//! in time arms a timer for [`SharedBus::next_deadline`].
+//! The model is plain data with no callbacks. Every call takes effect immediately and returns a
+//! [`BusAnswer`] with the result and the time at which the calling program receives it; the caller
+//! schedules that delivery. Unsolicited events (a reset, a lost write, an invariant violation) are
+//! kept for [`SharedBus::take_events`]. Background work (a driver's renewals after a reset, cache
+//! write-back) is done before the next call. To have it done on time, arm a timer for
+//! [`SharedBus::next_deadline`].
 //!
-//! | layer | file | promises |
+//! | layer | module | guarantee |
 //! | --- | --- | --- |
-//! | reservations, resets, renewals | `reserve` | one holder at most; what another holds answers "conflict" |
-//! | cables, power, boots, media | `faults`, `nodes` | a fault is a call with a time, and ends by another |
-//! | volumes: mount, check, dismount | `volume` | programs see a volume only while its node holds the disk |
-//! | files and the node's write cache | `files` | what was answered is on the platter, unless "behind" |
+//! | reservations, resets, renewals | `reserve` | at most one holder; other nodes get a reservation conflict |
+//! | cables, power, boots, media | `faults`, `nodes` | one timed call starts a fault and another ends it |
+//! | volumes: mount, check, dismount | `volume` | programs see a volume only while their node holds the disk |
+//! | files and the node's write cache | `files` | an acknowledged write is on the platter, unless it is write-behind |
 //!
-//! Disks are found by their signature, never by their place (Q243195). A platter is a [`Disk`]: what a node
-//! had not yet durable when it died is kept, dropped or torn there, and the platter survives.
+//! Disks are identified by signature, never by position (Q243195). Each platter is a [`Disk`]. When
+//! a node crashes, its writes that were not yet durable are kept, dropped or torn, and the platter
+//! survives.
 //!
-//! **Two writers.** At every write that lands the bus asks whether its node is the last that mounted the
-//! volume; if not, the write lies on top of another node's, and [`Violation::TwoWriters`] is told.
-//! Reservations make that impossible, except under the quirks of NT 4.0 (Q289863).
+//! **Two writers.** For every write that reaches the platter, the bus checks that its node was the
+//! last to mount the volume. If not, the write overwrites another node's data and
+//! [`Violation::TwoWriters`] is reported. Reservations prevent this, except under the quirks of NT
+//! 4.0 (Q289863).
 //!
-//! Not modelled: what moves on the bus word by word, queue tags, more than one volume per disk, persistent
-//! reservations (Windows Server 2008).
+//! Not modelled: individual bus transfers, queue tags, more than one volume per disk, and
+//! persistent reservations (Windows Server 2008).
 
 mod faults;
 mod files;
@@ -47,38 +51,38 @@ use super::disk::{Disk, DiskParams};
 use volume::{Mount, Volume};
 use winstorm_base::{SimTime, earliest};
 
-/// A bus, its nodes and its disks.
+/// A SCSI bus with its attached nodes and disks.
 #[derive(Debug)]
 pub struct SharedBus {
     params: BusParams,
     nodes: Vec<BusHost>,
     disks: Vec<SharedDisk>,
-    /// Until when a reset keeps the bus from answering.
+    /// The time until which a reset keeps the bus unresponsive.
     busy_until: SimTime,
-    /// Resets so far.
+    /// The number of resets so far.
     resets: u64,
     /// Whether an end of the cable has no terminator.
     unterminated: bool,
-    /// Nothing happens by itself before this.
+    /// A lower bound on the time of the next background work.
     next_due: SimTime,
     events: Vec<BusEvent>,
     events_missed: u64,
 }
 
-/// A disk as it is attached.
+/// The configuration of a disk on a shared bus.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SharedDiskSpec {
-    /// Its number.
+    /// The signature that identifies the disk.
     pub signature: Signature,
-    /// What it costs and holds.
+    /// The disk's latencies and capacity.
     pub platter: DiskParams,
-    /// Whether it has a volume with a file system.
+    /// Whether the disk has a volume with a file system.
     pub formatted: bool,
-    /// Whether the driver takes its volume for a raw one (Q247065).
+    /// Whether the driver treats the volume as raw (Q247065).
     pub raw: bool,
 }
 
-/// Another disk on the bus has that signature already.
+/// The error returned when another disk on the bus already has the given signature.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("two disks have the signature {0}")]
 pub struct SignatureTaken(pub Signature);
@@ -87,10 +91,11 @@ pub struct SignatureTaken(pub Signature);
 struct BusHost {
     life: NodeLife,
     powered: bool,
-    /// Whether its adapter ends the bus, which it does only while it has power (Q169414).
+    /// Whether the node's adapter terminates the bus, which works only while the node has power
+    /// (Q169414).
     terminates: bool,
     cable: bool,
-    /// The number of its last reset.
+    /// The sequence number of the node's last reset.
     last_reset: u64,
     counters: NodeCounters,
 }
@@ -110,35 +115,37 @@ struct SharedDisk {
     failed: bool,
     reserved_by: Option<Initiator>,
     volume: Volume,
-    /// The node that mounted the volume last: what is pending in the platter's queue is its own.
+    /// The node that mounted the volume last, to which the pending operations on the platter
+    /// belong.
     last_mounter: Option<Initiator>,
-    /// By node.
+    /// Each node's state for this disk, indexed by initiator.
     slots: Vec<KnownDisk>,
 }
 
-/// What a node knows of a disk.
+/// A node's state for one disk.
 #[derive(Debug, Default)]
 struct KnownDisk {
-    /// The driver renews the reservation at this time and every `renewal` after it.
+    /// The time of a reservation renewal; the driver repeats it every `renewal`. `None` if the
+    /// driver is not renewing.
     keeping: Option<SimTime>,
-    /// The next renewal that may change something.
+    /// The time of the next renewal that may have an effect.
     due: Option<SimTime>,
     mount: Option<Mount>,
-    /// Boots at which the node met another's reservation.
+    /// The number of boots at which the node found the disk reserved by another node.
     boot_conflicts: u32,
-    /// Lost for good to this node (Q195636).
+    /// Whether the node has permanently lost the disk (Q195636).
     lost: bool,
 }
 
 impl SharedDiskSpec {
-    /// A formatted disk of the usual kind.
+    /// Returns the configuration of a formatted disk with default parameters.
     pub fn new(signature: Signature) -> SharedDiskSpec {
         SharedDiskSpec { signature, platter: DiskParams::default(), formatted: true, raw: false }
     }
 }
 
 impl SharedBus {
-    /// A bus with nothing on it.
+    /// Creates a bus with no nodes or disks.
     pub fn new(params: BusParams) -> SharedBus {
         SharedBus {
             params,
@@ -153,8 +160,10 @@ impl SharedBus {
         }
     }
 
-    /// Attaches a node, switched on. `terminates` says whether the bus ends at its adapter, which terminates
-    /// only while it has power (Q169414); false with terminators of their own.
+    /// Attaches a powered-on node.
+    ///
+    /// If `terminates` is `true`, the node's adapter terminates the bus, but only while it has
+    /// power (Q169414). Pass `false` if the bus has separate terminators.
     pub fn add_node(&mut self, terminates: bool) -> Initiator {
         self.nodes.push(BusHost {
             life: NodeLife::Up,
@@ -168,10 +177,11 @@ impl SharedBus {
         Initiator((self.nodes.len() - 1) as u8)
     }
 
-    /// Attaches a disk at the next place.
+    /// Attaches a disk at the next position.
     ///
     /// # Errors
-    /// Another disk has this signature.
+    ///
+    /// Returns [`SignatureTaken`] if another disk has the same signature.
     pub fn add_disk(&mut self, spec: SharedDiskSpec) -> Result<(), SignatureTaken> {
         if self.index(spec.signature).is_some() {
             return Err(SignatureTaken(spec.signature));
@@ -181,33 +191,37 @@ impl SharedBus {
         Ok(())
     }
 
-    /// The signatures on the bus, by place.
+    /// Returns the signatures of the disks in order of position.
     pub fn signatures(&self) -> impl Iterator<Item = Signature> + '_ {
         self.disks.iter().map(|disk| disk.signature)
     }
 
-    /// What a node has met.
+    /// Returns the counters of `node`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `node` is not attached to this bus.
     pub fn counters(&self, node: Initiator) -> NodeCounters {
         self.nodes[usize::from(node.0)].counters
     }
 
-    /// What happened since the last call, in order.
+    /// Removes and returns the events recorded since the last call, in order.
     pub fn take_events(&mut self) -> Vec<BusEvent> {
         std::mem::take(&mut self.events)
     }
 
-    /// Events that were not kept, because nobody took the others.
+    /// Returns the number of events dropped because the event buffer was full.
     pub fn events_missed(&self) -> u64 {
         self.events_missed
     }
 
-    /// When something happens by itself, if anything does: a renewal that may change something, or a cache
-    /// that is written. Undisturbed renewals and clean caches cost nothing.
+    /// Returns the time of the next background work, if any: a renewal that may have an effect, or
+    /// a cache write-back. Undisturbed renewals and clean caches need no deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         self.first_due().map(|(at, ..)| at)
     }
 
-    /// Does what happens by itself until `now`.
+    /// Performs all background work that is due by `now`.
     pub fn on_deadline(&mut self, now: SimTime) {
         if now < self.next_due {
             return;
@@ -223,7 +237,7 @@ impl SharedBus {
         self.next_due = self.next_deadline().unwrap_or(SimTime::MAX);
     }
 
-    /// When, on which node and which disk.
+    /// Returns the earliest background work as `(time, node index, disk index)`.
     fn first_due(&self) -> Option<(SimTime, usize, usize)> {
         let mut first = None;
         for (i, disk) in self.disks.iter().enumerate() {
@@ -273,7 +287,7 @@ impl SharedDisk {
 }
 
 impl KnownDisk {
-    /// The next thing that happens by itself.
+    /// Returns the time of the next renewal or cache write-back, if any.
     fn next(&self) -> Option<SimTime> {
         earliest(&[self.due, self.mount.as_ref().and_then(Mount::cache_due)])
     }

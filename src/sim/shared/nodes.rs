@@ -1,11 +1,11 @@
-//! Life and death of nodes, as the bus sees them.
+//! The effects of a node's lifecycle on the bus.
 //!
-//! | what stops | reservation | volume | what was not on the platter |
+//! | transition | reservation | volume | writes not yet on the platter |
 //! | --- | --- | --- | --- |
-//! | shut down | stays until released | dismounted | written |
-//! | crash | stays | dirty | whole writes kept or dropped |
-//! | power cut | stays; an adapter that terminates takes the bus down | dirty | kept, dropped or torn |
-//! | pause | stays, not renewed | as it was | waits in the cache |
+//! | shutdown | kept until released | dismounted | written |
+//! | crash | kept | dirty | each kept or dropped as a whole |
+//! | power cut | kept; a terminating adapter takes the bus down | dirty | kept, dropped or torn |
+//! | pause | kept, not renewed | unchanged | remain in the cache |
 
 use super::{BootReport, Initiator, NodeLife, ResetScope, SharedBus, Signature};
 use crate::Death;
@@ -13,7 +13,7 @@ use crate::disk::DiskLossReport;
 use winstorm_base::{SimTime, Stream};
 
 impl SharedBus {
-    /// The node starts: power on, system up, nothing mounted. Nothing if it runs.
+    /// Boots a node with no volumes mounted. Does nothing unless the node is down.
     pub fn boot(&mut self, node: Initiator, now: SimTime) -> BootReport {
         self.on_deadline(now);
         let state = &mut self.nodes[usize::from(node.0)];
@@ -32,7 +32,8 @@ impl SharedBus {
         report
     }
 
-    /// Q195636: the driver does not understand a conflict met while it looks for disks.
+    /// Counts the reservation conflicts during disk discovery, which the driver mishandles
+    /// (Q195636). Returns the disks that the node has now lost permanently.
     fn meet_reservations(&mut self, node: Initiator, boots_max: u32) -> Vec<Signature> {
         let mut lost = Vec::new();
         for i in 0..self.disks.len() {
@@ -49,8 +50,10 @@ impl SharedBus {
         lost
     }
 
-    /// The node stops. `chance` decides what becomes of its writes that were not yet on the platter; returns
-    /// that, where there were any. Only its power goes if it is down.
+    /// Stops a node. If it is already down, only its power state can change.
+    ///
+    /// `chance` decides the fate of the node's writes that were not yet durable. Returns a report
+    /// for each disk that had such writes.
     pub fn stop(
         &mut self,
         node: Initiator,
@@ -64,7 +67,7 @@ impl SharedBus {
             self.bus_changed(now);
             return Vec::new();
         }
-        // A wipe takes the node's own disk, no shared one.
+        // A wipe affects only the node's local disk; for shared disks it is a power cut.
         let loss = if how == Death::Wipe { Death::PowerCut } else { how }.loss();
         let mut reports = Vec::new();
         for i in 0..self.disks.len() {
@@ -74,7 +77,8 @@ impl SharedBus {
             let slot = self.slot(i, node);
             (slot.keeping, slot.due, slot.mount) = (None, None, None);
             let disk = &mut self.disks[i];
-            // What is in the platter's queue belongs to the node that mounted it last.
+            // The operations in the platter's queue belong to the node that mounted the volume
+            // last.
             if disk.last_mounter == Some(node)
                 && let Some(loss) = loss
             {
@@ -93,7 +97,8 @@ impl SharedBus {
         reports
     }
 
-    /// The node stands still: it renews nothing and writes nothing. Its adapter still terminates.
+    /// Pauses a node, so that it neither renews reservations nor writes. Its adapter still
+    /// terminates the bus.
     pub fn pause(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
         let life = &mut self.nodes[usize::from(node.0)].life;
@@ -102,7 +107,7 @@ impl SharedBus {
         }
     }
 
-    /// The node goes on: what it should have done meanwhile it does now.
+    /// Resumes a paused node, making its overdue renewals and cache writes due immediately.
     pub fn resume(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
         let n = usize::from(node.0);
@@ -111,7 +116,7 @@ impl SharedBus {
         }
         self.nodes[n].life = NodeLife::Up;
         for slot in self.disks.iter_mut().map(|disk| &mut disk.slots[n]) {
-            // A timer that is overdue fires at once, and then counts from there.
+            // An overdue timer fires immediately, and its period restarts from then.
             slot.keeping = slot.keeping.map(|_| now);
             slot.due = slot.due.map(|_| now);
             if let Some(mount) = &mut slot.mount {
@@ -121,7 +126,7 @@ impl SharedBus {
         self.next_due = SimTime::ZERO;
     }
 
-    /// Who reaches what may have changed.
+    /// Updates disk reachability and renewal deadlines after a change in connectivity.
     pub(super) fn bus_changed(&mut self, now: SimTime) {
         for i in 0..self.disks.len() {
             let disk = &self.disks[i];

@@ -1,64 +1,72 @@
-//! What a shared bus costs, and which documented faults it has.
+//! Timing parameters and documented quirks of a shared bus.
 
 use winstorm_base::SimDuration;
 
-/// Bytes a node keeps unwritten per disk before it writes them at once. The cache manager's own limit depends
-/// on memory; this one keeps a run's memory bounded.
+/// The number of cached bytes per node and disk above which the cache is flushed immediately. The
+/// real cache manager's limit depends on memory; this one bounds the simulator's memory use.
 pub const CACHE_BYTES_MAX: usize = 4 << 20;
 
-/// Events kept for [`super::SharedBus::take_events`]; later ones are only counted until somebody takes them.
+/// The maximum number of events buffered for [`super::SharedBus::take_events`]. Further events are
+/// only counted until the buffer is drained.
 pub const EVENTS_MAX: usize = 4096;
 
-/// Times and faults of a bus and the disks on it.
+/// The timing and quirks of a bus and its disks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BusParams {
-    /// A command that moves no data: reserve, release, test unit ready.
+    /// The duration of a command that transfers no data: reserve, release or test unit ready.
     pub command: SimDuration,
     /// How long an adapter waits for a target that does not answer (SCSI-2: 250 ms).
     pub selection_timeout: SimDuration,
-    /// How long the bus answers nobody after a reset.
+    /// How long the bus is unresponsive after a reset.
     pub reset: SimDuration,
-    /// The same for each disk on it: the long stalls of NT 4.0 before service pack 5 (Q234544).
+    /// The additional reset time per disk, which models the long stalls of NT 4.0 before service
+    /// pack 5 (Q234544).
     pub reset_per_disk: SimDuration,
-    /// How often a node renews a reservation that it was told to keep (KB 309186: 3 s).
+    /// The interval at which a node's driver renews a reservation (KB 309186: 3 s).
     pub renewal: SimDuration,
-    /// How long a write waits in a node's cache before it is written by itself. Not documented; the cache
-    /// manager wakes every second and writes a part of what it has.
+    /// How long a write stays in a node's cache before it is written back. Not documented; the real
+    /// cache manager wakes every second and writes part of its data.
     pub lazy_write: SimDuration,
-    /// From "unblock the disk" to "volume mounted, letters made", without a check (steps 4 and 5 of
-    /// KB 309186). Not documented.
+    /// The time from unblocking the disk until the volume is mounted and has a drive letter,
+    /// excluding any check (steps 4 and 5 of KB 309186). Not documented.
     pub mount: SimDuration,
-    /// A check, whatever the size of the disk. Not documented.
+    /// The fixed part of the duration of a volume check. Not documented.
     pub check: SimDuration,
-    /// The same for each GiB of its capacity, begun ones included. Not documented.
+    /// The additional check time per GiB of disk capacity, rounded up. Not documented.
     pub check_per_gib: SimDuration,
-    /// Whether a mount repairs by the file system's log what a dead node left, and needs no check.
+    /// Whether a mount recovers from a node's crash by replaying the file system log, so that no
+    /// check is needed.
     pub recovers_by_log: bool,
-    /// The folder whose damaged files make a mount check the volume; those of the root do so too (Q174617).
+    /// The quorum folder. A damaged file there or in the root folder makes the next mount check the
+    /// volume (Q174617).
     pub quorum_folder: String,
-    /// Documented faults.
+    /// The documented defects to simulate.
     pub quirks: BusQuirks,
 }
 
-/// Documented faults of the shared bus and its drivers; none by default.
+/// Documented defects of the shared bus and its drivers. All are off by default.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BusQuirks {
-    /// A node that meets the reservation of another breaks it by a reset and writes all the same
-    /// (Q289863, NT 4.0): the only way two nodes can write on one disk.
+    /// Whether a node that encounters another node's reservation breaks it with a reset and writes
+    /// anyway (Q289863, NT 4.0). Only the quirks of Q289863 let two nodes write to one disk.
     pub loser_breaks_reservation: bool,
-    /// After a reset a node goes on with a volume that another has mounted meanwhile. Without this quirk
-    /// the driver looks, at the first command after a reset it did not send, whether somebody has. Part of
-    /// Q289863's picture: no article says how the later driver sees it.
+    /// Whether a node keeps using a volume after a reset although another node has mounted it in
+    /// the meantime.
+    ///
+    /// Without this quirk, the driver checks for that at its first command after another node's
+    /// reset. This is part of the behavior in Q289863; no article describes how later drivers
+    /// detect it.
     pub stale_mounts_go_on: bool,
-    /// The host adapter's BIOS resets the bus whenever its node boots (Q174795).
+    /// Whether the host adapter's BIOS resets the bus whenever its node boots (Q174795).
     pub bios_resets_bus: bool,
-    /// A node loses a disk for good after it has met another's reservation at so many of its boots
-    /// (Q195636, NT 4.0 before service pack 4: "several").
+    /// The number of boots with a reservation conflict after which a node loses the disk
+    /// permanently (Q195636, NT 4.0 before service pack 4: "several"). `None` disables the quirk.
     pub array_lost_after_boots: Option<u32>,
-    /// Disks at this place and beyond cannot be used (Q256326: 26).
+    /// The maximum number of usable disks (Q256326: 26); disks at later positions are invisible.
+    /// `None` means no limit.
     pub disks_max: Option<usize>,
-    /// Volumes without a file system the driver knows are not dismounted, and what was in the cache is lost
-    /// (Q247065, NT 4.0 service pack 6).
+    /// Whether volumes without a recognized file system are not dismounted, so that their cached
+    /// writes are lost (Q247065, NT 4.0 service pack 6).
     pub raw_not_dismounted: bool,
 }
 
@@ -82,7 +90,7 @@ impl Default for BusParams {
 }
 
 impl BusParams {
-    /// How long a check of so many bytes takes.
+    /// Returns the duration of a check on a disk of `capacity` bytes.
     pub fn check_time(&self, capacity: u64) -> SimDuration {
         self.check + self.check_per_gib * capacity.div_ceil(1 << 30)
     }

@@ -1,8 +1,8 @@
-//! Reservations: reserve, release, reset, and the renewals that a driver sends by itself (KB 309186).
+//! SCSI reservations: reserve, release, reset, and the driver's automatic renewals (KB 309186).
 //!
-//! A reservation is kept by the disk, not by the node: it outlives its holder's crash, and ends by a release
-//! of the holder, by a reset from anybody, or when the disk loses its power. Commands take effect in the
-//! order in which they are called.
+//! A reservation is stored in the disk, not in the node, so it survives a crash of its holder. It
+//! ends when the holder releases it, when any node sends a reset, or when the disk loses power.
+//! Commands take effect in call order.
 
 use super::{
     BusAnswer, BusHappening, Initiator, NodeLife, ResetScope, ScsiError, SharedBus, Signature,
@@ -26,8 +26,8 @@ impl SharedBus {
         self.answer(result, now)
     }
 
-    /// Gives a reservation up, and stops renewing it. Nothing if another holds the disk, or nobody (SCSI-2
-    /// 9.2.12: that is no error).
+    /// Releases a reservation and stops renewing it. Releasing a disk that the node does not hold
+    /// has no effect and is not an error (SCSI-2 9.2.12).
     pub fn release(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         if let Some(i) = self.index(disk) {
@@ -41,8 +41,8 @@ impl SharedBus {
         self.answer(result, now)
     }
 
-    /// Resets the bus, or one disk: every reservation there is gone, whoever held it, and nothing is
-    /// answered until the answer to this.
+    /// Resets the bus or one disk, clearing every reservation in that scope regardless of its
+    /// holder. Other commands are delayed until the reset completes.
     pub fn reset(&mut self, node: Initiator, scope: ResetScope, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let targets = match scope {
@@ -77,7 +77,7 @@ impl SharedBus {
         BusAnswer { at: until, result: Ok(()) }
     }
 
-    /// Notes a reset that is done.
+    /// Records a reset and emits its event.
     pub(super) fn has_reset(
         &mut self,
         by: Initiator,
@@ -91,31 +91,33 @@ impl SharedBus {
         self.tell(now, disk, BusHappening::Reset { by, dropped });
     }
 
-    /// Whether another node has reset the bus, or a disk, since this one did last. (A target tells each
-    /// initiator of a reset by a unit attention, SCSI-2 7.9.)
+    /// Returns `true` if another node has reset the bus or a disk since `node` last did. A target
+    /// reports a reset to each initiator with a unit attention (SCSI-2 7.9).
     pub fn is_disturbed(&self, node: Initiator) -> bool {
         let own = self.nodes[usize::from(node.0)].last_reset;
         self.nodes.iter().any(|other| other.last_reset > own)
     }
 
-    /// Whether the node may use the disk now: "test unit ready", or a look at its partitions.
+    /// Tests whether `node` may use the disk now, like a "test unit ready" command or a read of the
+    /// partition table.
     pub fn test(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let result = self.reach(node, disk).and_then(|i| self.permit(i, node));
         self.answer(result, now)
     }
 
-    /// Tells the node's driver to renew its reservation from now on every [`BusParams::renewal`], as long as
-    /// the node runs, until [`SharedBus::release`]. When a renewal is refused the driver stops, and tells it
-    /// by [`BusHappening::ReservationLost`].
+    /// Makes the node's driver renew its reservation every [`BusParams::renewal`] while the node
+    /// runs, until [`SharedBus::release`]. If a renewal is refused, the driver stops and emits
+    /// [`BusHappening::ReservationLost`].
     ///
-    /// The same as calling [`SharedBus::reserve`] at those times, except that renewals which cannot change
-    /// anything cost nothing.
+    /// This is equivalent to calling [`SharedBus::reserve`] periodically, except that renewals with
+    /// no effect cost nothing to simulate.
     ///
     /// [`BusParams::renewal`]: super::BusParams::renewal
     ///
     /// # Errors
-    /// The node cannot reach the disk, or another holds it.
+    ///
+    /// Fails if the node cannot reach the disk or another node holds it.
     pub fn keep(
         &mut self,
         node: Initiator,
@@ -131,25 +133,26 @@ impl SharedBus {
         Ok(())
     }
 
-    /// The disks a node sees, by place.
+    /// Returns the disks that `node` can reach, in order of position.
     pub fn visible(&self, node: Initiator) -> Vec<Signature> {
         self.signatures().filter(|&disk| self.sees(node, disk).is_ok()).collect()
     }
 
-    /// Who holds the disk.
+    /// Returns the node that holds the reservation on `disk`, if any.
     pub fn holder(&self, disk: Signature) -> Option<Initiator> {
         self.index(disk).and_then(|i| self.disks[i].reserved_by)
     }
 
-    /// Whether the node could use the disk if nobody else held it.
+    /// Checks that `node` can reach `disk`, ignoring reservations.
     ///
     /// # Errors
-    /// Why it cannot.
+    ///
+    /// Fails if the node or the bus is down, or if the disk is missing or has failed.
     pub fn sees(&self, node: Initiator, disk: Signature) -> Result<(), ScsiError> {
         self.reach(node, disk).map(|_| ())
     }
 
-    /// The disk's index, if the node reaches it.
+    /// Returns the disk's index if `node` can reach it.
     pub(super) fn reach(&self, node: Initiator, disk: Signature) -> Result<usize, ScsiError> {
         self.on_bus(node)?;
         let i = self.index(disk).ok_or(ScsiError::NoSuchDisk)?;
@@ -161,7 +164,7 @@ impl SharedBus {
         if state.failed { Err(ScsiError::Failed) } else { Ok(i) }
     }
 
-    /// Whether the node runs and its bus works.
+    /// Checks that `node` is up and connected to a working bus.
     pub(super) fn on_bus(&self, node: Initiator) -> Result<(), ScsiError> {
         let ended = |node: &super::BusHost| !node.terminates || (node.powered && node.cable);
         let state = &self.nodes[usize::from(node.0)];
@@ -172,7 +175,7 @@ impl SharedBus {
         if works { Ok(()) } else { Err(ScsiError::BusDown) }
     }
 
-    /// Whether the disk answers this node's commands; conflicts are counted.
+    /// Checks that no other node has reserved the disk, and counts a conflict otherwise.
     pub(super) fn permit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let disk = &self.disks[i];
         if disk.reserved_by.is_none_or(|holder| holder == node) {
@@ -182,14 +185,16 @@ impl SharedBus {
         Err(ScsiError::Conflict)
     }
 
-    /// Whether the node has the volume mounted, but another has mounted it since.
+    /// Returns `true` if `node` has the volume mounted but another node has mounted it since.
     pub(super) fn is_stale(&self, i: usize, node: Initiator) -> bool {
         let disk = &self.disks[i];
         disk.slots[usize::from(node.0)].mount.is_some() && disk.last_mounter != Some(node)
     }
 
-    /// Whether the disk lets the node in, and the node's driver, which learns of each reset with its next
-    /// command and then looks whose mount is the last, goes on with what it has mounted.
+    /// Checks that `node` can reach the disk, has no reservation conflict and has no stale mount.
+    ///
+    /// The driver learns of each reset at its next command, and then checks which node mounted the
+    /// volume last.
     pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
         self.reach(node, signature).and_then(|i| self.permit(i, node))?;
@@ -214,7 +219,7 @@ impl SharedBus {
         Ok(())
     }
 
-    /// What a refused reservation means for the node that thought it had the disk.
+    /// Handles a refused reservation: stops the node's renewals and normally ends its mount.
     fn refused(&mut self, i: usize, node: Initiator, why: ScsiError, now: SimTime) {
         let slot = self.slot(i, node);
         let kept = slot.keeping.take().is_some();
@@ -222,13 +227,13 @@ impl SharedBus {
         if kept {
             self.tell(now, Some(i), BusHappening::ReservationLost { node, why });
         }
-        // Under the quirk the loser's file system has not noticed, and goes on.
+        // Under the quirk, the losing node's file system does not notice and keeps running.
         if why != ScsiError::Conflict || !self.params.quirks.loser_breaks_reservation {
             self.lose_mount(i, node, now);
         }
     }
 
-    /// A renewal that the driver sends by itself.
+    /// Performs one of the driver's automatic renewals.
     pub(super) fn renew(&mut self, i: usize, node: Initiator, now: SimTime) {
         self.slot(i, node).due = None;
         let signature = self.disks[i].signature;
@@ -239,7 +244,8 @@ impl SharedBus {
         }
     }
 
-    /// Something happened to the disk or its bus: renewals may matter again.
+    /// Schedules the next renewal of each node for which it may now have an effect, after a change
+    /// to the disk or its bus.
     pub(super) fn disturb(&mut self, i: usize, now: SimTime) {
         for n in 0..self.nodes.len() {
             let node = Initiator(n as u8);
@@ -260,7 +266,7 @@ impl SharedBus {
         &mut self.nodes[usize::from(node.0)].counters
     }
 
-    /// When a command is answered that was called now.
+    /// Returns the response time of a command issued at `now`, given its error, if any.
     pub(super) fn answer_at(&self, failed: Option<ScsiError>, now: SimTime) -> SimTime {
         match failed {
             Some(ScsiError::NodeDown) => now,

@@ -1,62 +1,64 @@
-//! What callers of the shared bus say and are told.
+//! The argument, result and event types of the shared bus.
 
 use std::fmt;
 use winstorm_base::SimTime;
 
-/// A node on the bus, by the order in which it was attached.
+/// The ID of a node on the bus, assigned in order of attachment.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Initiator(pub u8);
 
-/// The 32-bit number written on a disk, by which a cluster knows it wherever it stands (Q243195).
+/// The 32-bit number written on a disk, by which a cluster identifies it regardless of its position
+/// (Q243195).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signature(pub u32);
 
-/// The outcome of a call, and when the caller is told: it schedules that.
+/// The result of a bus call, and the time at which the calling program receives it.
 ///
-/// What the call does to the bus it has done at once; only the program that waits for it learns it later.
+/// The call has already taken effect on the bus. The caller is responsible for delaying the result
+/// until `at`.
 #[must_use]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BusAnswer<T, E = ScsiError> {
-    /// When it arrives.
+    /// The time at which the response arrives.
     pub at: SimTime,
-    /// What arrives.
+    /// The outcome of the call.
     pub result: Result<T, E>,
 }
 
-/// Why a disk did not do what it was told.
+/// The reason why a SCSI command failed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub enum ScsiError {
     /// Another node has reserved the disk.
     #[error("reservation conflict")]
     Conflict,
-    /// No disk with this signature is seen from here (event 1034).
+    /// No disk with this signature is visible to the node (event 1034).
     #[error("no disk with this signature")]
     NoSuchDisk,
-    /// The bus is not terminated, or this node's cable is out: no disk answers.
+    /// The bus is not terminated or the node's cable is unplugged, so no disk responds.
     #[error("the bus does not work")]
     BusDown,
-    /// The disk answers, with errors.
+    /// The disk responds with errors.
     #[error("the disk has failed")]
     Failed,
-    /// The node itself is off or stopped: a call that came too late.
+    /// The calling node has already stopped.
     #[error("the node is down")]
     NodeDown,
 }
 
-/// Why an operation on a file or volume failed.
+/// The reason why an operation on a file or volume failed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub enum FileError {
     /// The volume is not online on this node.
     #[error("the volume is not mounted here")]
     NotMounted,
-    /// The node had it mounted until now and has just found that another holds the disk, or that the disk
-    /// cannot be reached; the volume is not mounted any more.
+    /// The node has just found that another node holds the disk or that the disk is unreachable.
+    /// The volume is no longer mounted.
     #[error("the volume is lost: {0}")]
     Lost(ScsiError),
-    /// There is no such file. A file without bytes does not exist.
+    /// The file does not exist. An empty file counts as missing.
     #[error("no such file")]
     NotFound,
-    /// No room.
+    /// The disk has no space for the write.
     #[error("the disk is full")]
     Full,
     /// A sector of the file cannot be read.
@@ -64,33 +66,34 @@ pub enum FileError {
     Damaged,
 }
 
-/// Why a volume did not come online.
+/// The reason why a volume did not come online.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub enum MountError {
     /// The disk does not answer, or another node holds it.
     #[error("{0}")]
     Scsi(ScsiError),
-    /// This node has not reserved the disk: its driver blocks access (step 4 of KB 309186).
+    /// The node has not reserved the disk, so its driver blocks access (step 4 of KB 309186).
     #[error("the disk is not reserved")]
     NotReserved,
-    /// There is no file system on it (event 1035): a new disk.
+    /// The disk is new and has no file system (event 1035).
     #[error("no file system")]
     NotFormatted,
-    /// The check did not leave a clean volume, and a dirty one is not wanted (event 1066).
+    /// The check did not leave the volume clean, and the mount rule rejects a dirty volume (event
+    /// 1066).
     #[error("the check ended with {0:?}")]
     CheckFailed(Chkdsk),
-    /// It is mounted here already, or is being mounted.
+    /// The volume is already mounted, or being mounted, on this node.
     #[error("mounted already")]
     Already,
-    /// Nothing is being mounted here: the disk was lost or given up meanwhile.
+    /// No mount is in progress on this node, because the disk was lost or the mount was abandoned.
     #[error("given up meanwhile")]
     GivenUp,
-    /// It is too early to ask.
+    /// The mount or check has not finished yet.
     #[error("not done yet")]
     NotYet,
 }
 
-/// How a check of a volume ended; the numbers are those in the cluster's log (Q265533).
+/// The exit status of `chkdsk`. The numbers are those in the cluster log (Q265533).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Chkdsk {
     /// 0: nothing to repair.
@@ -99,160 +102,163 @@ pub enum Chkdsk {
     MajorFixed,
     /// 2: minor errors, repaired.
     MinorFixed,
-    /// 3: it could not complete.
+    /// 3: the check could not complete.
     Incomplete,
-    /// 3221225786: stopped by somebody.
+    /// 3221225786: the check was terminated.
     Aborted,
 }
 
-/// What a mount does about a volume that needs a check (SDK: SkipChkdsk, ConditionalMount).
+/// The policy for mounting a volume that needs a check (SDK: `SkipChkdsk`, `ConditionalMount`).
 ///
-/// | skip | conditional | |
+/// | skip | conditional | behavior |
 /// |---|---|---|
-/// | no | yes | the default: check, and mount only if the check leaves a clean volume |
-/// | no | no | check, and mount whatever comes of it |
+/// | no | yes | check, and mount only if the volume is then clean (the default) |
+/// | no | no | check, and mount regardless of the result |
 /// | yes | either | mount without a check |
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct MountRule {
-    /// SkipChkdsk.
+    /// Whether to mount without running a check (`SkipChkdsk`).
     pub skip_chkdsk: bool,
-    /// ConditionalMount.
+    /// Whether to refuse the mount if the check does not leave the volume clean
+    /// (`ConditionalMount`).
     pub conditional_mount: bool,
 }
 
-/// What a node's volume is doing.
+/// The mount state of a volume on one node.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum MountPhase {
     /// Not mounted on this node.
     Offline,
     /// Being mounted.
     Mounting,
-    /// A check runs.
+    /// Being checked by `chkdsk`.
     Checking,
     /// The check or mount is over; [`super::SharedBus::mounted`] has not been called yet.
     Mounted,
-    /// Programs may use it.
+    /// Available to the node's programs.
     Online,
 }
 
-/// A volume that came online.
+/// The outcome of a successful mount.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Mounted {
-    /// How the check ended, if there was one.
+    /// The result of the check, or `None` if no check ran.
     pub check: Option<Chkdsk>,
-    /// Whether it still needs one.
+    /// Whether the volume still needs a check.
     pub dirty: bool,
 }
 
 /// Whether a write waits for the disk.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Flush {
-    /// The answer comes when it is on the platter.
+    /// Write-through: the call completes when the data is on the platter.
     Through,
-    /// The answer comes at once; the node's cache writes it within [`super::BusParams::lazy_write`], if the
-    /// node still has the disk then.
+    /// Write-behind: the call completes immediately. The node's cache writes the data within
+    /// [`super::BusParams::lazy_write`], provided that the node still has the disk.
     Behind,
 }
 
-/// What a reset reaches.
+/// The disks affected by a reset.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ResetScope {
     /// Every disk on the bus.
     Bus,
-    /// One disk (a target reset, with the Storport driver: KB 309186).
+    /// A single disk (a target reset, as sent by the Storport driver: KB 309186).
     Target(Signature),
 }
 
-/// What a node's boot did to the bus.
+/// The side effects of a node's boot on the bus.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BootReport {
-    /// Its adapter's BIOS has reset the bus (Q174795).
+    /// Whether the adapter's BIOS reset the bus (Q174795).
     pub reset: bool,
-    /// Disks it lost for good, having met another's reservation once too often (Q195636).
+    /// The disks that the node lost permanently after too many reservation conflicts at boot
+    /// (Q195636).
     pub arrays_lost: Vec<Signature>,
 }
 
-/// Something a bus shows those who watch.
+/// An observable event on a shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BusEvent {
-    /// When.
+    /// The simulation time of the event.
     pub at: SimTime,
-    /// The disk, unless it is about the bus.
+    /// The affected disk, or `None` if the event concerns the whole bus.
     pub disk: Option<Signature>,
-    /// What.
+    /// The kind of event, with its details.
     pub what: BusHappening,
 }
 
-/// What happened on a bus.
+/// The kind of a [`BusEvent`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BusHappening {
-    /// A reset dropped so many reservations.
+    /// The bus or a disk was reset.
     Reset {
-        /// Who sent it.
+        /// The node that sent the reset.
         by: Initiator,
-        /// Reservations it dropped.
+        /// The number of reservations that the reset cleared.
         dropped: u32,
     },
     /// A node could not renew its reservation ("did not respond to a SCSI maintenance command").
     ReservationLost {
-        /// The node.
+        /// The node that lost its reservation.
         node: Initiator,
-        /// Why.
+        /// The error that the renewal failed with.
         why: ScsiError,
     },
-    /// Event 26, "lost delayed write": what a program had been told is written is not.
+    /// Event 26, "lost delayed write": data that had been acknowledged to a program never reached
+    /// the disk.
     LostDelayedWrite {
-        /// The node whose cache it was in.
+        /// The node whose cache held the data.
         node: Initiator,
-        /// The file; empty if a database wrote through its own handles.
+        /// The file's path; empty if a database wrote through its own handles.
         file: String,
-        /// Bytes lost.
+        /// The number of bytes lost.
         bytes: u32,
     },
-    /// A check ended.
+    /// A volume check finished or was aborted.
     Checked {
-        /// The node that ran it.
+        /// The node that ran the check.
         node: Initiator,
-        /// How.
+        /// The exit status of the check.
         status: Chkdsk,
     },
-    /// What must never happen, happened.
+    /// An invariant of the bus was violated.
     Violated(Violation),
 }
 
-/// An invariant that was broken.
+/// A violation of an invariant of the shared bus.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Violation {
-    /// A node wrote on a disk that another had mounted after it.
+    /// A node wrote to a disk that another node had mounted more recently.
     TwoWriters {
-        /// The disk.
+        /// The disk that was written to.
         disk: Signature,
-        /// The node that mounted it last, and the one that wrote.
+        /// The node that mounted the disk last, followed by the node that wrote.
         nodes: [Initiator; 2],
     },
 }
 
-/// What a node has met on the bus.
+/// Counts of a node's commands on the bus.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct NodeCounters {
     /// Reservations made or renewed by a command.
     pub reserves: u64,
-    /// Commands that met another's reservation.
+    /// The number of commands that encountered another node's reservation.
     pub conflicts: u64,
-    /// Resets it sent.
+    /// The number of resets that the node sent.
     pub resets: u64,
 }
 
 impl<T, E> BusAnswer<T, E> {
-    /// The same time with another content.
+    /// Maps a successful result with `change`, keeping the response time.
     pub fn map<U>(self, change: impl FnOnce(T) -> U) -> BusAnswer<U, E> {
         BusAnswer { at: self.at, result: self.result.map(change) }
     }
 }
 
 impl ScsiError {
-    /// The system's error number that a cluster shows: 170 for a conflict, 2 for a missing disk, 21 for one
-    /// that is not ready.
+    /// Returns the Win32 error code that a cluster reports: 170 for a conflict, 2 for a missing
+    /// disk, or 21 for a disk that is not ready.
     pub fn code(self) -> u32 {
         match self {
             ScsiError::Conflict => 170,
@@ -263,7 +269,7 @@ impl ScsiError {
 }
 
 impl FileError {
-    /// The system's error number.
+    /// Returns the corresponding Win32 error code.
     pub fn code(self) -> u32 {
         match self {
             FileError::NotMounted => 21,
@@ -276,7 +282,7 @@ impl FileError {
 }
 
 impl Chkdsk {
-    /// The number in the log.
+    /// Returns the exit status as it appears in the cluster log.
     pub fn code(self) -> u32 {
         match self {
             Chkdsk::Clean => 0,
@@ -287,7 +293,7 @@ impl Chkdsk {
         }
     }
 
-    /// Whether the volume is clean after it.
+    /// Returns `true` if the volume is clean after a check with this result.
     pub fn leaves_clean(self) -> bool {
         matches!(self, Chkdsk::Clean | Chkdsk::MajorFixed | Chkdsk::MinorFixed)
     }
@@ -300,7 +306,7 @@ impl Default for MountRule {
 }
 
 impl fmt::Display for Signature {
-    /// Eight hexadecimal digits, as event 1034 shows it.
+    /// Formats the signature as eight hexadecimal digits, as event 1034 does.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:08X}", self.0)
     }

@@ -1,15 +1,16 @@
-//! Volumes: mount, check, dismount.
+//! Mounting, checking and dismounting volumes.
 //!
 //! | phase | begins | ends |
 //! | --- | --- | --- |
 //! | offline | | [`SharedBus::mount`] |
 //! | mounting | `mount` | after [`BusParams::mount`], or when the disk is lost |
 //! | checking | the volume needs a check, and the rule does not skip it | after [`BusParams::check_time`] |
-//! | online | [`SharedBus::mounted`], called when `mount` said | dismount, or loss of the disk |
+//! | online | [`SharedBus::mounted`], called at the time that `mount` returned | dismount, or loss of the disk |
 //!
-//! A volume needs a check when it was mounted by a node that died or lost the disk, when a medium or a second
-//! writer hurt it, or when a file of its root or its quorum folder cannot be read (Q174617). What a check
-//! repairs it repairs at its end: a node that dies in the middle leaves the volume as it was.
+//! A volume needs a check if the node that had it mounted crashed or lost the disk, if a media
+//! error or a second writer damaged it, or if a file in its root or quorum folder is unreadable
+//! (Q174617). A check applies its repairs at the end, so a node that crashes during the check
+//! leaves the volume unchanged.
 
 use super::{
     BusAnswer, BusHappening, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
@@ -19,21 +20,22 @@ use crate::disk::SECTOR_BYTES;
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 
-/// What is written on the platter about the file system.
+/// The file system state stored on the platter.
 #[derive(Debug)]
 pub(super) struct Volume {
     pub(super) formatted: bool,
     pub(super) raw: bool,
-    /// Needs a check.
+    /// Whether the volume is marked as needing a check.
     pub(super) dirty: bool,
     pub(super) harm: Harm,
-    /// Files with a sector that cannot be read, and where it begins.
+    /// The files with an unreadable sector, each with that sector's offset.
     pub(super) unreadable: BTreeMap<String, u64>,
-    /// The node that has it mounted, and when its dismount is on the platter.
+    /// The node that mounted the volume, and the time at which its dismount is durable, if it has
+    /// dismounted.
     in_use: Option<(Initiator, Option<SimTime>)>,
 }
 
-/// How badly the file system is hurt.
+/// The severity of file system damage.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(super) enum Harm {
     #[default]
@@ -44,17 +46,17 @@ pub(super) enum Harm {
     Severe,
 }
 
-/// A volume as a node has it mounted.
+/// A node's mount of a volume, including its write cache.
 #[derive(Debug)]
 pub(super) struct Mount {
     rule: MountRule,
-    /// When the mount proper is over.
+    /// The time at which mounting completes, excluding any check.
     mounted_at: SimTime,
-    /// When the check is over, if there is one.
+    /// The time at which the check completes, or `None` if there is no check.
     checked_at: Option<SimTime>,
     pub(super) online: bool,
     pub(super) cache: Vec<Cached>,
-    /// When the cache writes what it has.
+    /// The time at which the cache is written back.
     pub(super) write_at: SimTime,
 }
 
@@ -67,9 +69,10 @@ pub(super) struct Cached {
 }
 
 impl SharedBus {
-    /// Begins to bring the volume online on a node that holds the disk. The answer says when to call
-    /// [`SharedBus::mounted`]; until then the disk may be lost, and the check may be stopped by
-    /// [`SharedBus::give_up`].
+    /// Begins mounting the volume on a node that has reserved the disk.
+    ///
+    /// Call [`SharedBus::mounted`] at the time of the response. Until then the disk may be lost,
+    /// and [`SharedBus::give_up`] can abort the check.
     pub fn mount(
         &mut self,
         node: Initiator,
@@ -121,12 +124,13 @@ impl SharedBus {
         if state.reserved_by == Some(node) { Ok(i) } else { Err(MountError::NotReserved) }
     }
 
-    /// Completes what [`SharedBus::mount`] began: the result of the check is written, and the volume is
-    /// online.
+    /// Completes a mount begun by [`SharedBus::mount`]: applies the result of the check and brings
+    /// the volume online.
     ///
     /// # Errors
-    /// The disk was lost meanwhile, the check left no clean volume and the rule wants one, or it is too
-    /// early.
+    ///
+    /// Fails if the disk has been lost, if the rule requires a clean volume and the check did not
+    /// produce one, or if the mount has not finished yet.
     pub fn mounted(
         &mut self,
         node: Initiator,
@@ -169,8 +173,8 @@ impl SharedBus {
         Ok(Mounted { check, dirty: self.disks[i].volume.dirty })
     }
 
-    /// Takes the volume offline in order: what is in the cache is written, and the volume is clean when the
-    /// answer comes. The reservation stays: [`SharedBus::release`] it then.
+    /// Takes the volume offline gracefully. The cache is flushed, and the volume is clean at the
+    /// time of the response. The reservation remains until [`SharedBus::release`] is called.
     pub fn dismount(
         &mut self,
         node: Initiator,
@@ -196,7 +200,8 @@ impl SharedBus {
         }
         let state = &mut self.disks[i];
         if state.last_mounter == Some(node) {
-            // Databases that are still open write through handles of their own: those end here.
+            // Open databases write through their own handles, so submit their writes and end their
+            // leases.
             state.platter.submit(now);
             state.platter.end_leases();
         }
@@ -206,8 +211,9 @@ impl SharedBus {
         BusAnswer { at, result: Ok(()) }
     }
 
-    /// The node lets go of the volume without a dismount: its cluster service has stopped, or the check took
-    /// too long. What is in the cache is lost, a check ends as [`Chkdsk::Aborted`], the volume stays dirty.
+    /// Abandons the volume without a dismount, as when the cluster service has stopped or a check
+    /// has timed out. Cached writes are lost, a running check ends as [`Chkdsk::Aborted`], and the
+    /// volume stays dirty.
     pub fn give_up(&mut self, node: Initiator, disk: Signature, now: SimTime) {
         self.on_deadline(now);
         let Some(i) = self.index(disk) else { return };
@@ -217,18 +223,18 @@ impl SharedBus {
             self.tell(now, Some(i), BusHappening::Checked { node, status });
         }
         if phase == MountPhase::Online && self.params.quirks.loser_breaks_reservation {
-            // Nothing tells this driver's file system to stop: it writes what it has.
+            // With this driver the file system is not stopped, so it still flushes its cache.
             let _ = self.write_cache(i, node, now);
         }
         self.lose_mount(i, node, now);
     }
 
-    /// What the node's volume is doing.
+    /// Returns the mount phase of `disk` on `node`.
     pub fn phase(&self, node: Initiator, disk: Signature, now: SimTime) -> MountPhase {
         self.index(disk).map_or(MountPhase::Offline, |i| self.phase_at(i, node, now))
     }
 
-    /// Whether the next mount would check the volume.
+    /// Returns `true` if the next mount would check the volume.
     pub fn needs_check(&self, disk: Signature, now: SimTime) -> bool {
         self.index(disk).is_some_and(|i| self.disks[i].volume.needs_check(&self.params, now))
     }
@@ -238,7 +244,7 @@ impl SharedBus {
         mount.as_ref().map_or(MountPhase::Offline, |mount| mount.phase(now))
     }
 
-    /// The node has the volume no more. What waits in its cache is lost (event 26).
+    /// Ends the node's mount abruptly. Its cached writes are lost (event 26).
     pub(super) fn lose_mount(&mut self, i: usize, node: Initiator, now: SimTime) {
         let Some(mount) = self.slot(i, node).mount.take() else { return };
         for write in mount.cache {
@@ -250,7 +256,7 @@ impl SharedBus {
         }
     }
 
-    /// Programs of that node can use the disk no more.
+    /// Ends the leases on disk `i`, and reports their unsubmitted writes as lost by `node`.
     pub(super) fn end_leases(&mut self, i: usize, node: Initiator, now: SimTime) {
         let bytes = self.disks[i].platter.end_leases();
         if bytes > 0 {
@@ -283,7 +289,7 @@ impl Volume {
         }
     }
 
-    /// Whether somebody mounted it and never dismounted it.
+    /// Returns `true` if the volume was mounted and has not been durably dismounted by `now`.
     fn left_open(&self, now: SimTime) -> bool {
         self.in_use.is_some_and(|(_, closed)| closed.is_none_or(|at| now < at))
     }
@@ -299,13 +305,13 @@ impl Volume {
             || self.unreadable.keys().any(|file| seen(file))
     }
 
-    /// A node begins to mount it.
+    /// Records that `node` has begun to mount the volume.
     fn taken(&mut self, node: Initiator, params: &BusParams, now: SimTime) {
         self.dirty |= self.left_open(now) && !params.recovers_by_log;
         self.in_use = Some((node, None));
     }
 
-    /// A node's dismount is on the platter at that time.
+    /// Records that the dismount by `node` is durable at `at`.
     fn closed(&mut self, node: Initiator, at: SimTime) {
         if let Some((user, closed)) = &mut self.in_use
             && *user == node
@@ -314,7 +320,7 @@ impl Volume {
         }
     }
 
-    /// A node that had it mounted is gone. A dismount that was on its way never arrives.
+    /// Records that `node` has lost the volume, cancelling a dismount that is not yet durable.
     pub(super) fn died(&mut self, node: Initiator, now: SimTime) {
         if let Some((user, closed)) = &mut self.in_use
             && *user == node
@@ -323,7 +329,7 @@ impl Volume {
         }
     }
 
-    /// Another node's write landed in the middle.
+    /// Marks the volume as damaged by a second writer.
     pub(super) fn struck(&mut self) {
         self.dirty = true;
         self.harm = self.harm.max(Harm::Major);
@@ -352,12 +358,12 @@ impl Mount {
         }
     }
 
-    /// When the cache writes what it has, if it has anything.
+    /// Returns the write-back time, or `None` if the cache is empty.
     pub(super) fn cache_due(&self) -> Option<SimTime> {
         (!self.cache.is_empty()).then_some(self.write_at)
     }
 
-    /// The cache's owner stood still until now.
+    /// Postpones an overdue write-back to `now`, after the node was paused.
     pub(super) fn delay_cache(&mut self, now: SimTime) {
         self.write_at = self.write_at.max(now);
     }

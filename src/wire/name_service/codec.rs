@@ -1,19 +1,20 @@
-//! Name service packets to values and back.
+//! Encoding and decoding of name service packets.
 //!
-//! The layout is RFC 1002 4.2.1: header of 12 bytes, question, answer, authority, additional. Counts say
-//! which of the four are there; a count above one is refused.
+//! The layout follows RFC 1002 4.2.1: a 12-byte header, then the question, answer, authority and
+//! additional sections. The header's counts indicate which sections are present; a count above one
+//! is rejected.
 
 use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
 use crate::name::{NetbiosName, ScopeId, first_level};
 use winstorm_base::{ByteReader, Misread};
 
-/// Bytes of the header.
+/// The length of the header in bytes.
 pub(super) const HEADER_LEN: usize = 12;
-/// The pointer to the name right after the header.
+/// The compression pointer to the name that immediately follows the header.
 pub(super) const FIRST_NAME: u16 = 0xC000 | HEADER_LEN as u16;
 
-/// The transaction id and flags of a packet, without a look at the rest; `None` if it is shorter than a
-/// header.
+/// Returns a packet's transaction id and flags without decoding the rest, or `None` if the packet
+/// is shorter than a header.
 #[inline]
 pub fn peek(bytes: &[u8]) -> Option<(u16, Flags)> {
     let header = bytes.get(..HEADER_LEN)?;
@@ -21,13 +22,16 @@ pub fn peek(bytes: &[u8]) -> Option<(u16, Flags)> {
     Some((word(0), Flags(word(2))))
 }
 
-/// The first name of a packet, in any scope, without a look at the rest: it tells whose business that is.
+/// Returns a packet's first name (ignoring the scope) without decoding the rest, so that the packet
+/// can be routed to its handler.
 pub fn peek_name(bytes: &[u8]) -> Option<NetbiosName> {
     first_level::decode(bytes.get(HEADER_LEN..)?).ok().map(|(name, ..)| name)
 }
 
-/// Whether a request is that of a member who comes into a group, stays or leaves. Such a one ends with its
-/// only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9); one that is laid out otherwise is not recognised.
+/// Returns `true` if the packet is a registration, refresh or release request for a group name.
+///
+/// Such a request ends with its only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9). Other layouts
+/// are not recognised.
 pub fn peek_is_of_member(bytes: &[u8]) -> bool {
     let is_request = peek(bytes).is_some_and(|(_, flags)| !flags.is_response());
     let has_claim = is_request && bytes[4..HEADER_LEN] == [0, 1, 0, 0, 0, 0, 0, 1];
@@ -37,12 +41,17 @@ pub fn peek_is_of_member(bytes: &[u8]) -> bool {
 
 #[cfg(feature = "count-decodes")]
 thread_local! {
-    /// How many packets this thread has decoded.
+    /// The number of packets that this thread has decoded.
     pub static DECODED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
 }
 
 impl<'a> NamePacket<'a> {
-    /// Reads a packet. Bytes after the last record are kept in `trailing`.
+    /// Decodes a packet, keeping any bytes after the last record in `trailing`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`DecodeError`] if the packet is truncated, has an invalid name or pointer, or has
+    /// a section count above one.
     #[inline(always)]
     pub fn decode(bytes: &'a [u8]) -> Result<NamePacket<'a>, DecodeError> {
         #[cfg(feature = "count-decodes")]
@@ -50,6 +59,7 @@ impl<'a> NamePacket<'a> {
         let mut reader = ByteReader::<DecodeError>::new(bytes);
         let (id, flags, counts) = (reader.u16()?, Flags(reader.u16()?), reader.u64()?);
         let count = |i: u32| (counts >> (48 - 16 * i)) as u16;
+        // Checks all four counts at once: each must be 0 or 1.
         if counts & !0x0001_0001_0001_0001 != 0 {
             return Err(DecodeError::Counts(count(0), count(1), count(2), count(3)));
         }
@@ -68,7 +78,7 @@ impl<'a> NamePacket<'a> {
         })
     }
 
-    /// Appends the packet's bytes. Record data beyond 65,535 bytes are cut off.
+    /// Appends the encoded packet to `out`. Record data is truncated to 65,535 bytes.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let counts = [
             self.question.is_some(),
@@ -95,7 +105,7 @@ impl<'a> NamePacket<'a> {
     }
 }
 
-/// Appends the header; `counts` are those of the four sections.
+/// Appends the header. `counts` holds the number of entries in each of the four sections.
 #[inline(always)]
 pub(super) fn push_header(id: u16, flags: Flags, counts: [u8; 4], out: &mut Vec<u8>) {
     let ([i0, i1], [f0, f1]) = (id.to_be_bytes(), flags.0.to_be_bytes());
@@ -104,7 +114,7 @@ pub(super) fn push_header(id: u16, flags: Flags, counts: [u8; 4], out: &mut Vec<
     out.extend_from_slice(&header);
 }
 
-/// Appends what stands between a record's name and its data.
+/// Appends the fixed fields between a record's name and its data.
 #[inline(always)]
 pub(super) fn push_record_head(
     rr_type: u16,
@@ -125,7 +135,8 @@ impl Misread for DecodeError {
     }
 }
 
-/// A refusal without counted records: one may follow all the same.
+/// Reads a negative response whose counts are all zero, but which may still carry an uncounted
+/// record.
 #[cold]
 fn read_refusal<'a>(
     mut reader: ByteReader<'a, DecodeError>,
@@ -165,7 +176,8 @@ fn read_question(reader: &mut ByteReader<'_, DecodeError>) -> Result<Question, D
     Ok(Question { name, scope, rr_type: reader.u16()?, class: reader.u16()? })
 }
 
-/// A record's name is given in full, or as the pointer to a first name that stands before it.
+/// Reads a resource record, whose name is either written in full or is a pointer to the packet's
+/// first name.
 #[inline(always)]
 fn read_record<'a>(
     reader: &mut ByteReader<'a, DecodeError>,

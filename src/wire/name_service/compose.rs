@@ -1,7 +1,7 @@
-//! Whole messages, appended to a buffer without other allocation.
+//! Functions that append complete name service messages to a buffer without other allocation.
 //!
-//! Each function writes one message as RFC 1002 4.2 draws it, with the flags word that Microsoft's
-//! systems put on the wire where they differ.
+//! Each function writes one message as specified in RFC 1002 4.2. Where Microsoft's systems send
+//! different flags, their flags word is used.
 
 use super::codec::{FIRST_NAME, push_header, push_record_head};
 use super::{
@@ -11,26 +11,25 @@ use super::{
 use crate::name::{NetbiosName, ScopeId, first_level};
 use std::net::Ipv4Addr;
 
-/// What a registration, refresh or release says.
+/// The contents of a registration, refresh or release request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Claim<'a> {
     /// Transaction id.
     pub id: u16,
-    /// The name claimed, kept or given up.
+    /// The name to register, refresh or release.
     pub name: &'a NetbiosName,
-    /// Its scope.
     pub scope: &'a ScopeId,
     /// Group bit and node type.
     pub nb_flags: NbFlags,
     /// The claimant's address.
     pub address: Ipv4Addr,
-    /// Seconds; 0 in releases.
+    /// The time to live in seconds; 0 in releases.
     pub ttl: u32,
     /// Whether the packet is broadcast.
     pub broadcast: bool,
 }
 
-/// Who answers a query.
+/// The kind of node that answers a query.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Responder {
     /// A name server: RA is set.
@@ -39,44 +38,48 @@ pub enum Responder {
     EndNode,
 }
 
-/// Name registration request, RFC 1002 4.2.2: 0x2900, broadcast 0x2910.
+/// Appends a name registration request (RFC 1002 4.2.2), with flags 0x2900, or 0x2910 if broadcast.
 pub fn registration(claim: &Claim<'_>, out: &mut Vec<u8>) {
     push_claim(Flags::request(Opcode::Registration).with_recursion_desired(true), claim, out);
 }
 
-/// Multihomed name registration request, MS-NBTE 2.2.2: 0x7900.
+/// Appends a multihomed name registration request (MS-NBTE 2.2.2), with flags 0x7900.
 pub fn multihomed_registration(claim: &Claim<'_>, out: &mut Vec<u8>) {
     let flags = Flags::request(Opcode::MultihomedRegistration);
     push_claim(flags.with_recursion_desired(true), claim, out);
 }
 
-/// Name overwrite request (unicast) or demand (broadcast), RFC 1002 4.2.3: 0x2800, 0x2810.
+/// Appends a name overwrite request (unicast, flags 0x2800) or demand (broadcast, flags 0x2810);
+/// see RFC 1002 4.2.3.
 pub fn overwrite(claim: &Claim<'_>, out: &mut Vec<u8>) {
     push_claim(Flags::request(Opcode::Registration), claim, out);
 }
 
-/// Name refresh request, RFC 1002 4.2.4: 0x4100 as Microsoft's clients send it.
+/// Appends a name refresh request (RFC 1002 4.2.4), with flags 0x4100 as Microsoft's clients send
+/// it.
 pub fn refresh(claim: &Claim<'_>, out: &mut Vec<u8>) {
     push_claim(Flags::request(Opcode::Refresh).with_recursion_desired(true), claim, out);
 }
 
-/// Name refresh request with the opcode that RFC 1002 4.2.4 draws: 0x4900.
+/// Appends a name refresh request with the opcode from the diagram in RFC 1002 4.2.4 (flags
+/// 0x4900).
 pub fn refresh_alternate(claim: &Claim<'_>, out: &mut Vec<u8>) {
     push_claim(Flags::request(Opcode::RefreshAlternate).with_recursion_desired(true), claim, out);
 }
 
-/// Name release request (unicast) or demand (broadcast), RFC 1002 4.2.9: 0x3000, 0x3010.
+/// Appends a name release request (unicast, flags 0x3000) or demand (broadcast, flags 0x3010); see
+/// RFC 1002 4.2.9.
 pub fn release(claim: &Claim<'_>, out: &mut Vec<u8>) {
     push_claim(Flags::request(Opcode::Release), claim, out);
 }
 
-/// Name query request, RFC 1002 4.2.12: 0x0100, broadcast 0x0110.
+/// Appends a name query request (RFC 1002 4.2.12), with flags 0x0100, or 0x0110 if broadcast.
 pub fn query(id: u16, name: &NetbiosName, scope: &ScopeId, broadcast: bool, out: &mut Vec<u8>) {
     let flags = Flags::request(Opcode::Query).with_recursion_desired(true);
     push_question(id, flags.with_broadcast(broadcast), name, scope, TYPE_NB, out);
 }
 
-/// Node status request, RFC 1002 4.2.17: 0x0000, broadcast 0x0010.
+/// Appends a node status request (RFC 1002 4.2.17), with flags 0x0000, or 0x0010 if broadcast.
 pub fn node_status_request(
     id: u16,
     name: &NetbiosName,
@@ -88,8 +91,10 @@ pub fn node_status_request(
     push_question(id, flags, name, scope, TYPE_NBSTAT, out);
 }
 
-/// Positive or negative registration response, RFC 1002 4.2.5 and 4.2.6: 0xAD80 and the code. Refreshes
-/// are answered with it too. `entry` repeats what the request claimed.
+/// Appends a positive or negative registration response (RFC 1002 4.2.5, 4.2.6), with flags 0xAD80
+/// plus `rcode`.
+///
+/// Also used to answer refreshes. `entry` echoes the entry in the request.
 pub fn registration_response(
     id: u16,
     rcode: Rcode,
@@ -103,8 +108,9 @@ pub fn registration_response(
     push_nb_answer(id, flags, name, scope, ttl, &[entry], out);
 }
 
-/// End-node challenge registration response, RFC 1002 4.2.7: 0xAD00. The claimant must challenge the
-/// holder in `entry` itself.
+/// Appends an end-node challenge registration response (RFC 1002 4.2.7), with flags 0xAD00.
+///
+/// The response instructs the claimant to challenge the holder in `entry` itself.
 pub fn end_node_challenge(
     id: u16,
     name: &NetbiosName,
@@ -116,7 +122,7 @@ pub fn end_node_challenge(
     push_nb_answer(id, registration_answer(Rcode::Ok), name, scope, ttl, &[entry], out);
 }
 
-/// Name conflict demand, RFC 1002 4.2.8: 0xAD87, no TTL, no address.
+/// Appends a name conflict demand (RFC 1002 4.2.8), with flags 0xAD87 and a zero TTL and address.
 pub fn conflict_demand(
     id: u16,
     name: &NetbiosName,
@@ -128,7 +134,8 @@ pub fn conflict_demand(
     registration_response(id, Rcode::Conflict, name, scope, 0, entry, out);
 }
 
-/// Positive or negative release response, RFC 1002 4.2.10 and 4.2.11: 0xB400 and the code.
+/// Appends a positive or negative release response (RFC 1002 4.2.10, 4.2.11), with flags 0xB400
+/// plus `rcode`.
 pub fn release_response(
     id: u16,
     rcode: Rcode,
@@ -141,8 +148,10 @@ pub fn release_response(
     push_nb_answer(id, flags, name, scope, 0, &[entry], out);
 }
 
-/// Wait for acknowledgement, RFC 1002 4.2.16: 0xBC00. `seconds` is how long to wait, `request` the flags
-/// word of the request that has to wait. The record type is 0x0020, which RFC 1002 draws as NULL here.
+/// Appends a wait for acknowledgement response (RFC 1002 4.2.16), with flags 0xBC00.
+///
+/// `seconds` is the time to wait, and `request` is the flags word of the pending request. The
+/// record type is 0x0020, which the RFC's diagram labels NULL.
 pub fn wack(
     id: u16,
     name: &NetbiosName,
@@ -157,8 +166,10 @@ pub fn wack(
     out.extend_from_slice(&request.0.to_be_bytes());
 }
 
-/// The positive answer to `question`, which came under this transaction id and these flags: RD is as it was
-/// asked, and TC says that not all entries fit into 576 bytes (RFC 1002 4.2.1.1).
+/// Appends the positive response to `question`, given the query's transaction id and flags.
+///
+/// RD is copied from the query. TC is set if the entries do not all fit in 576 bytes (RFC 1002
+/// 4.2.1.1).
 pub fn query_answer(
     question: &Question,
     (id, asked): (u16, Flags),
@@ -178,8 +189,9 @@ pub fn query_answer(
     push_nb_answer(id, flags, &question.name, &question.scope, ttl, entries, out);
 }
 
-/// Positive response to a query with RD, as all but a few are, RFC 1002 4.2.13: 0x8580 from a server, 0x8500
-/// from the holder.
+/// Appends a positive response to a query that had RD set, as almost all do (RFC 1002 4.2.13).
+///
+/// The flags are 0x8580 from a server and 0x8500 from the name's holder.
 pub fn positive_query_response(
     id: u16,
     responder: Responder,
@@ -195,9 +207,11 @@ pub fn positive_query_response(
     query_answer(&question, (id, asked), responder, ttl, entries, out);
 }
 
-/// Negative query response, RFC 1002 4.2.14: 0x8400 and the code, RD as in the `request`, RA from a
-/// server; 0x8583 for a plain query at a WINS server. The record is there and not counted, as the RFC draws
-/// it and Microsoft's servers send it.
+/// Appends a negative query response (RFC 1002 4.2.14).
+///
+/// The flags are 0x8400 plus `rcode`, with RD copied from `request` and RA set by a server; a WINS
+/// server answers a plain query with 0x8583. The record is present but not counted, as in the RFC's
+/// diagram and from Microsoft's servers.
 pub fn negative_query_response(
     id: u16,
     responder: Responder,
@@ -215,8 +229,9 @@ pub fn negative_query_response(
     AnswerHead { id, flags, name, scope, rr_type: TYPE_NULL, ttl: 0 }.push_record(0, out);
 }
 
-/// Redirect, RFC 1002 4.2.15: 0x8100. WINS never sends it; `server` and `address` name the server to ask
-/// instead.
+/// Appends a redirect response (RFC 1002 4.2.15), with flags 0x8100, which WINS never sends.
+///
+/// `server` and `address` identify the server to query instead.
 pub fn redirect(
     id: u16,
     name: &NetbiosName,
@@ -240,7 +255,7 @@ pub fn redirect(
     out.extend_from_slice(&address.octets());
 }
 
-/// Node status response, RFC 1002 4.2.18: 0x8400. At most 255 names are written.
+/// Appends a node status response (RFC 1002 4.2.18), with flags 0x8400 and at most 255 names.
 pub fn node_status_response(
     id: u16,
     name: &NetbiosName,
@@ -267,7 +282,8 @@ const fn registration_answer(rcode: Rcode) -> Flags {
         .with_recursion_desired(true)
 }
 
-/// Appends a request with a question and an additional record that points at it.
+/// Appends a request with a question and an additional record whose name points to the question's
+/// name.
 fn push_claim(flags: Flags, claim: &Claim<'_>, out: &mut Vec<u8>) {
     let flags = flags.with_broadcast(claim.broadcast);
     push_header(claim.id, flags, [1, 0, 0, 1], out);
@@ -307,7 +323,7 @@ fn push_nb_answer(
     entries: &[NbEntry],
     out: &mut Vec<u8>,
 ) {
-    // RDLENGTH has 16 bits: 10,922 entries, far beyond the 25 that WINS holds for a name.
+    // The 16-bit RDLENGTH allows 10,922 entries, far more than the 25 that WINS stores per name.
     let entries = &entries[..entries.len().min(u16::MAX as usize / NbEntry::LEN)];
     let head = AnswerHead { id, flags, name, scope, rr_type: TYPE_NB, ttl };
     head.push((entries.len() * NbEntry::LEN) as u16, out);
@@ -316,7 +332,7 @@ fn push_nb_answer(
     }
 }
 
-/// Everything of a response with one answer, up to the record's data.
+/// The fields of a single-answer response that precede the record data.
 struct AnswerHead<'a> {
     id: u16,
     flags: Flags,

@@ -1,32 +1,33 @@
-//! The data of a node status response (RFC 1002 4.2.18): a count, names of 18 bytes, statistics.
+//! The record data of a node status response (RFC 1002 4.2.18): a count, 18-byte name entries and
+//! statistics.
 
 use super::NodeType;
 use crate::name::NetbiosName;
 
-/// NAME_FLAGS of a node's name table. Every bit is kept.
+/// The NAME_FLAGS field of an entry in a node's name table. All bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NameFlags(pub u16);
 
-/// A name of a node's table.
+/// An entry in a node's name table.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NodeStatusName {
-    /// The name; no scope is given.
+    /// The name, without a scope.
     pub name: NetbiosName,
-    /// Its state.
+    /// The name's type and state.
     pub flags: NameFlags,
 }
 
-/// The statistics at the end: the adapter's address and 40 bytes of counters, which Microsoft's systems
-/// leave zero.
+/// The statistics block at the end of a node status response: the adapter's address and 40 bytes of
+/// counters, which Microsoft's systems leave zero.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NodeStatistics {
     /// UNIT_ID: the hardware address.
     pub unit_id: [u8; 6],
-    /// JUMPERS to SESSION_DATA_PACKET_SIZE as they come.
+    /// The raw fields from JUMPERS to SESSION_DATA_PACKET_SIZE.
     pub counters: [u8; 40],
 }
 
-/// A node status response's data, read in place.
+/// A borrowed view of the record data of a node status response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NodeStatus<'a> {
     names: &'a [u8],
@@ -40,53 +41,53 @@ impl NameFlags {
     const ACTIVE: u16 = 0x0400;
     const PERMANENT: u16 = 0x0200;
 
-    /// An active name with this group bit and node type.
+    /// Creates the flags of an active name with the given group bit and node type.
     pub const fn active(is_group: bool, node_type: NodeType) -> NameFlags {
         let group = if is_group { NameFlags::GROUP } else { 0 };
         NameFlags(group | (node_type.bits() as u16) << 13 | NameFlags::ACTIVE)
     }
 
-    /// The same with CNF set or clear.
+    /// Returns these flags with the CNF bit set to `on`.
     pub const fn with_conflict(self, on: bool) -> NameFlags {
         self.with(NameFlags::CONFLICT, on)
     }
 
-    /// The same with DRG set or clear.
+    /// Returns these flags with the DRG bit set to `on`.
     pub const fn with_deregistering(self, on: bool) -> NameFlags {
         self.with(NameFlags::DEREGISTERING, on)
     }
 
-    /// The same with PRM set or clear.
+    /// Returns these flags with the PRM bit set to `on`.
     pub const fn with_permanent(self, on: bool) -> NameFlags {
         self.with(NameFlags::PERMANENT, on)
     }
 
-    /// G: a group name.
+    /// Returns `true` for a group name (the G bit).
     pub const fn is_group(self) -> bool {
         self.0 & NameFlags::GROUP != 0
     }
 
-    /// ONT: the node's type.
+    /// Returns the owner's node type (the ONT field).
     pub const fn node_type(self) -> NodeType {
         NodeType::from_bits((self.0 >> 13) as u8)
     }
 
-    /// DRG: being released.
+    /// Returns `true` if the name is being released (the DRG bit).
     pub const fn is_deregistering(self) -> bool {
         self.0 & NameFlags::DEREGISTERING != 0
     }
 
-    /// CNF: in conflict.
+    /// Returns `true` if the name is in conflict (the CNF bit).
     pub const fn is_conflict(self) -> bool {
         self.0 & NameFlags::CONFLICT != 0
     }
 
-    /// ACT: active.
+    /// Returns `true` if the name is active (the ACT bit).
     pub const fn is_active(self) -> bool {
         self.0 & NameFlags::ACTIVE != 0
     }
 
-    /// PRM: the permanent node name.
+    /// Returns `true` for the permanent node name (the PRM bit).
     pub const fn is_permanent(self) -> bool {
         self.0 & NameFlags::PERMANENT != 0
     }
@@ -97,20 +98,20 @@ impl NameFlags {
 }
 
 impl NodeStatusName {
-    /// Bytes of an entry.
+    /// The encoded length of an entry in bytes.
     pub const LEN: usize = 18;
 }
 
 impl NodeStatistics {
-    /// Bytes of the block.
+    /// The encoded length of the statistics block in bytes.
     pub const LEN: usize = 46;
 
-    /// The address alone, all counters zero.
+    /// Creates statistics with the given hardware address and all counters zero.
     pub const fn new(unit_id: [u8; 6]) -> NodeStatistics {
         NodeStatistics { unit_id, counters: [0; 40] }
     }
 
-    /// The block's bytes.
+    /// Encodes the statistics block.
     pub fn to_bytes(&self) -> [u8; NodeStatistics::LEN] {
         let mut bytes = [0; NodeStatistics::LEN];
         bytes[..6].copy_from_slice(&self.unit_id);
@@ -126,7 +127,7 @@ impl<'a> NodeStatus<'a> {
         Some(NodeStatus { names, statistics })
     }
 
-    /// The node's names in order.
+    /// Returns the node's names in response order.
     pub fn names(&self) -> impl ExactSizeIterator<Item = NodeStatusName> + Clone + use<'a> {
         self.names.chunks_exact(NodeStatusName::LEN).map(|chunk| {
             let mut raw = [0; 16];
@@ -138,7 +139,7 @@ impl<'a> NodeStatus<'a> {
         })
     }
 
-    /// The statistics, `None` if they are cut short.
+    /// Returns the statistics, or `None` if they are truncated.
     pub fn statistics(&self) -> Option<NodeStatistics> {
         let block: &[u8; NodeStatistics::LEN] = self.statistics.first_chunk()?;
         let mut statistics = NodeStatistics::new([0; 6]);

@@ -1,4 +1,5 @@
-//! A whole simulated run, watched as the real ones were: by a capture, and by a look at a list every second.
+//! Observes a simulated run the way the real ones were observed: with a packet capture, and by
+//! sampling a list every second.
 
 use crate::lab;
 use std::cell::RefCell;
@@ -8,14 +9,15 @@ use winstorm_browser::wire::{datagram, session};
 use winstorm_explore::RunOptions;
 use winstorm_sim::net::{Capture, Frame};
 
-/// A scenario in the making: subnets a, b and c at one router, and one domain.
+/// A scenario under construction, with subnets a, b and c on one router, and one domain.
 #[derive(Clone)]
 pub struct Setting {
     text: String,
     seed: u64,
 }
 
-/// What was seen: seconds, the sender's number, the port it went to, and the payload; and the watched lists.
+/// The observations of a run: the packets (time in seconds, sender number, destination port,
+/// payload) and the sampled lists.
 pub struct Recording {
     packets: Vec<Packet>,
     lists: Vec<(String, Vec<(f64, f64)>)>,
@@ -30,7 +32,7 @@ impl Capture for Tap {
         let (time, from) =
             (frame.time.as_secs_f64(), frame.header.source.ip().octets()[3] - FIRST_ADDRESS);
         let mut packets = self.0.borrow_mut();
-        // What crosses the router is seen on both sides.
+        // A packet that crosses the router is captured on both sides.
         let is_routed = packets
             .iter()
             .rev()
@@ -51,12 +53,13 @@ impl Setting {
         Setting { text: text.into(), seed }
     }
 
-    /// Seconds below `most` that depend on the seed and on `what`.
+    /// Returns a pseudorandom number of seconds below `most`, determined by the seed and `what`.
     pub fn some(&self, what: &str, most: f64) -> f64 {
         winstorm_base::Streams::new(self.seed).stream(what).below((most * 1e3) as u64) as f64 / 1e3
     }
 
-    /// Host `hN`, on subnet a below 10, on b below 20, else on c. `keys` are further lines of its table.
+    /// Adds host `hN`: on subnet a if `n` is below 10, on b if below 20, and otherwise on c. `keys`
+    /// are additional lines for its table.
     pub fn host(mut self, n: u8, profile: &str, starts: f64, keys: &str) -> Setting {
         let (on, third) = (char::from(b'a' + n / 10), 1 + n / 10);
         let plain = if keys.contains("browser") { "" } else { "browser = true" };
@@ -69,7 +72,7 @@ impl Setting {
         self
     }
 
-    /// A `fault` or a `step`.
+    /// Adds a `fault` or a `step` at `at` seconds.
     pub fn at(mut self, table: &str, at: f64, what: &str) -> Setting {
         self.text += &format!("[[{table}]]\nat = '{:.0}ms'\n{what}\n", at * 1e3);
         self
@@ -96,7 +99,7 @@ impl Setting {
 }
 
 impl Recording {
-    /// Time, sender and frame.
+    /// Returns the time, sender and contents of each frame of this kind.
     pub fn frames(&self, kind: FrameKind) -> impl Iterator<Item = (f64, u8, BrowseFrame<'_>)> {
         let datagrams = self.packets.iter().filter(|seen| seen.2 == datagram::PORT);
         datagrams
@@ -104,7 +107,8 @@ impl Recording {
             .filter(move |seen| seen.2.kind() == kind)
     }
 
-    /// When a host, or for 0 any, sent such frames, from a moment on.
+    /// Returns the times, starting at `from`, at which host `n` (any host if 0) sent frames of this
+    /// kind.
     pub fn times(&self, n: u8, kind: FrameKind, from: f64) -> Vec<f64> {
         self.frames(kind)
             .filter(|seen| (n == 0 || seen.1 == n) && seen.0 >= from)
@@ -112,12 +116,12 @@ impl Recording {
             .collect()
     }
 
-    /// The first of them.
+    /// Returns the first result of `times`, or infinity if there is none.
     pub fn first(&self, n: u8, kind: FrameKind, from: f64) -> f64 {
         nth(&self.times(n, kind, from), 0)
     }
 
-    /// When a host sent payloads that fit to a port.
+    /// Returns the times at which host `n` sent a payload matching `fits` to `port`.
     pub fn sent(&self, n: u8, port: u16, fits: impl Fn(&[u8]) -> bool) -> Vec<f64> {
         self.packets
             .iter()
@@ -126,12 +130,13 @@ impl Recording {
             .collect()
     }
 
-    /// When it began to fetch lists.
+    /// Returns the times at which host `n` started fetching lists.
     pub fn fetches(&self, n: u8) -> Vec<f64> {
         bursts(self.sent(n, session::PORT, |bytes| !bytes.is_empty()), 1.0)
     }
 
-    /// When a watched list first had so many servers, from a moment on. A host that keeps none has 0.
+    /// Returns the first time, starting at `from`, at which the size of host `n`'s sampled list was
+    /// within `servers`. A host without a list has size 0.
     pub fn lists(&self, n: u8, servers: impl std::ops::RangeBounds<u32>, from: f64) -> f64 {
         let points = &self
             .lists
@@ -146,12 +151,12 @@ impl Recording {
     }
 }
 
-/// What never happened is infinitely late.
+/// Returns the time at index `place`, or infinity if the event never happened.
 pub fn nth(times: &[f64], place: usize) -> f64 {
     times.get(place).copied().unwrap_or(f64::INFINITY)
 }
 
-/// The moments that follow a longer silence.
+/// Returns the first time of each burst. Bursts are separated by more than `silence` seconds.
 pub fn bursts(times: Vec<f64>, silence: f64) -> Vec<f64> {
     (0..times.len())
         .filter(|&i| i == 0 || times[i] - times[i - 1] > silence)

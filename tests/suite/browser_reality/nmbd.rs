@@ -1,4 +1,4 @@
-//! The laboratories in which nmbd was measured, once more.
+//! Simulates the experiments in which nmbd was measured.
 
 use super::Real::*;
 use super::laboratory::{Recording, Setting, bursts, nth};
@@ -14,14 +14,15 @@ pub const LABORATORIES: &[fn(u64, &mut Figures)] =
 const PREFERRED: &str = "browser = { preferred_master = true, os_level = 33 }";
 const MEMBER: &str = "browser.maintain_server_list = 'no'";
 
-/// Nobody starts a program on the stroke of a second.
+/// Returns a scenario and a random start time, since real programs do not start exactly on the
+/// second.
 fn begin(seed: u64) -> (Setting, f64) {
     let setting = Setting::new(seed);
     let start = 1.0 + setting.some("start", 1.0);
     (setting, start)
 }
 
-/// When a host sent such requests about 1D.
+/// Returns the times at which host `n` sent requests with `opcode` for the `<1D>` name.
 fn of_1d(run: &Recording, n: u8, opcode: Opcode) -> Vec<f64> {
     run.sent(n, name_service::PORT, |bytes| {
         peek(bytes).is_some_and(|(_, flags)| flags.opcode() == opcode && !flags.is_response())
@@ -29,7 +30,7 @@ fn of_1d(run: &Recording, n: u8, opcode: Opcode) -> Vec<f64> {
     })
 }
 
-/// Whether a host has announced itself as master, and not released 1D since.
+/// Returns `true` if host `n` has announced itself as master and has not released `<1D>` since.
 fn is_master(run: &Recording, n: u8) -> bool {
     run.times(n, LocalMasterAnnouncement, 0.0).last() > of_1d(run, n, Opcode::Release).last()
 }
@@ -110,7 +111,8 @@ fn equals(seed: u64, figures: &mut Figures) {
         Between(5.0, 5.0),
         run.times(0, RequestElection, 0.0).len() as f64,
     );
-    // nmbd counts whole seconds, so it matters whether one ends between the two starts.
+    // nmbd counts whole seconds, so it matters whether a second boundary falls between the two
+    // starts.
     let together = |from: f64, seconds| {
         let [first, second] = ["first", "second"].map(|host| from + setting.some(host, 1.0));
         setting.clone().host(1, "samba", first, "").host(2, "samba", second, "").run(seconds)

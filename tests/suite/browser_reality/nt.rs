@@ -1,4 +1,4 @@
-//! What is documented of Windows' periods, elections and ageing, put to the same test.
+//! Compares the simulation with the documented periods, elections and aging of Windows browsers.
 
 use super::Real::*;
 use super::laboratory::{Setting, nth};
@@ -11,10 +11,10 @@ pub const LABORATORIES: &[fn(u64, &mut Figures)] =
 const MEMBER: &str = "browser.maintain_server_list = 'no'";
 const BACKUP: &str = "browser.maintain_server_list = 'yes'";
 const SERVER: &str = "nbt.role = 'server'";
-/// AnnDelta.
+/// The announcement jitter (`AnnDelta`), in seconds.
 const JITTER: f64 = 3.0;
 
-/// Whether moments are these minutes apart.
+/// Returns `true` if the gaps between `times` match `minutes`, within the jitter.
 fn has_gaps(times: &[f64], minutes: &[u8]) -> bool {
     (0..minutes.len()).all(|n| {
         (nth(times, n + 1) - nth(times, n) - f64::from(minutes[n]) * 60.0).abs() <= JITTER + 0.01
@@ -169,7 +169,7 @@ fn in_a_domain(seed: u64, figures: &mut Figures) {
         let starts = from + lab.some(&n.to_string(), 720.0);
         lab = lab.host(n, "nt40", starts, &format!("{wins}\n{keys}"));
     }
-    // The documented worst case begins with an announcement that is lost.
+    // The documented worst case begins with a lost announcement.
     let (comes, dies, master_dies) = (2400.0, 5400.0, 10_000.0);
     let lab = lab
         .host(12, "nt40", comes, &format!("{wins}\n{MEMBER}\nbrowser.first_periods = [12]"))

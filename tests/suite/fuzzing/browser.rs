@@ -1,4 +1,4 @@
-//! Port 138: the three decoders, and the datagram service.
+//! Fuzz targets for port 138: the three decoders and the datagram service.
 
 use super::Features;
 use crate::wire_golden::browser as golden;
@@ -13,24 +13,24 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 const START: Now = Now { time: SimTime::ZERO, wall: WallTime(0) };
 
-/// The golden packets, and two fragments.
+/// Returns the golden packets and two fragments.
 pub fn packets() -> Vec<Vec<u8>> {
     [golden::packets(), fragments()].concat()
 }
 
-/// The messages in the golden packets.
+/// Returns the browser frames within the golden packets.
 pub fn frames() -> Vec<Vec<u8>> {
     golden::packets().iter().map(|packet| packet[FRAME_AT..].to_vec()).collect()
 }
 
-/// What an encoder appends.
+/// Returns the bytes that `encode` appends.
 pub fn written(encode: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     let mut bytes = Vec::new();
     encode(&mut bytes);
     bytes
 }
 
-/// In each layer, what decodes encodes to the same bytes; a peek sees what the decoders see.
+/// Checks that every layer round-trips and that peeking agrees with the decoders.
 pub fn datagram(data: &[u8], features: &mut Features) {
     let peeked = peek_frame(data);
     let Ok(packet) = DatagramPacket::decode(data).inspect_err(|e| features.variant(1, e)) else {
@@ -49,7 +49,7 @@ pub fn datagram(data: &[u8], features: &mut Features) {
     frame(write.data, features);
 }
 
-/// A frame without its envelope, whose counts would stop most changes.
+/// Fuzzes a frame without its envelope, whose length fields would reject most mutations.
 pub fn frame(data: &[u8], features: &mut Features) {
     for mailslot in [BROWSE, LANMAN] {
         match BrowseFrame::decode_with_trailing(mailslot, data) {
@@ -62,7 +62,8 @@ pub fn frame(data: &[u8], features: &mut Features) {
     }
 }
 
-/// Bytes before and between two fragments: nothing is sent in answer, and nothing is kept for long.
+/// Delivers `data` before and between two fragments. The service must send no response and retain
+/// nothing for long.
 pub fn service(data: &[u8], features: &mut Features) {
     let (mut service, mut out, halves) = (new_service(), Outbox::default(), fragments());
     for bytes in [data, &halves[0], data, &halves[1]] {

@@ -1,4 +1,4 @@
-//! The browser of a host and its sessions, which hear any bytes at any point of their life.
+//! Fuzz targets for a host's browser and its sessions, which receive arbitrary bytes in any state.
 
 use super::Features;
 use super::browser::written;
@@ -14,15 +14,16 @@ use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::{NameCall, NameReply};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
-/// Deadlines within a minute, beyond which a machine is taken to spin.
+/// Maximum number of deadlines per minute. A state machine that exceeds it is considered to be
+/// spinning.
 const DEADLINES_MAX: u32 = 1000;
-/// Messages of a session that fetches one list.
+/// Number of messages in a session that fetches one list.
 const MESSAGES: usize = 10;
 
-/// A host alone on its subnet: NetBT grants every name and finds none.
+/// A host that is alone on its subnet: NetBT registers every name and resolves none.
 struct Lonely(BrowserHost, Now);
 
-/// Any change of the bytes chooses anew.
+/// Derives a choice from `data`, so that any mutation makes a new choice.
 fn choice(data: &[u8]) -> usize {
     winstorm_base::hash_bytes(data) as usize
 }
@@ -75,7 +76,8 @@ impl Lonely {
     }
 }
 
-/// A frame in a sound envelope to each name of a host, of any version, before, in or after its election.
+/// Sends a frame in a valid envelope to each name of a host of any version, before, during or after
+/// its election.
 pub fn host(data: &[u8], features: &mut Features) {
     use BrowserVersion::*;
     static ENVELOPE: std::sync::LazyLock<Vec<u8>> =
@@ -127,15 +129,15 @@ impl ListSource for TwoServers {
     }
 }
 
-/// The messages of an undisturbed session, each behind its number.
+/// Returns the messages of a normal session, each prefixed with its index.
 pub fn messages() -> Vec<Vec<u8>> {
     let said = converse(None, &mut Features::default());
     assert_eq!(said.len(), MESSAGES);
     said
 }
 
-/// The first byte says which message of a session the others take the place of. The order is answered once,
-/// and nothing stays open.
+/// Replaces one message of a session: the first byte selects the message, and the rest replaces it.
+/// The fetch must complete exactly once and leave nothing open.
 pub fn session(data: &[u8], features: &mut Features) {
     converse(
         data.split_first().map(|(&place, bytes)| (usize::from(place) % MESSAGES, bytes)),
@@ -143,7 +145,7 @@ pub fn session(data: &[u8], features: &mut Features) {
     );
 }
 
-/// A host fetches its own list.
+/// Runs a session in which a host fetches its own list, and returns the messages.
 fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Vec<u8>> {
     let (now, timeout, server) =
         (SimTime::ZERO, SimDuration::from_secs(9), name_of(b"A", Suffix::SERVER));

@@ -1,4 +1,4 @@
-//! First inputs: the golden bytes, and conversations made up of them.
+//! The seed corpus: the golden bytes, and conversations built from them.
 
 use super::server::{OPERATIONS, Op, push_step};
 use std::fs;
@@ -10,7 +10,8 @@ use winstorm_netbios::wire::discovery::Announcement;
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-/// The golden bytes of the files whose names begin, or do not begin, with `winsrepl`.
+/// Returns the golden bytes of the `winsrepl` files if `replication` is set, and of the other files
+/// otherwise.
 fn golden(replication: bool) -> Vec<Vec<u8>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/wire_golden");
     let mut paths: Vec<_> = fs::read_dir(folder)
@@ -26,7 +27,7 @@ fn golden(replication: bool) -> Vec<Vec<u8>> {
     paths.iter().map(|path| bytes_of(&fs::read_to_string(path).expect("text"))).collect()
 }
 
-/// Hexadecimal digits without blanks and comments.
+/// Decodes hexadecimal text, ignoring whitespace and comments.
 pub fn bytes_of(text: &str) -> Vec<u8> {
     let lines = text.lines().map(|line| line.split('#').next().unwrap_or(line));
     let digits: Vec<u8> = lines
@@ -40,7 +41,7 @@ pub fn datagrams() -> Vec<Vec<u8>> {
     golden(false)
 }
 
-/// Each message cut in two ways, and all of them one after another.
+/// Returns each replication message split in two ways, and all messages concatenated.
 pub fn streams() -> Vec<Vec<u8>> {
     let messages = golden(true);
     let mut seeds: Vec<Vec<u8>> = messages.iter().map(|m| [&[0], &m[..]].concat()).collect();
@@ -103,7 +104,7 @@ pub fn announcements() -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Scripts of the server: every golden message once, and conversations at random.
+/// Returns server scripts that contain every golden message once, plus random conversations.
 pub fn scripts() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     let mut all = vec![0];
@@ -122,7 +123,7 @@ pub fn scripts() -> Vec<Vec<u8>> {
         let mut script = vec![n];
         push_step(Op::Durable, &[], &mut script);
         for _ in 0..60 {
-            // Mostly requests and replication; life and time in between.
+            // Choose mostly requests and replication, with lifecycle and time steps in between.
             let op = match chance.below(20) {
                 0..8 => Op::Request,
                 8 => Op::AnswerChallenge,
@@ -145,7 +146,7 @@ pub fn scripts() -> Vec<Vec<u8>> {
     seeds
 }
 
-/// Every kind of message between nodes.
+/// Returns every kind of message between cluster nodes.
 pub fn cluster() -> Vec<Vec<u8>> {
     crate::wire_golden::cluster::all().into_iter().map(|sample| sample.bytes).collect()
 }

@@ -1,4 +1,5 @@
-//! Decoders: whatever the bytes, a value or an error, and what decodes encodes to the same bytes.
+//! Fuzz targets for the decoders. Any input must give a value or an error, and a decoded value must
+//! encode to the same bytes.
 
 use super::Features;
 use winstorm_cluster::wire as cluster;
@@ -8,7 +9,7 @@ use winstorm_netbios::wire::discovery::{ADDRESSES_MAX, Announcement};
 use winstorm_netbios::wire::replication::{FrameReader, Message, PACKET_LEN_MAX};
 use winstorm_wire::name_service::{NamePacket, peek};
 
-/// A datagram of the name service.
+/// Fuzzes the decoder of name service datagrams.
 pub fn name_service(data: &[u8], features: &mut Features) {
     let decoded = NamePacket::decode(data);
     assert_eq!(peek(data).is_some(), data.len() >= 12);
@@ -36,7 +37,8 @@ pub fn name_service(data: &[u8], features: &mut Features) {
     features.reach(6, u64::from(packet.trailing.is_empty()));
 }
 
-/// A stream of replication messages: the first byte says where it is cut, the rest are its bytes.
+/// Fuzzes the decoder of replication streams. The first byte sets the chunk size, and the rest is
+/// the stream.
 pub fn replication(data: &[u8], features: &mut Features) {
     let Some((&cut, stream)) = data.split_first() else { return };
     let whole = frames(stream, stream.len().max(1), features);
@@ -57,7 +59,7 @@ pub fn replication(data: &[u8], features: &mut Features) {
         let held = format!("{message:?}").len();
         assert!(held <= 2_000 + 120 * frame.len(), "{held} characters from {} bytes", frame.len());
     }
-    // A message without its frame.
+    // Also decode the input as an unframed message.
     if let Ok(message) = Message::decode(stream) {
         let mut again = Vec::new();
         message.encode(&mut again);
@@ -65,7 +67,7 @@ pub fn replication(data: &[u8], features: &mut Features) {
     }
 }
 
-/// The frames of a stream fed in pieces, and whether it ended in an error.
+/// Feeds a stream in chunks. Returns its frames, and whether it ended in an error.
 fn frames(stream: &[u8], piece: usize, features: &mut Features) -> (Vec<Vec<u8>>, bool) {
     let mut reader = FrameReader::new(PACKET_LEN_MAX);
     let (mut frames, mut fed, mut taken) = (Vec::new(), 0, 0);
@@ -90,12 +92,12 @@ fn frames(stream: &[u8], piece: usize, features: &mut Features) -> (Vec<Vec<u8>>
     (frames, false)
 }
 
-/// An LMHOSTS file.
+/// Fuzzes the LMHOSTS parser.
 pub fn lmhosts(data: &[u8], features: &mut Features) {
     let lines = data.split(|&b| b == b'\n').count() as u32;
     match parse_lmhosts(data) {
         Ok((entries, skips)) => {
-            // The computer, its domain and its group.
+            // A line yields at most three entries: the computer, its domain and its group.
             assert!(entries.len() as u32 <= 3 * lines && skips.len() as u32 <= lines);
             assert!(entries.iter().all(|entry| (1..=lines).contains(&entry.line)));
             assert!(entries.is_sorted_by_key(|entry| entry.line));
@@ -110,7 +112,7 @@ pub fn lmhosts(data: &[u8], features: &mut Features) {
     }
 }
 
-/// A record as the database stores it.
+/// Fuzzes the decoder of database records.
 pub fn stored_record(data: &[u8], features: &mut Features) {
     let key = NameRecord::key_len(data);
     assert!(key.is_none_or(|key| key <= data.len()));
@@ -127,7 +129,7 @@ pub fn stored_record(data: &[u8], features: &mut Features) {
     features.shape(33, &(record.kind, record.state, record.origin));
 }
 
-/// An announcement of another server.
+/// Fuzzes the decoder of server announcements.
 pub fn discovery(data: &[u8], features: &mut Features) {
     match Announcement::decode(data) {
         Ok(announcement) => {
@@ -141,7 +143,7 @@ pub fn discovery(data: &[u8], features: &mut Features) {
     }
 }
 
-/// A datagram between nodes of a cluster, or any of the messages that its segments carry.
+/// Fuzzes the decoders of cluster datagrams and of the messages that their segments carry.
 pub fn cluster(data: &[u8], features: &mut Features) {
     fn read<'a, T: Wire<'a> + std::fmt::Debug>(kind: u8, data: &'a [u8], features: &mut Features) {
         match T::decode(data) {

@@ -1,4 +1,5 @@
-//! DHCP: the decoder, and a server, a client and a relay that hear any bytes at each point of a conversation.
+//! Fuzz targets for DHCP: the decoder, and a server, client and relay that receive arbitrary bytes
+//! at any point of a conversation.
 
 use super::Features;
 use std::net::Ipv4Addr;
@@ -9,10 +10,10 @@ use winstorm_dhcp::*;
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 const POOL: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 100), Ipv4Addr::new(10, 0, 0, 101)];
-/// Enough for a lease and its renewal.
+/// Number of rounds in a conversation, enough for a lease and its renewal.
 const ROUNDS: u8 = 16;
 
-/// The messages of an undisturbed conversation, each also as every other type.
+/// Returns the messages of a normal conversation, each also converted to every other message type.
 pub fn seeds() -> Vec<Vec<u8>> {
     let said = converse(None, &mut Features::default());
     let acks = said.iter().filter(|message| message.kind == MessageType::Ack).count();
@@ -29,7 +30,8 @@ fn bytes_of(message: &DhcpMessage) -> Vec<u8> {
     bytes
 }
 
-/// Padding and pieces of options are not kept: what decodes is written as the same message, in other bytes.
+/// Checks that a decoded message round-trips. The bytes may differ, because padding and option
+/// fragmentation are not preserved.
 pub fn message(data: &[u8], features: &mut Features) {
     match DhcpMessage::decode(data) {
         Ok(message) => {
@@ -41,9 +43,10 @@ pub fn message(data: &[u8], features: &mut Features) {
     }
 }
 
-/// Nobody panics or sends what cannot be read, and the server leases nothing outside its range.
+/// Checks that no state machine panics or sends an undecodable message, and that the server leases
+/// only addresses in its range.
 pub fn machines(data: &[u8], features: &mut Features) {
-    // Any change of the bytes chooses the round anew.
+    // Derive the round from the data, so that any mutation picks a new one.
     let round = data.iter().fold(0, |sum, byte| sum ^ byte) % ROUNDS;
     converse(Some((round, data)), features);
 }
@@ -56,8 +59,10 @@ fn server(now: Now) -> DhcpServer {
     DhcpServer::new(config, LeaseFile::default(), now).expect("no mistakes")
 }
 
-/// What client and server say. All hear in each round what was said in the last, in one round a stranger's
-/// bytes before that; where nobody speaks, time goes on.
+/// Runs a conversation and returns the messages of the client and server.
+///
+/// In each round, every party receives the previous round's messages; in one round, the `stranger`
+/// bytes arrive first. Time advances when nothing is sent.
 fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpMessage> {
     let mut now = Now { time: SimTime::ZERO, wall: WallTime(1 << 60) };
     let mut server = server(now);

@@ -1,4 +1,5 @@
-//! The readers of exports: any bytes give facts or advice, and nothing that could steer a terminal.
+//! Fuzz target for the export readers. Any input must yield facts or advice, without terminal
+//! control characters.
 
 use super::Features;
 use crate::formats::{samples, tdb};

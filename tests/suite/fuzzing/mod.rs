@@ -1,8 +1,9 @@
-//! Fuzz targets: what must hold for any bytes at all. `fuzz.rs` runs them with a fuzzer of its own.
+//! Fuzz targets: properties that must hold for arbitrary bytes. `fuzz.rs` runs them with the
+//! built-in fuzzer.
 //!
-//! A target takes bytes, panics when something does not hold, and tells which of its features the bytes
-//! reached: small numbers that stand for an error, an answer, an event. Bytes that reach a new feature are
-//! worth keeping; that is all the coverage feedback the fuzzer of our own has.
+//! A target takes bytes, panics if a property is violated, and reports the features that the input
+//! reached: small numbers that represent an error, a response or an event. Inputs that reach a new
+//! feature are kept; this is the fuzzer's only coverage feedback.
 
 pub mod browser;
 pub mod browser_host;
@@ -15,34 +16,34 @@ pub mod server;
 
 use std::collections::BTreeSet;
 
-/// What bytes reached.
+/// The set of features that an input reached.
 #[derive(Default, Debug)]
 pub struct Features(pub BTreeSet<u64>);
 
 impl Features {
-    /// Notes that the feature `number` of a kind was reached.
+    /// Records that feature `number` of `kind` was reached.
     pub fn reach(&mut self, kind: u8, number: u64) {
         self.0.insert(u64::from(kind) << 56 | (number & ((1 << 56) - 1)));
     }
 
-    /// Notes how large something is, by its number of bits.
+    /// Records a size by its bit length.
     pub fn size(&mut self, kind: u8, size: usize) {
         self.reach(kind, u64::from(usize::BITS - size.leading_zeros()));
     }
 
-    /// Notes a value by its first words alone: `Refused { name: FILES1 }` and `Refused { name: FILES2 }` are
-    /// one.
+    /// Records a value by the first words of its `Debug` text, so that `Refused { name: FILES1 }`
+    /// and `Refused { name: FILES2 }` are the same feature.
     pub fn shape(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
         self.reach(kind, shape_of(value, 3));
     }
 
-    /// Notes which variant an error is.
+    /// Records the enum variant of a value.
     pub fn variant(&mut self, kind: u8, value: &dyn std::fmt::Debug) {
         self.reach(kind, shape_of(value, 1));
     }
 }
 
-/// A number for the first words of a value as it prints.
+/// Hashes the first `words` words of a value's `Debug` text.
 pub fn shape_of(value: &dyn std::fmt::Debug, words: usize) -> u64 {
     let text = format!("{value:?}");
     let long = text.split(|c: char| !c.is_alphabetic()).filter(|word| word.len() > 3);
@@ -52,13 +53,13 @@ pub fn shape_of(value: &dyn std::fmt::Debug, words: usize) -> u64 {
     sum >> 8
 }
 
-/// A target: its name, what it does with bytes, and its first inputs.
+/// A fuzz target: its name, its function and its seed inputs.
 #[derive(Copy, Clone)]
 pub struct Target {
     pub name: &'static str,
     pub run: fn(&[u8], &mut Features),
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// Whether the input is a script of [`server`], which is cut at its steps.
+    /// Whether the input is a [`server`] script, which is mutated at step boundaries.
     pub script: bool,
 }
 

@@ -1,12 +1,14 @@
-//! Mutations of inputs: bytes flipped, cut, spliced, repeated, lengths that lie, words of the protocols.
+//! Input mutations: flipped, removed, spliced and repeated bytes, false lengths, and protocol
+//! tokens.
 
 use super::server::steps;
 use winstorm_base::Stream;
 
-/// Longest input: a few dozen datagrams, or one long message.
+/// Maximum input length, enough for a few dozen datagrams or one long message.
 const LEN_MAX: usize = 8 * 1024;
 
-/// Words that open doors: flags, types, marks, keywords and the ends of ranges.
+/// The dictionary of tokens that reach deeper code: flags, types, magic numbers, keywords and
+/// boundary values.
 const WORDS: [&[u8]; 30] = [
     &[0x29, 0x00],
     &[0x79, 0x00],
@@ -40,7 +42,7 @@ const WORDS: [&[u8]; 30] = [
     &[255, 255, 255, 255],
 ];
 
-/// A changed copy of `input`; `other` lends its parts.
+/// Returns a mutated copy of `input`, which may include parts of `other`.
 pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut Stream) -> Vec<u8> {
     let mut data = input.to_vec();
     for _ in 0..chance.between(1, 4) {
@@ -54,12 +56,12 @@ pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut Stream) -> 
     data
 }
 
-/// A place in `data`, its end included.
+/// Returns a random index in `0..=data.len()`.
 fn place(data: &[u8], chance: &mut Stream) -> usize {
     chance.between(0, data.len() as u64) as usize
 }
 
-/// A stretch of `data`, mostly short.
+/// Returns a random, usually short range within `data`.
 fn stretch(data: &[u8], chance: &mut Stream) -> std::ops::Range<usize> {
     let start = place(data, chance);
     let most = [4, 16, 64, 4096][chance.below(4) as usize];
@@ -84,7 +86,7 @@ fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut Stream) {
         2 => data.truncate(place(data, chance)),
         3 => drop(data.drain(stretch(data, chance))),
         4 => {
-            // Repeat a stretch, up to 40 times: lists beyond their limits.
+            // Repeat a range up to 40 times, to push lists beyond their limits.
             let part = data[stretch(data, chance)].to_vec();
             let at = place(data, chance);
             let times = chance.between(1, 40) as usize;
@@ -111,7 +113,8 @@ fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut Stream) {
     }
 }
 
-/// Two or four bytes become a number near the length of what follows, or near the end of their range.
+/// Overwrites two or four bytes with a number close to the remaining length or to their maximum
+/// value.
 fn lie_about_length(data: &mut [u8], chance: &mut Stream) {
     let at = place(data, chance);
     let left = data.len().saturating_sub(at) as u64;
@@ -124,7 +127,7 @@ fn lie_about_length(data: &mut [u8], chance: &mut Stream) {
     }
 }
 
-/// Steps of a script dropped, repeated, exchanged, borrowed.
+/// Drops, repeats or swaps steps of a script, or borrows steps from `other`.
 fn mutate_steps(data: &[u8], other: &[u8], chance: &mut Stream) -> Vec<u8> {
     let mut list: Vec<&[u8]> = steps(data).map(|range| &data[range]).collect();
     let lent: Vec<&[u8]> = steps(other).map(|range| &other[range]).collect();

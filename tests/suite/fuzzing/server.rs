@@ -1,13 +1,15 @@
-//! The WINS server as a whole under a script of inputs, right and wrong ones mixed.
+//! Fuzzes the complete WINS server with a script of valid and invalid inputs.
 //!
-//! A script is a list of steps, each an operation, two bytes of length (the high four bits do not count) and
-//! as many bytes. Any bytes are a script. Some operations hand their bytes to the server as they are; others
-//! make something valid of them: a request for one of a few names, the answer to the server's last challenge,
-//! the partner's side of a replication stream.
+//! A script is a list of steps. Each step is an operation, a two-byte length (whose high four bits
+//! are ignored) and that many bytes, so any byte string is a script. Some operations pass their
+//! bytes to the server unchanged. Others derive a valid input from them: a request for one of a few
+//! names, the response to the server's last challenge, or the partner's side of a replication
+//! stream.
 //!
-//! After every step: outputs and tables are bounded by what was fed in, limits hold, versions rise. At the
-//! end and now and then between: the indexes agree with the records, the store with the table, and the events
-//! told of every record that came or went.
+//! After every step, outputs and tables must be bounded by the input so far, limits must hold, and
+//! versions must increase. At the end, and occasionally in between, the indexes must agree with the
+//! records, the store must agree with the table, and the events must account for every record added
+//! or removed.
 
 use super::{Features, shape_of};
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,10 +31,10 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 const PARTNERS: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 0, 0, 2), Ipv4Addr::new(10, 0, 0, 3)];
-/// Steps of a script that are run.
+/// Maximum number of steps executed per script.
 const STEPS_MAX: usize = 400;
 
-/// The operations, by their number modulo [`OPERATIONS`].
+/// The script operations, selected by a byte modulo [`OPERATIONS`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Op {
@@ -75,7 +77,7 @@ const OPS: [Op; OPERATIONS as usize] = [
     Op::PowerCut,
 ];
 
-/// Where the steps of a script stand.
+/// Returns the byte range of each step in a script.
 pub fn steps(data: &[u8]) -> impl Iterator<Item = std::ops::Range<usize>> + '_ {
     let mut at = 0;
     std::iter::from_fn(move || {
@@ -97,16 +99,16 @@ pub fn push_step(op: Op, payload: &[u8], script: &mut Vec<u8>) {
     script.extend_from_slice(payload);
 }
 
-/// What the rig knows of a stream: who is at the other end, and what the server has said on it.
+/// The rig's view of a stream: the peer, and what the server has sent on it.
 struct Line {
     connected: bool,
     frames: FrameReader,
-    /// The server's handle, which the peer must use.
+    /// The server's association handle, which the peer must use.
     handle: u32,
     last: Option<Message>,
 }
 
-/// Records, owners' maxima and the reserve, as the last durable commit left them.
+/// The records, per-owner maximum versions and version reservation as of the last durable commit.
 type Durable = (BTreeMap<Vec<u8>, Vec<u8>>, BTreeMap<Owner, VersionId>, VersionId);
 
 struct Rig {
@@ -114,35 +116,35 @@ struct Rig {
     version: WinsVersion,
     now: Now,
     out: Outbox<WinsOutput>,
-    /// The store as the operations made it, and as it was when last durable.
+    /// The store's records after all operations so far; `durable` holds the last durable state.
     store: BTreeMap<Vec<u8>, Vec<u8>>,
     maxima: BTreeMap<Owner, VersionId>,
     reserve: VersionId,
     durable: Durable,
     handed: u64,
-    /// Records by name and state, as the events tell.
+    /// Record counts by name and state, according to the server's events.
     told: BTreeMap<(NetbiosName, RecordState), i64>,
     last_version: VersionId,
     lines: BTreeMap<StreamId, Line>,
     opened: u32,
     challenge: Option<(SocketAddrV4, Vec<u8>)>,
-    /// Records that what was fed in can have made, and bytes fed in.
+    /// Upper bound on the number of records that the input so far can have created.
     records_max: usize,
     starts: u32,
-    /// A backup was asked for and has not ended.
+    /// Whether a requested backup is still running.
     backup: bool,
-    /// The step under way.
+    /// The operation of the current step.
     op: Op,
 }
 
-/// Runs a script on a server of a version that its first byte chooses.
+/// Runs a script on a server whose version is selected by the first byte.
 pub fn run(data: &[u8], features: &mut Features) {
     let versions = [WinsVersion::Nt35, WinsVersion::Nt351, WinsVersion::Nt40, WinsVersion::W2k];
     let Some((&first, script)) = data.split_first() else { return };
     script_on(versions[usize::from(first) % versions.len()], script, features);
 }
 
-/// Runs a script on a server of Windows Server 2003.
+/// Runs a script on a Windows Server 2003 server.
 pub fn run_w2k3(data: &[u8], features: &mut Features) {
     script_on(WinsVersion::W2k3, data.get(1..).unwrap_or_default(), features);
 }
@@ -218,7 +220,7 @@ impl Rig {
             }
             Op::AnswerChallenge => self.answer_challenge(payload, features),
             Op::Opened => {
-                // The world numbers streams below the outgoing ones.
+                // Incoming streams have IDs below the outgoing range.
                 self.opened += 1;
                 let stream = StreamId(self.opened);
                 let peer = [PARTNERS[0], PARTNERS[1], Ipv4Addr::new(10, 9, 9, 9)];
@@ -292,7 +294,7 @@ impl Rig {
         self.settle(fed, features);
     }
 
-    /// The server begins anew with what the store holds.
+    /// Restarts the server from the contents of the store.
     fn start(&mut self, features: &mut Features) {
         self.starts += 1;
         let chance = Streams::new(1).stream(&format!("wins/{}", self.starts));
@@ -318,7 +320,7 @@ impl Rig {
         self.settle(16, features);
     }
 
-    /// The chosen one of the streams that are open.
+    /// Returns the connected stream selected by `choice`.
     fn line(&self, choice: u8) -> Option<StreamId> {
         let open: Vec<StreamId> =
             self.lines.iter().filter(|(_, line)| line.connected).map(|(&s, _)| s).collect();
@@ -352,10 +354,10 @@ impl Rig {
         self.now.time = time;
     }
 
-    /// Takes the outputs, checks them, and keeps what later steps need.
+    /// Consumes and checks the server's outputs, keeping what later steps need.
     fn settle(&mut self, fed: usize, features: &mut Features) {
         let out = std::mem::take(&mut self.out);
-        // What may come in: a mapping of a line, a record of a message; several suffixes each.
+        // Input can add one mapping per line or one record per message, each with several suffixes.
         self.records_max += 8 + fed;
         let (mut sent, mut streamed) = (0, 0);
         for item in &out.items {
@@ -387,7 +389,7 @@ impl Rig {
                 WinsOutput::Store(op) => self.keep(op, &out, features),
                 WinsOutput::Undo(_) => panic!("nobody has asked for that"),
                 WinsOutput::Backup(_) => self.backup = true,
-                // The world would start it again: the script does, or does not.
+                // A world would restart the server; here that is left to the script.
                 WinsOutput::Failed => features.reach(56, 0),
                 WinsOutput::Observe(seen) => self.observe(seen, features),
             }
@@ -432,13 +434,14 @@ impl Rig {
     }
 
     fn observe(&mut self, seen: Observation, features: &mut Features) {
-        // What follows from what: an event alone says little.
+        // Combine the event with the operation that caused it, because an event alone is a weak
+        // signal.
         features.reach(53, shape_of(&seen, 1) << 4 | u64::from(self.op as u8));
         match seen {
             Observation::VersionAssigned { version, .. } => {
                 assert!(version > self.last_version, "{version} after {}", self.last_version);
                 self.last_version = version;
-                // An owner's counter that reaches its end stands still.
+                // An owner's version counter saturates at its maximum.
                 if version.0 == u64::MAX {
                     self.last_version = VersionId::ZERO;
                 }
@@ -456,7 +459,7 @@ impl Rig {
         }
     }
 
-    /// Everything that must agree.
+    /// Checks all consistency invariants.
     fn check_whole(&self) {
         let names = &self.server.core().names;
         let all = Vec::from_iter(names.iter());
@@ -470,8 +473,8 @@ impl Rig {
             let of_owner = Vec::from_iter(names.of_owner(owner, every));
             assert!(of_owner.iter().all(|record| record.owner == owner));
             assert!(of_owner.is_sorted_by_key(|record| record.version));
-            // Of another owner a restart in the middle of a pull may know records above what it asked for
-            // to the end: it asks for them again.
+            // After a restart during a pull, the server may hold another owner's records above the
+            // last completely pulled version. It requests them again.
             let own = owner == self.server.core().own;
             let last = of_owner.last().expect("an owner of records has some");
             assert!(!own || last.version <= names.maximum(owner));
@@ -529,7 +532,7 @@ impl Rig {
         self.input(WinsInput::Datagram { from: to, bytes: &bytes }, features);
     }
 
-    /// The peer says what would come next on the stream, made of `payload`.
+    /// Sends the peer's next expected message on a stream, built from `payload`.
     fn reply(&mut self, choice: u8, payload: &[u8], features: &mut Features) {
         let Some(stream) = self.line(choice) else { return };
         let line = &self.lines[&stream];
@@ -578,7 +581,7 @@ impl Line {
         Line { connected, frames, handle: 0, last: None }
     }
 
-    /// The server sent this.
+    /// Processes bytes that the server sent.
     fn hear(&mut self, bytes: &[u8], features: &mut Features) {
         self.frames.feed(bytes);
         while let Some(frame) = self.frames.next_frame().expect("the server's frames are good") {
@@ -594,7 +597,7 @@ impl Line {
     }
 }
 
-/// One of a few names; some with a scope.
+/// Returns one of a few names, some of which have a scope.
 fn name(choice: u8) -> (NetbiosName, ScopeId) {
     let suffixes = [0x20, 0x00, 0x03, 0x1B, 0x1C, 0x1D, 0x1E, 0x42];
     let base = format!("NAME{}", choice / 8 % 4);
@@ -603,7 +606,7 @@ fn name(choice: u8) -> (NetbiosName, ScopeId) {
     (name.expect("a short name"), ScopeId::new(scope).expect("a scope"))
 }
 
-/// A valid request made of the bytes: what, which name, whose address, group or not.
+/// Builds a valid request. The bytes of `payload` select its kind, name, address and group flag.
 fn request(payload: &[u8]) -> Vec<u8> {
     let byte = |i: usize| payload.get(i).copied().unwrap_or(0);
     let (name, scope) = name(byte(2));
@@ -637,7 +640,8 @@ fn owners(payload: &[u8]) -> Vec<OwnerRecord> {
     payload.get(1..).unwrap_or_default().as_chunks::<2>().0.iter().take(40).map(owner).collect()
 }
 
-/// Replicas with versions from `base` on: three bytes each say which name, kind, state and members.
+/// Builds replicas with versions starting at `base`. Three bytes per replica select its name, kind,
+/// state and members.
 fn replicas(base: u64, payload: &[u8]) -> Vec<ReplicaRecord> {
     let quads = payload.get(2..).unwrap_or_default().as_chunks::<3>().0;
     let mut version = base;

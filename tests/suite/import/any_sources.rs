@@ -1,6 +1,7 @@
-//! Whatever the sources say, the scenario loads, and the server holds their records but for those it lists.
+//! Property test: for any sources, the scenario loads and the server holds all imported records
+//! except those listed as differences.
 //!
-//! Names and addresses come from small, awkward sets, so that they clash in every way.
+//! Names and addresses come from small sets of edge cases, so that they collide in every way.
 
 use super::{databases, flowing, scenario};
 use proptest::collection::vec;
@@ -205,11 +206,11 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
 }
 
 proptest! {
-    // An eighth of PROPTEST_CASES, for each case is a run.
+    // Use an eighth of PROPTEST_CASES, because each case is a full run.
     #![proptest_config(ProptestConfig {
         cases: ProptestConfig::default().cases / 8,
         failure_persistence: None,
-        // PROPTEST_RNG_SEED gives other cases.
+        // Set PROPTEST_RNG_SEED to get other cases.
         rng_seed: match ProptestConfig::default().rng_seed {
             RngSeed::Random => RngSeed::Fixed(1),
             given => given,

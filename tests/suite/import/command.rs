@@ -1,4 +1,4 @@
-//! The command, against a server of our own on the loopback device.
+//! Tests the `import` command against a winstorm server on the loopback interface.
 
 use super::{databases, says};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit};

@@ -1,4 +1,4 @@
-//! What a capture saw is not overruled by guesses and configurations.
+//! Checks that guesses and configurations do not override captured traffic.
 
 use super::{captured, file, office, says, scenario, with_plan};
 use crate::loopback_support::{Folder, expect_exit};
@@ -56,7 +56,7 @@ fn the_answer_says_what_it_rests_on() {
     says(&scenario(&[office(), without_wins].concat()), &["who asks for what is guessed"]);
 }
 
-/// The made-up factory of the docs, without some of its files.
+/// Returns the exports of the documentation's example factory, except the files named in `but`.
 fn factory(but: &str) -> Vec<Export> {
     let names = ["dhcp.txt", "ipconfig.txt", "records.txt", "wins.txt", "zone.txt"];
     names.into_iter().filter(|it| !but.contains(it)).map(|it| file(it, &of_factory(it))).collect()

@@ -1,4 +1,4 @@
-//! The words with which a template says what real machines are like.
+//! Tests the keywords with which a host template describes real hosts.
 
 use crate::lab;
 use winstorm_scenario::load;

@@ -1,11 +1,12 @@
-//! What must hold after a power cut.
+//! The invariants that must hold after a power cut.
 
 use super::*;
 
-/// Writes and syncs of a start, at most: the second power cut comes within them.
+/// Upper bound on the writes and syncs during startup. The second power cut falls within them.
 const START_OPERATIONS: u64 = 30;
 
-/// Cuts the power after `stop` operations, and again during the start that follows, and judges what is left.
+/// Cuts the power after `stop` operations and again during the following startup, then checks what
+/// remains.
 pub(super) fn judge(setup: Setup, stop: u64, seed: u64) -> Result<(), String> {
     let disk = Disk::new(DiskParams::default());
     disk.stop_after(stop);
@@ -19,7 +20,7 @@ pub(super) fn judge(setup: Setup, stop: u64, seed: u64) -> Result<(), String> {
     judge_left(setup, &disk, left.map(|(left, _)| left))
 }
 
-/// Judges what a day left on the disk, which works again.
+/// Checks what a day left on the disk, which is working again.
 pub(super) fn judge_left(setup: Setup, disk: &Disk, left: Option<Left>) -> Result<(), String> {
     let store = open(disk, setup).map_err(|error| format!("does not open: {error}"))?;
     let loaded = store.load().map_err(|error| format!("cannot be read: {error}"))?;
@@ -59,7 +60,7 @@ fn backup_is_absent_or_complete(disk: &Disk, left: &Left) -> Result<(), String> 
     }
 }
 
-/// Starts the server again, lets both replicate, and compares.
+/// Restarts the server, lets both servers replicate, and compares them.
 fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: Left) -> Result<(), String> {
     let setup = Setup { planted: Planted::Nothing, ..setup };
     let blank = WinsServer::new(config(SUBJECT, setup.commit), chance(SUBJECT));

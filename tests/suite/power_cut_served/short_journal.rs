@@ -1,11 +1,12 @@
-//! The same day with a journal of a few sectors: it is filled, grows and is used again from its beginning
-//! many times, as a large one is within weeks, and its checkpoints run beside commits. And with a disk that
-//! is full from some commit on, and larger the next day.
+//! Runs the power cut tests with a journal of a few sectors. The journal fills, grows and is reused
+//! from the start many times, as a large one would over weeks, and its checkpoints overlap commits.
+//!
+//! Also tests a disk that becomes full at some commit and is enlarged the next day.
 
 use super::*;
 use redb::StorageBackend;
 
-/// A journal that grows by two sectors, and is due to be moved into the database after eight.
+/// Returns a setup whose journal grows by two sectors at a time and is checkpointed after eight.
 fn short() -> Setup {
     let setup = Setup::served(CommitMode::Strict);
     let journal = setup.journal.map(|options| StoreOptions {
@@ -16,7 +17,7 @@ fn short() -> Setup {
     Setup { journal, ..setup }
 }
 
-/// How often a day commits.
+/// Returns the number of commits in a day.
 fn commits(setup: Setup) -> usize {
     let disk = Disk::new(DiskParams::default());
     let (left, whole) = run(setup, &disk).expect("the disk never stops");
@@ -46,7 +47,7 @@ fn a_full_disk_loses_nothing_that_was_answered() {
                 panic!("full before the first commit")
             };
             stopped += u32::from(!whole);
-            // Started again while there is still no room, then with a larger disk.
+            // Restart while the disk is still full, and then with a larger disk.
             disk.program_stopped();
             drop(open(&disk, setup));
             disk.program_stopped();

@@ -1,6 +1,8 @@
-//! What each system does, counted in a capture: the same counting for real ones and for ours.
+//! Counts the characteristic behaviors of each operating system in a capture, in the same way for
+//! real and simulated captures.
 //!
-//! A sender is known by the versions in its own announcements; one that makes none is not counted.
+//! A sender's system is identified from the versions in its announcements. Senders without
+//! announcements are not counted.
 
 use std::collections::BTreeMap;
 use winstorm_base::WallTime;
@@ -19,16 +21,16 @@ pub const RELEASE: &str = "broadcasts of a release";
 pub const PERIODS: &str = "periods of host announcements, s";
 pub const ELECTION: &str = "frames of an election";
 
-/// Gaps are rounded to this.
+/// The resolution to which gaps are rounded.
 const GRAIN_MS: u64 = 250;
 
-/// By system and habit: how often each way of it was seen.
+/// For each system and behavior, the number of times that each variant was seen.
 pub type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
 
-/// Habits of one sender, once for each time.
+/// The behaviors of one sender, with one entry per occurrence.
 type Seen = Vec<(&'static str, String)>;
 
-/// Adds what a capture shows.
+/// Adds the behaviors in a capture to `habits`.
 pub fn count(packets: &[Captured], habits: &mut Habits) {
     let mut by_sender: BTreeMap<_, Vec<&Captured>> = BTreeMap::new();
     let mut duplicates = Duplicates::default();
@@ -73,12 +75,12 @@ fn gap_ms(a: WallTime, b: WallTime) -> u64 {
     a.0.abs_diff(b.0) / 1_000_000
 }
 
-/// Runs of packets without a pause of so many seconds.
+/// Splits packets into series wherever there is a pause of at least `pause_s` seconds.
 fn series<T>(all: &[(WallTime, T)], pause_s: u64) -> impl Iterator<Item = &[(WallTime, T)]> {
     all.chunk_by(move |a, b| gap_ms(a.0, b.0) < pause_s * 1000)
 }
 
-/// `4, 750 ms apart`: by the median of the gaps.
+/// Describes a series by its length and median gap, as in `4, 750 ms apart`.
 fn rhythm<T>(run: &[(WallTime, T)]) -> String {
     let mut gaps = Vec::from_iter(run.windows(2).map(|two| gap_ms(two[0].0, two[1].0)));
     gaps.sort_unstable();
@@ -126,7 +128,7 @@ fn of_announcements(sent: &[&Captured]) -> Seen {
         seen.push(("envelope of host announcements", way));
         periods.extend((said.server_type != ServerType::NONE).then_some(said.period_ms / 1000));
     }
-    // A shorter period is that of a new start.
+    // A shorter period indicates a restart.
     for rising in periods.chunk_by(|a, b| a <= b) {
         let steady = rising.partition_point(|period| Some(period) < rising.last());
         seen.push((

@@ -1,4 +1,5 @@
-//! What our decoders make of a packet, in the fields of tshark; on the way each layer is encoded again.
+//! Converts a decoded packet to tshark's fields, checking that each layer re-encodes to the same
+//! bytes.
 
 use crate::fuzzing::browser::written;
 use std::collections::BTreeMap;
@@ -14,12 +15,12 @@ use winstorm_netbios::wire::replication::{
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
 
-/// What a packet says.
+/// The decoded contents of a packet.
 #[derive(Default)]
 pub struct Meaning {
-    /// Values by the name that tshark has for them; numbers are decimal.
+    /// The values by tshark field name. Numbers are decimal.
     pub fields: BTreeMap<&'static str, Vec<String>>,
-    /// What it is, and what is odd about it.
+    /// The packet's kind and any peculiarities.
     pub remarks: Vec<String>,
 }
 
@@ -29,7 +30,7 @@ fn same(bytes: &[u8], encode: impl FnOnce(&mut Vec<u8>)) -> Read {
     if written(encode) == bytes { Ok(()) } else { Err("it encodes to other bytes".into()) }
 }
 
-/// A name as tshark writes it.
+/// Formats a name as tshark does.
 fn shown(name: &NetbiosName) -> String {
     let byte = |&b: &u8| match b {
         b' '..=b'~' => char::from(b).to_string(),

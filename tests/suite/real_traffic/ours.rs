@@ -1,4 +1,4 @@
-//! Captures of simulated runs, read as those of real networks are.
+//! Reads captures of simulated runs in the same way as captures of real networks.
 
 use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
 use super::{Remarks, captures, check, habits, packets_of, say_skipped};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use winstorm_browser::wire::browse::FrameKind;
 
-/// Runs a scenario of this folder.
+/// Runs a scenario from this directory and returns the path of its capture.
 fn capture_of(scenario: &str, overrides: &[String], folder: &Path) -> PathBuf {
     let mut program = Command::new(env!("CARGO_BIN_EXE_winstorm"));
     program.args(["run", &format!("tests/suite/real_traffic/{scenario}.toml"), "--pcap", "--out"]);
@@ -64,7 +64,7 @@ fn profiles_send_what_real_systems_send() {
             .map_or(vec!["none in this run"], |ways| ways.keys().map(String::as_str).collect());
         println!("| {system} | {habit} | {} | {} |", captured.join("<br>"), simulated.join("<br>"));
     }
-    // What the captures show, written down for runs without them.
+    // The behaviors seen in the real captures, recorded here so that the test works without them.
     let claim = "4, 750 ms apart, the last 2810, TTL 300000";
     for (systems, habit, way) in [
         (

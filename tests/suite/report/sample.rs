@@ -1,5 +1,5 @@
-//! A made-up result that looks like the failover story: a primary WINS server loses power at nine and comes
-//! back half an hour later.
+//! A synthetic result that resembles the failover scenario: a primary WINS server loses power at
+//! 09:00 and returns half an hour later.
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{
@@ -11,7 +11,7 @@ const DAY: f64 = 86_400.0;
 const NINE: f64 = 32_400.0;
 const HALF_PAST: f64 = 34_200.0;
 
-/// A small generator of our own, so that the sample never changes: numbers from 0 to 1.
+/// A small generator of numbers from 0 to 1. It is defined here so that the sample never changes.
 struct Dice(u64);
 
 impl Dice {
@@ -22,7 +22,7 @@ impl Dice {
     }
 }
 
-/// The story.
+/// Returns the synthetic result.
 pub fn failover() -> RunResult {
     let mut dice = Dice(7);
     RunResult {

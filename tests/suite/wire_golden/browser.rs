@@ -1,5 +1,5 @@
-//! Golden frames of port 138: the datagram service, given their meaning, must send their very bytes. And the
-//! same frames damaged.
+//! Golden frames for port 138. Given the decoded values, the datagram service must send exactly
+//! these bytes. Also tests damaged versions of the frames.
 
 use super::samples;
 use BrowseFrame::*;
@@ -13,22 +13,23 @@ use winstorm_browser::wire::mailslot::*;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ScopeId, Suffix};
 
-/// Where the mailslot write begins in a packet without scope, and where a browser's frame does.
+/// Offset of the mailslot write in a packet without a scope.
 pub const WRITE_AT: usize = 82;
+/// Offset of the browser frame in a packet without a scope.
 pub const FRAME_AT: usize = 168;
 
 const MSBROWSE: &str = "\\x01\\x02__MSBROWSE__\\x02<01>";
 
-/// Name and address of a sender, and what tells its make.
+/// A sender's name and address, and the flags and mailslot style that identify its implementation.
 type Sender = (&'static str, [u8; 4], DatagramFlags, MailslotStyle);
-/// File, sender, datagram id, the name it goes to, and what it says.
+/// A golden frame: file, sender, datagram ID, destination name and contents.
 type Sample = (&'static str, Sender, u16, &'static str, BrowseFrame<'static>);
 
 fn golden(file: &str) -> Vec<u8> {
     samples::golden(&format!("browser/{file}"))
 }
 
-/// The bytes of all files.
+/// Returns the bytes of all golden files.
 pub fn packets() -> Vec<Vec<u8>> {
     let files = all().map(|sample| sample.0).chain(["w2k_program", "printer_election"]);
     files.map(golden).collect()
@@ -193,11 +194,12 @@ fn a_frame_of_any_kind_that_is_cut_short_is_an_error_in_each_layer() {
         let bytes = golden(file);
         for len in 0..bytes.len() {
             let from = |at: usize| &bytes[at.min(len)..len];
-            // Cut by 14 it looks like the printer's, until the mailslot write is read.
+            // A packet truncated by 14 bytes looks like the printer's until the mailslot write is
+            // parsed.
             let passes = len + HEADER_LEN == bytes.len();
             assert_eq!(DatagramPacket::decode(from(0)).is_ok(), passes, "{file}: {len}");
             assert!(MailslotWrite::decode(from(WRITE_AT)).is_err(), "{file}: {len}");
-            // Nothing marks the end of the name in nmbd's request.
+            // The name in nmbd's request has no terminator.
             let passes = file == "nmbd_announcement_request" && len >= FRAME_AT + 3;
             let read = BrowseFrame::decode(frame.kind().mailslot(), from(FRAME_AT));
             assert_eq!(read.is_ok(), passes, "{file}: {len}");

@@ -1,4 +1,4 @@
-//! Golden bytes of every kind of message between the nodes of a cluster, written out by hand.
+//! Hand-written golden bytes of every kind of message between cluster nodes.
 
 use super::samples::spelled;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ const HEADER: ClusterHeader = ClusterHeader {
     to_incarnation: 0x2200_0000_0000_0000,
 };
 
-/// The header's bytes of a datagram of this type.
+/// Returns a datagram of type `code`: the golden header followed by `body`.
 pub fn golden(code: u8, body: &[u8]) -> Vec<u8> {
     let mut bytes = b"WSMC\x01".to_vec();
     bytes.extend_from_slice(&[code, 2, 3, 1, 2, 3, 4, 0x11, 0, 0, 0, 0, 0, 0, 0]);
@@ -27,14 +27,15 @@ const ORIGIN: UpdateOrigin = UpdateOrigin { node: NodeId(2), start: 7, number: 9
 const PAUSED: Update = Update::NodePaused { node: NODE, paused: true };
 const NUMBERED: Numbered = Numbered { sequence: 5, origin: ORIGIN, update: PAUSED };
 
-/// Golden bytes, and how bytes of their type are read and written again.
+/// Golden bytes, and a function that decodes and re-encodes bytes of their type.
 #[derive(Clone, Debug)]
 pub struct Sample {
     pub bytes: Vec<u8>,
     pub again: fn(&[u8]) -> Decoded<Vec<u8>>,
 }
 
-/// Holds values of a type against their bytes, both ways. `every`: no kind of the enum is without a sample.
+/// Checks values against their bytes in both directions. With `every`, also checks that each
+/// variant of the enum has a sample.
 macro_rules! samples {
     (every $type:ident: $($rows:tt)*) => {{
         let samples = samples!($type: $($rows)*);
@@ -227,7 +228,7 @@ fn files() -> Vec<Sample> {
     [messages, operations, results, checkpoints].concat()
 }
 
-/// Every sample, each held against its value.
+/// Returns every sample, after checking each against its value.
 pub fn all() -> Vec<Sample> {
     [datagrams(), joins(), updates(), failovers(), files()].concat()
 }

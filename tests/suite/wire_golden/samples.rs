@@ -1,6 +1,6 @@
-//! One message of every kind, shared by the tests of the wire formats and of captures.
+//! Sample messages of every kind, shared by the wire format tests and the capture tests.
 
-// Each test program uses its own part of this.
+// Each test binary uses only part of this module.
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_netbios::wire::replication::{
@@ -15,22 +15,22 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 const ID: u16 = 0x1234;
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 1, 0, 7);
-/// 300,000 seconds.
+/// The time to live in the samples, in seconds.
 const TTL: u32 = 300_000;
 
-/// The folder of golden bytes.
+/// Returns the directory of the golden files.
 pub fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/wire_golden")
 }
 
-/// The bytes a golden file spells: hexadecimal digits, blanks, and comments from `#` to the line's end.
+/// Reads a golden file, which consists of hexadecimal digits, whitespace and `#` comments.
 pub fn golden(file: &str) -> Vec<u8> {
     let path = folder().join(file).with_extension("hex");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
     spelled(&text)
 }
 
-/// The bytes that a text spells in that way.
+/// Parses text in the format of the golden files.
 pub fn spelled(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text
         .lines()
@@ -52,7 +52,7 @@ fn composed(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
     bytes
 }
 
-/// Every name service message with the name of its golden file.
+/// Returns every name service message with the name of its golden file.
 pub fn name_service() -> Vec<(&'static str, Vec<u8>)> {
     let mut messages = claims();
     messages.extend(queries());
@@ -171,7 +171,7 @@ fn node_status_response() -> Vec<u8> {
     })
 }
 
-/// Every replication message with the name of its golden file.
+/// Returns every replication message with the name of its golden file.
 pub fn replication() -> Vec<(&'static str, Message)> {
     const NORTH: u32 = 0x0A01;
     const SOUTH: u32 = 0x0B02;
@@ -201,7 +201,7 @@ pub fn replication() -> Vec<(&'static str, Message)> {
     ]
 }
 
-/// One record of every type, and every quirk of the layout.
+/// Returns a record of every type, covering every quirk of the layout.
 pub fn records() -> Vec<ReplicaRecord> {
     let ip = |text: &str| text.parse::<Ipv4Addr>().expect("a good address");
     let member = |owner, address| ReplicaMember { owner: ip(owner), address: ip(address) };

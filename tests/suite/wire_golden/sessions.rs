@@ -1,4 +1,5 @@
-//! Sessions of port 139 with Samba, as recorded: given its messages, ours must say what Samba has accepted.
+//! Replays recorded port 139 sessions with Samba. Given Samba's messages, winstorm must send the
+//! messages that Samba accepted.
 
 use super::samples;
 use crate::fuzzing::corpus::bytes_of;
@@ -7,7 +8,7 @@ use winstorm_browser::fetch::*;
 use winstorm_browser::wire::browse::{ServerType, name_of};
 use winstorm_wire::Suffix;
 
-/// What ours had in its lists when smbclient asked.
+/// The lists that winstorm held when smbclient's session was recorded.
 struct Recorded;
 
 fn entry<'a>(name: &'a str, os_version: [u8; 2], bits: u32, comment: &'a str) -> ServerEntry<'a> {
@@ -37,8 +38,8 @@ impl ListSource for Recorded {
     }
 }
 
-/// Plays Samba's side, a byte at a time: that of `server` if one is named, else the client's. Gives what was
-/// fetched.
+/// Plays Samba's side one byte at a time, as the server if `server` is given and as the client
+/// otherwise. Returns the fetched lists.
 fn replay(
     file: &str,
     own: &str,

@@ -1,4 +1,5 @@
-//! Port 138: values survive all three layers, and no damaged byte is lost or makes a decoder panic.
+//! Property tests for port 138: values round-trip through all three layers, and a damaged byte is
+//! never lost and never causes a panic.
 
 use super::{address, name, scope};
 use crate::fuzzing::{Features, browser};

@@ -1,4 +1,4 @@
-//! The same of the messages between the nodes of a cluster.
+//! Round-trip and robustness properties of the messages between cluster nodes.
 
 use crate::wire_golden::cluster::{all, golden};
 use proptest::collection::vec;
@@ -32,7 +32,7 @@ fn regroup() -> impl Strategy<Value = Regroup> {
     })
 }
 
-/// A body of any type, with its bytes kept outside.
+/// Returns a body of the type selected by `choice`, which borrows `bytes`.
 fn with_body(choice: u8, words: [u64; 3], regroup: Regroup, bytes: &[u8]) -> ClusterBody<'_> {
     let [a, b, c] = words;
     let applicant =
@@ -172,7 +172,7 @@ fn result() -> impl Strategy<Value = Result<(), ClusterError>> {
     prop_oneof![Just(Ok(())), (1u32..).prop_map(|error| Err(ClusterError(error)))]
 }
 
-/// Values of a type come back from their bytes.
+/// Asserts that values of a type round-trip through their bytes.
 macro_rules! survive {
     ($type:ident: $($value:expr),+ $(,)?) => {$({
         let value: $type = $value;
@@ -249,8 +249,8 @@ proptest! {
         }
     }
 
-    /// Noise alone seldom gets past the first byte: so also every golden message, with a byte changed, cut,
-    /// and with noise for its end.
+    /// Random bytes rarely get past the first byte, so every golden message is also tested with a
+    /// changed byte, truncated, and with a random tail.
     #[test]
     fn any_bytes_are_refused_or_come_back_as_they_were(
         (at, byte, noise) in any::<(Index, u8, Vec<u8>)>(),

@@ -1,7 +1,8 @@
-//! Datagrams to names in scenarios: a program writes to a mailslot, as Netlogon and `net send` do, and
-//! whoever holds the name and is reached reads it.
+//! The mailslot plugin: a program writes to a mailslot by NetBIOS name, as Netlogon and `net send`
+//! do, and every reachable holder of the name receives the message.
 //!
-//! The program is installed on every host with NetBT, browser or not, in plans that send a datagram.
+//! If a plan sends any datagram, the program is installed on every host with NetBT, whether or not
+//! it runs a browser.
 
 mod service;
 mod watch;
@@ -19,7 +20,7 @@ use winstorm_wire::NameError;
 use witness::DatagramWitness;
 use words::PlannedDatagram;
 
-/// What datagrams to names bring.
+/// The plugin for mailslot datagrams.
 pub static MAILSLOTS: Protocol = Protocol {
     steps: words::STEPS,
     conditions: words::CONDITIONS,

@@ -1,5 +1,5 @@
-//! The program that writes to its mailslot on other hosts and reads its own, with a datagram service for each
-//! adapter.
+//! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
+//! service per adapter.
 
 use super::watch::DatagramNews;
 use crate::datagram::{
@@ -17,26 +17,29 @@ use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Its mailslot. With a name so short a message has the 424 bytes that Windows documents for a datagram.
+/// The program's mailslot. The name is short enough to leave the 424 message bytes that Windows
+/// documents for a datagram.
 const MAILSLOT: &[u8] = b"\\MAILSLOT\\NOTICE";
-/// What it listens for: one topic for all names, since fragments behind the first have none.
+/// The single topic used for all destination names, because fragments after the first carry no
+/// name.
 const TOPIC: Topic = *b"\0mailslot reader";
-/// The number of its look-ups on the first adapter. A browser of the same host counts from below.
+/// The lookup request ID for the first adapter. A browser on the same host uses lower IDs.
 const FIRST_REQUEST: u32 = u32::MAX - u8::MAX as u32;
 
 #[derive(Debug)]
 pub(super) struct MailslotProgram {
     computer: NetbiosName,
     profile: DatagramProfile,
-    /// What NetBT said when the endpoints were made.
+    /// The NetBT scope and node type that the endpoints were created with.
     settings: Option<(ScopeId, NodeType)>,
     endpoints: Vec<(Adapter, DatagramService)>,
-    /// The message that has just come, while NetBT is asked whether its name is this host's.
+    /// The message just received, held while NetBT checks that this host owns the destination name.
     arrived: Option<DatagramNews>,
 }
 
-/// Whom a packet of port 138 concerns, if it is this program's: a write to its mailslot, or a fragment, which
-/// does not say whose it is.
+/// Returns the receivers of a packet on port 138, or `None` if it is not for this program.
+///
+/// Writes to the program's mailslot qualify, and so do fragments, whose mailslot is unknown.
 pub fn addressees(payload: &[u8]) -> Option<Addressees> {
     let write = peek_destination(payload).and_then(|(_, data)| MailslotWrite::decode(data).ok());
     write.is_none_or(|write| write.name == MAILSLOT).then_some(Addressees::All(TOPIC))
@@ -53,7 +56,7 @@ impl MailslotProgram {
         MailslotProgram { computer, profile, settings: None, endpoints: Vec::new(), arrived: None }
     }
 
-    /// Writes a message to the holders of a name.
+    /// Sends a message to the holders of the name `to`.
     pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], desk: &mut Desk<'_>) {
         let write = MailslotWrite::new(MailslotStyle::NtProgram, MAILSLOT, message);
         let (from, route) = (self.computer, DatagramRoute::Resolve);
@@ -102,7 +105,7 @@ impl MailslotProgram {
                 DatagramOutput::NotSent { to, why } if at == 0 => {
                     desk.tell_news(DatagramNews::NotSent(to, why));
                 }
-                // Every adapter broadcasts; the rest is done once for the host.
+                // Every adapter broadcasts, but unicasts and failure reports happen once per host.
                 DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
                 DatagramOutput::Resolve { name } => {
                     let request = FIRST_REQUEST + u32::from(adapter);

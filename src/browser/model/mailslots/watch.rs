@@ -1,4 +1,4 @@
-//! What became of the datagrams that steps sent.
+//! Metrics for the datagrams that steps send.
 
 use crate::datagram::{DatagramDiscarded, DatagramNotSent};
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ measures! {
         "Datagrams that a receiver threw away: damaged, or with a fragment missing.";
 }
 
-/// What a host tells of a datagram.
+/// A datagram event on a host.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum DatagramNews {
     Received { from: NetbiosName, to: NetbiosName, bytes: usize },
@@ -26,7 +26,7 @@ pub(super) enum DatagramNews {
 }
 
 impl DatagramNews {
-    /// What the host does, in words.
+    /// Describes the event as a phrase whose subject is the host.
     pub(super) fn says(self) -> String {
         match self {
             DatagramNews::Received { from, to, bytes } => {
@@ -44,19 +44,19 @@ impl News for DatagramNews {}
 
 #[derive(Default)]
 pub(super) struct DatagramWatch {
-    /// By receiver: sender and destination of each message.
+    /// The sender and destination name of each message, keyed by receiving host.
     received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
     not_sent: usize,
     discarded: usize,
 }
 
-/// A destination as people write it.
+/// Formats a destination name, with `*` for the wildcard.
 pub(super) fn in_words(to: NetbiosName) -> String {
     if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
 }
 
 impl DatagramWatch {
-    /// Sender and destination of all that a host has received.
+    /// Returns the sender and destination name of every message that `host` has received.
     pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
         self.received.get(&host).map_or(&[], Vec::as_slice)
     }

@@ -1,4 +1,4 @@
-//! Says of a verdict which datagram brought it about.
+//! An oracle that names the datagram that caused a verdict.
 
 use super::watch::DatagramNews;
 use winstorm_base::SimTime;

@@ -1,4 +1,4 @@
-//! The step that sends a datagram, and the condition on who received it.
+//! The `send_datagram` step and the `received_datagrams` condition.
 
 use super::service::MailslotProgram;
 use super::watch::{DatagramNews, DatagramWatch, in_words};
@@ -15,7 +15,7 @@ use winstorm_scenario::{
 };
 use winstorm_wire::NetbiosName;
 
-/// The length of a message where the step gives none: about that of a logon request.
+/// The default message length in bytes, roughly that of a logon request.
 const BYTES_DEFAULT: u64 = 64;
 
 pub(super) static STEPS: &[Word<Step>] = &[table_word(
@@ -54,11 +54,11 @@ static RECEIVED: Spec = spec(
     ],
 );
 
-/// That a step sends from a computer to a name.
+/// The source computer and destination name of a datagram that a step sends.
 #[derive(Debug)]
 pub(super) struct PlannedDatagram(NetbiosName, NetbiosName);
 
-/// Which datagrams a condition counts, and where it stands.
+/// The datagrams that a condition counts, and the condition's location in the scenario file.
 #[derive(Copy, Clone, Debug)]
 struct CountedDatagrams {
     from: Option<NetbiosName>,
@@ -72,7 +72,7 @@ impl CountedDatagrams {
     }
 }
 
-/// What nobody sends nobody receives: an expectation about it would say nothing.
+/// Rejects conditions on datagrams that no step sends, because they would be vacuous.
 pub(super) fn check(build: &mut Build<'_>) {
     for counted in std::mem::take(build.plan.parts.of_mut::<CountedDatagrams>()) {
         let mut planned = build.plan.parts.of().iter();

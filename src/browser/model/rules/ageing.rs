@@ -1,7 +1,9 @@
-//! A master lists a server for three of the periods that its last announcement named (Q102878).
+//! Invariants on list ageing: a master lists a server for three of the periods stated in its last
+//! announcement (Q102878).
 //!
-//! The two rules leave a period of room either way, for nmbd's slow loop: an entry
-//! stays for two periods, and is gone after four. What was fetched from other browsers is not judged.
+//! The two invariants allow one period of slack in each direction for nmbd's slow loop: an entry
+//! must stay for two periods and be gone after four. Entries fetched from other browsers are not
+//! checked.
 
 use super::breach::{BrowserBreach, BrowserRule};
 use crate::model::news::BrowserId;
@@ -14,14 +16,15 @@ use winstorm_wire::NetbiosName;
 
 const PERIODS_MIN: u64 = 2;
 const PERIODS_MAX: u64 = 4;
-/// A shorter period leaves too little room: nmbd needs some idle turns of ten seconds to show a change.
+/// The shortest period that is checked. nmbd needs several idle iterations of ten seconds to show a
+/// change, so a shorter period leaves too little slack.
 const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 
 #[derive(Default)]
 pub(super) struct ListAges {
-    /// By master and server: when the last announcement came, and its period.
+    /// The time and period of the last announcement, keyed by master and server.
     heard: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
-    /// No entry is overdue before this.
+    /// A lower bound on the time at which an entry becomes overdue.
     due: Option<SimTime>,
 }
 
@@ -46,7 +49,8 @@ impl ListAges {
         }
     }
 
-    /// A host has another role, or stands still: nothing is asked of what it has heard so far.
+    /// Stops checking the announcements that `host` has received so far, because its role changed
+    /// or it was paused.
     pub(super) fn forget(&mut self, host: HostId) {
         self.heard.extract_if((host, 0)..=(host, u8::MAX), |_, _| true).for_each(drop);
     }
@@ -59,7 +63,7 @@ impl ListAges {
         world: &World,
     ) -> Option<BrowserBreach> {
         let (heard, period) = self.heard.get_mut(&id)?.remove(&name)?;
-        // A master that is reset empties its list before it tells of its new role.
+        // A master that is reset clears its list before it reports its new role.
         (at < heard + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
             let deed = format!(
                 "drops {} from its list only {} after it announced itself with a period of {period}",

@@ -1,4 +1,4 @@
-//! The names of the rules, and what is kept of a breach.
+//! The names of the browser invariants, and the record of a violation.
 
 use winstorm_base::SimTime;
 use winstorm_scenario::HostRef;
@@ -12,7 +12,7 @@ pub(super) enum BrowserRule {
     AnnouncedServersStay,
 }
 
-/// Their short names, in that order.
+/// The short names of the invariants, in the order of the `BrowserRule` variants.
 pub const NAMES: [&str; 5] = [
     "one-master",
     "elections-end",
@@ -22,7 +22,7 @@ pub const NAMES: [&str; 5] = [
 ];
 
 impl BrowserRule {
-    /// Its short name, and its title in a verdict.
+    /// Returns the invariant's short name and its title in a verdict.
     pub(super) fn words(self) -> (&'static str, &'static str) {
         use BrowserRule::*;
         let title = match self {
@@ -41,9 +41,9 @@ pub(super) struct BrowserBreach {
     pub rule: BrowserRule,
     pub at: SimTime,
     pub host: HostRef,
-    /// What that host does, without its name.
+    /// A description of the host's behaviour, without the host's name.
     pub deed: String,
-    /// The scenario expects it: it is counted, and fails nothing.
+    /// Whether the scenario expects the violation, which is then counted but does not fail the run.
     pub is_staged: bool,
 }
 

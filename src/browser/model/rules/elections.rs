@@ -1,8 +1,8 @@
-//! An election comes to an end (MS-BRWS 3.3.5.8).
+//! The invariant that every election terminates (MS-BRWS 3.3.5.8).
 //!
-//! Its length alone proves nothing: on a subnet that loses frames, or while hosts go on starting, weaker
-//! candidates are drawn in again and again. The rule is broken when an election has been without a winner for
-//! minutes, and two candidates then each take themselves for better than the other.
+//! A long election alone is not a violation: on a lossy subnet, or while hosts keep starting,
+//! weaker candidates rejoin repeatedly. The invariant is violated when an election has had no
+//! winner for minutes and two candidates then each rank themselves above the other.
 
 use super::breach::{BrowserBreach, BrowserRule};
 use crate::ElectionTurn;
@@ -14,14 +14,15 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::{HostRef, Plan};
 use winstorm_wire::NetbiosName;
 
-/// Twice the time after which a candidate gives up: thirty frames, three seconds apart.
+/// The duration after which an election is overdue: twice the time a candidate takes to give up
+/// (thirty frames, three seconds apart).
 const OVERDUE_AFTER: SimDuration = SimDuration::from_mins(3);
-/// A candidate that is not contradicted for so long has won, or is out: five of the longest delays.
+/// The silence after which a candidate has either won or withdrawn: five times the longest delay.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
-/// When all have given up, a round that begins within this time goes on with the same election. Chosen:
-/// backups without a master call again within a minute.
+/// The time within which a new round counts as the same election after all candidates have given
+/// up. Chosen because backups without a master call again within a minute.
 const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
-/// Pairs of rivals that are kept of one election.
+/// The maximum number of rival pairs recorded per election.
 const PAIRS_MAX: usize = 4096;
 
 #[derive(Default)]
@@ -30,9 +31,10 @@ pub(super) struct OpenElections(BTreeMap<Electorate, OpenElection>);
 #[derive(Default)]
 struct OpenElection {
     began: SimTime,
-    /// When somebody last stood against a rival.
+    /// The last time that a candidate ranked itself above a rival.
     latest: Option<SimTime>,
-    /// In this round, once overdue: by a candidate's name and its rival's, who took itself for the better.
+    /// The hosts that ranked themselves above a rival in this round, keyed by their own name and
+    /// the rival's. Recorded only once the election is overdue.
     outranks: BTreeMap<[NetbiosName; 2], HostRef>,
     is_told: bool,
 }

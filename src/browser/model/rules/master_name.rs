@@ -1,7 +1,7 @@
-//! The 1D name goes with the role: a master that steps down releases it (MS-BRWS 3.3.5.8).
+//! The invariant that a master releases the `<1D>` name when it steps down (MS-BRWS 3.3.5.8).
 //!
-//! That a winner is refused the name breaks nothing if a master lives that has not heard the election
-//! (Q143153). It does if the refusal comes from a host that had stepped down before the winner asked.
+//! A winner may be refused the name by a master that missed the election (Q143153). The refusal is
+//! a violation only if it comes from a host that had stepped down before the winner registered.
 
 use super::breach::{BrowserBreach, BrowserRule};
 use crate::model::news::{BrowserId, BrowserPost};
@@ -20,7 +20,7 @@ pub(super) struct PastWinners(BTreeMap<BrowserId, Tenure>);
 
 #[derive(Copy, Clone)]
 enum Tenure {
-    /// It has won at this time, and asks for the name.
+    /// The browser won at this time and is registering the name.
     Won(SimTime),
     Master,
     SteppedDown(SimTime, InterfaceId),
@@ -29,7 +29,7 @@ enum Tenure {
 impl PastWinners {
     pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserPost>) {
         match (post.filter(|post| post.role != BrowserRole::NonBrowser), self.0.get_mut(&id)) {
-            // An nmbd that stops releases nothing (measured).
+            // nmbd releases no names when it stops (measured).
             (None, _) => _ = self.0.remove(&id),
             (Some(post), Some(tenure)) if post.is_master() => *tenure = Tenure::Master,
             (Some(post), Some(tenure @ Tenure::Master)) => {
@@ -65,7 +65,8 @@ impl PastWinners {
         None
     }
 
-    /// Who has stepped down at this interface and when, unless another of its adapters may have the name.
+    /// Returns the host that stepped down on `interface`, and when. Returns `None` if another of
+    /// its adapters may hold the name.
     fn stepped_down(&self, interface: InterfaceId) -> Option<(HostRef, SimTime)> {
         let (host, since) = self.0.iter().find_map(|(id, tenure)| match *tenure {
             Tenure::SteppedDown(since, on) if on == interface => Some((id.0, since)),

@@ -1,4 +1,4 @@
-//! The rules that every run with browsers is judged by, and the witness that holds them against it.
+//! The invariants that apply to every run with browsers, and the oracle that checks them.
 
 mod ageing;
 mod breach;
@@ -42,9 +42,9 @@ pub(super) struct BrowserWitness {
     elections: elections::OpenElections,
     winners: master_name::PastWinners,
     ages: ageing::ListAges,
-    /// Breaches that are yet to be told.
+    /// Violations that have not been reported yet.
     found: Vec<BrowserBreach>,
-    /// Of each rule the first breach that the scenario does not expect.
+    /// The first violation of each invariant that the scenario does not expect.
     broken: BTreeMap<BrowserRule, ExpectationResult>,
 }
 
@@ -124,7 +124,7 @@ impl BrowserWitness {
         }
     }
 
-    /// Finds what the passing of time has broken.
+    /// Checks the invariants that can be violated by the passage of time alone.
     fn judge(&mut self, now: SimTime, world: &World) {
         self.masters.judge(now, &self.plan, &mut self.found);
         self.ages.judge(now, world, &mut self.found);

@@ -1,11 +1,13 @@
-//! One master browser a subnet.
+//! The invariant that a subnet has at most one master browser.
 //!
-//! Two masters are no mistake while neither can know of the other: during a partition, and after it until
-//! the next announcement. They have *met* when such an announcement has reached one that must then step down,
-//! which all but a domain master must; two domain masters, when each has had an election frame of the other.
-//! If both still are master when the subnet has then been without an election frame for a minute, the rule is
-//! broken (MS-BRWS 3.3.5.2, Q143153). Having no master breaks no rule, since real browsers do that for
-//! minutes: it is measured.
+//! Two masters are legitimate while neither can know of the other: during a partition, and
+//! afterwards until the next announcement. Two masters have *met* once such an announcement reaches
+//! one that must step down, which is any master except a domain master. Two domain masters have met
+//! once each has received an election frame from the other.
+//!
+//! The invariant is violated if both are still master after the subnet has then had no election
+//! frame for a minute (MS-BRWS 3.3.5.2, Q143153). Having no master is measured but is not a
+//! violation, because real subnets have none for minutes at a time.
 
 use super::breach::{BrowserBreach, BrowserRule};
 use crate::model::news::{AtBrowser, BrowserId, BrowserPost};
@@ -18,20 +20,22 @@ use winstorm_scenario::{ExpectKind, HostRef, Plan};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
 
-/// The slowest winner, nmbd, has its names eight seconds after its last frame.
+/// The time without election frames after which an election counts as settled. The slowest winner,
+/// nmbd, holds its names eight seconds after its last frame.
 const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 
-/// A condition says that there are several masters here: who expects that has staged it.
+/// Records that a condition expects several masters in these electorates, so that the violation is
+/// intended.
 pub(in crate::model) struct SeveralMasters(pub Whereabouts);
 
 #[derive(Default)]
 pub(super) struct RivalMasters {
     masters: BTreeMap<BrowserId, BrowserPost>,
-    /// Masters that have met, and when one of them must be gone.
+    /// Pairs of masters that have met, with the deadline by which one must step down.
     met: BTreeMap<[BrowserId; 2], SimTime>,
-    /// Domain masters of which the first has had an election frame of the second.
+    /// Pairs of domain masters in which the first has received an election frame from the second.
     canvassed: BTreeSet<[BrowserId; 2]>,
-    /// Those who stayed: they count once.
+    /// Pairs that were already reported, so that each counts once.
     stayed: BTreeSet<[BrowserId; 2]>,
 }
 
@@ -73,7 +77,7 @@ impl RivalMasters {
         }
     }
 
-    /// A frame has reached a master.
+    /// Handles a rival's frame that reached a master.
     fn heard(
         &mut self,
         at: SimTime,
@@ -97,7 +101,7 @@ impl RivalMasters {
         };
         let pair = [id.min(other), id.max(other)];
         let [name, other_name] = pair.map(|id| plan.listed_as(HostRef(id.0.0)));
-        // Frames that bear its own name are an echo to a browser.
+        // A browser treats frames that carry its own name as an echo.
         if have_met && name != other_name && !self.stayed.contains(&pair) {
             self.met.entry(pair).or_insert(at + SETTLED_AFTER);
         }

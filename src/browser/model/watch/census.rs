@@ -1,4 +1,4 @@
-//! Which browser is where, and what follows from that for each electorate.
+//! Tracks the location and role of every browser, and the resulting state of each electorate.
 
 use super::lists::ListAudit;
 use super::masters::Mastership;
@@ -11,11 +11,12 @@ use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
-/// An electorate as it is watched.
+/// The collector's state for one electorate.
 #[derive(Debug)]
 pub(in crate::model) struct WatchedElectorate {
     pub is: Electorate,
-    /// Whether its lists should have the other subnets too: only a domain master joins them (Q117633).
+    /// Whether the lists should also cover other subnets. Only a domain master merges them
+    /// (Q117633).
     pub spans_subnets: bool,
     pub mastership: Mastership,
     pub lists: ListAudit,
@@ -24,21 +25,23 @@ pub(in crate::model) struct WatchedElectorate {
 #[derive(Debug)]
 pub(in crate::model) struct BrowserCensus {
     run: SimDuration,
-    /// The computer names of all hosts with the service, in order: a server's number is its place here.
+    /// The sorted computer names of all hosts with the service. A server's number is its index
+    /// here.
     pub names: Vec<NetbiosName>,
     server_of: BTreeMap<HostId, usize>,
-    /// Groups that have a domain master, or can get one.
+    /// The groups that have, or can get, a domain master.
     domains: BTreeSet<NetbiosName>,
-    /// With the place of the electorate.
+    /// The status of each browser, with the index of its electorate.
     posts: BTreeMap<BrowserId, (BrowserPost, usize)>,
     pub electorates: Vec<WatchedElectorate>,
-    /// By server: when it last ceased to announce itself.
+    /// The time at which each server last stopped announcing itself.
     left_at: Vec<Option<SimTime>>,
     stale_times: Distribution,
 }
 
 impl WatchedElectorate {
-    /// A server announces itself somewhere, or does not any more. Returns whether that ends its lingering.
+    /// Records that a server starts or stops announcing itself in `there`. Returns `true` if its
+    /// stale entries thereby stop being stale.
     fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
         let in_reach = self.spans_subnets || there.subnet == self.is.subnet;
         (there.group, &there.scope) == (self.is.group, &self.is.scope)
@@ -76,7 +79,8 @@ impl BrowserCensus {
         &mut self.electorates[place]
     }
 
-    /// A browser has another post, or none. It leaves one electorate before it joins another.
+    /// Records a browser's new status, or its departure. A browser leaves one electorate before it
+    /// joins another.
     pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserPost>) {
         let Some(there) = new.or(self.post_of(id)).map(|post| post.electorate.clone()) else {
             return;
@@ -101,14 +105,14 @@ impl BrowserCensus {
         self.electorates[place].read(at);
     }
 
-    /// A master that stands still serves nobody.
+    /// Records that a host is paused or resumed. A paused host does not count as a master.
     pub(super) fn paused(&mut self, at: SimTime, host: HostId, stands_still: bool) {
         for (&id, (post, place)) in self.posts.range((host, 0)..=(host, u8::MAX)) {
             self.electorates[*place].mastership.set(at, id, post.is_master() && !stands_still);
         }
     }
 
-    /// Servers have come into a browser's list, or left it.
+    /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
         let Some(&(_, place)) = self.posts.get(&id) else { return };
         let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
@@ -117,7 +121,8 @@ impl BrowserCensus {
         self.lingered(at, gone);
     }
 
-    /// How long servers that were gone stayed in the lists of an electorate; those still there, up to `end`.
+    /// Returns how long departed servers stayed in the lists of an electorate. Entries that remain
+    /// are counted up to `end`.
     pub(super) fn stale_times(&self, end: SimTime) -> Distribution {
         let mut times = self.stale_times.clone();
         let lingering = self.electorates.iter().flat_map(|it| it.lists.lingering());
@@ -139,7 +144,8 @@ impl BrowserCensus {
         servers.into_iter().for_each(|it| self.stale_times.record_since(self.left_at[it], until));
     }
 
-    /// The place of an electorate; a new one learns who is on already.
+    /// Returns the index of an electorate, creating it if necessary. A new one is initialized with
+    /// the servers already running.
     fn place_of(&mut self, is: &Electorate) -> usize {
         self.electorates.iter().position(|known| known.is == *is).unwrap_or_else(|| {
             let mut new = WatchedElectorate {

@@ -1,16 +1,18 @@
-//! A share that changes often: its exact mean over time, and a line of bounded length.
+//! A frequently changing percentage, with its exact mean over time and a chart series of bounded
+//! length.
 
 use winstorm_base::{SimDuration, SimTime};
 
-/// Points of a line in a run, about: more than a chart has room for.
+/// The approximate number of points in a series per run, which is more than a chart can show.
 const POINTS: u64 = 2_000;
 
 #[derive(Debug)]
 pub(super) struct ShareGauge {
     grain: u64,
-    /// Since when it is so many per cent; `None` while there is nothing to be a share of.
+    /// The time of the last change and the current percentage, which is `None` while the
+    /// denominator is zero.
     now: (SimTime, Option<f64>),
-    /// Per cent times seconds, and seconds, before that.
+    /// The integral of the percentage over seconds, and the seconds covered, up to the last change.
     sum: (f64, f64),
     pub points: Vec<(f64, f64)>,
 }
@@ -38,7 +40,8 @@ impl ShareGauge {
         self.now.1.map_or(self.sum, |share| (self.sum.0 + share * seconds, self.sum.1 + seconds))
     }
 
-    /// The mean of several, in per cent, over the time in which each had a value; `None` without any.
+    /// Returns the combined mean percentage of several gauges over the time in which each had a
+    /// value, or `None` if none had one.
     pub(super) fn mean<'a>(all: impl Iterator<Item = &'a ShareGauge>, end: SimTime) -> Option<f64> {
         let sums = all.map(|gauge| gauge.sum_until(end));
         let (sum, seconds) = sums.fold((0.0, 0.0), |a, b| (a.0 + b.0, a.1 + b.1));

@@ -1,8 +1,8 @@
-//! How complete and how stale the lists of one electorate are: those of its master and its backups, for a
-//! client may ask any of them.
+//! Completeness and staleness of one electorate's lists. The master's and all backups' lists count,
+//! because a client may ask any of them.
 //!
-//! All is counted as it changes: an entry or a server that comes or goes costs the same however long the
-//! lists are. Servers are known by their numbers among the names of the plan.
+//! The counts are updated incrementally, so the cost of a change does not depend on the length of
+//! the lists. Servers are identified by their index among the plan's names.
 
 use super::gauge::ShareGauge;
 use crate::model::news::BrowserId;
@@ -11,14 +11,16 @@ use winstorm_base::{SimDuration, SimTime};
 
 #[derive(Debug)]
 pub(in crate::model) struct ListAudit {
-    /// For each list, whether it has each server.
+    /// For each list, whether it contains each server.
     lists: BTreeMap<BrowserId, Vec<bool>>,
     servers: Vec<AuditedServer>,
-    /// Servers that belong in every list.
+    /// The number of servers that belong in every list.
     wanted: u64,
-    /// Entries of all lists; those of them that belong there, and those of servers that are gone.
+    /// The total number of entries in all lists.
     entries: u64,
+    /// The number of entries that belong in their list.
     right: u64,
+    /// The number of entries for servers that are gone.
     stale: u64,
     pub(super) completeness: ShareGauge,
     pub(super) staleness: ShareGauge,
@@ -26,15 +28,17 @@ pub(in crate::model) struct ListAudit {
 
 #[derive(Copy, Clone, Default, Debug)]
 struct AuditedServer {
-    /// Lists that have it.
+    /// The number of lists that contain the server.
     copies: u32,
-    /// Its adapters that announce it anywhere, and those of them whose announcements should get here.
+    /// The number of the server's adapters that announce it on any subnet.
     anywhere: u16,
+    /// The number of the server's adapters whose announcements should reach this electorate.
     in_reach: u16,
 }
 
 impl AuditedServer {
-    /// What it adds to the wanted servers, and to all, the right and the stale entries.
+    /// Returns this server's contribution to `wanted`, `entries`, `right` and `stale`, in that
+    /// order.
     fn counts(self) -> [u64; 4] {
         let (copies, wanted) = (u64::from(self.copies), u64::from(self.in_reach > 0));
         [wanted, copies, copies * wanted, copies * u64::from(self.anywhere == 0)]
@@ -55,7 +59,8 @@ impl ListAudit {
         }
     }
 
-    /// Entries that the lists lack. Where there is no list, one lacks everything.
+    /// Returns the number of missing entries. If there is no list, every server counts as missing
+    /// once.
     pub fn missing(&self) -> u64 {
         self.whole() - self.right
     }
@@ -64,20 +69,21 @@ impl ListAudit {
         self.wanted * self.lists.len().max(1) as u64
     }
 
-    /// A server that is missing, and a browser that lacks it if there is any.
+    /// Returns a missing server, and a browser whose list lacks it if any list exists.
     pub fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
         let lists = self.lists.len().max(1) as u32;
         let server = self.servers.iter().position(|it| it.in_reach > 0 && it.copies < lists)?;
         Some((server, self.lists.iter().find(|(_, has)| !has[server]).map(|(id, _)| *id)))
     }
 
-    /// The servers that are gone and still listed.
+    /// Returns the servers that are gone but still listed.
     pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
         let all = self.servers.iter().enumerate();
         all.filter(|(_, it)| it.copies > 0 && it.anywhere == 0).map(|(server, _)| server)
     }
 
-    /// An adapter begins to announce a server, or ends. Returns whether that ends its lingering.
+    /// Records that an adapter starts or stops announcing a server. Returns `true` if its stale
+    /// entries thereby stop being stale.
     pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
         let step = if begins { 1 } else { -1 };
         self.change(server, |it| {
@@ -86,19 +92,20 @@ impl ListAudit {
         })
     }
 
-    /// A browser keeps a list from now on, empty at first.
+    /// Starts tracking an initially empty list for a browser.
     pub(super) fn open(&mut self, id: BrowserId) {
         self.lists.entry(id).or_insert_with(|| vec![false; self.servers.len()]);
     }
 
-    /// It does not any more. Returns the servers that lingered there alone.
+    /// Stops tracking a browser's list. Returns the servers whose last stale entry was in it.
     pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
         let gone = self.listed(id, (0..self.servers.len()).map(|server| (server, false)));
         self.lists.remove(&id);
         gone
     }
 
-    /// Servers are in a list from now on, or are not. Returns those that linger no more.
+    /// Records additions to and removals from a list. Returns the servers whose last stale entry
+    /// was removed.
     pub(super) fn listed(
         &mut self,
         id: BrowserId,
@@ -118,7 +125,8 @@ impl ListAudit {
         gone
     }
 
-    /// Returns whether the server lingered, and does no more.
+    /// Applies `change` to a server and updates the totals. Returns `true` if the server had stale
+    /// entries and now has none.
     fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) -> bool {
         let before = self.servers[server].counts();
         change(&mut self.servers[server]);
@@ -130,7 +138,7 @@ impl ListAudit {
         matches!((before, after), ([.., stale], [.., 0]) if stale > 0)
     }
 
-    /// Reads the shares as they are now. Where no host is on, nobody misses anything.
+    /// Samples both gauges. Completeness is undefined while the electorate has no running host.
     pub(super) fn read(&mut self, at: SimTime, has_members: bool) {
         self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
         self.staleness.set(at, self.stale, self.entries);

@@ -1,29 +1,30 @@
-//! Who is master of one electorate over time, and when it holds elections.
+//! The masters of one electorate over time, and its elections.
 
 use crate::model::news::BrowserId;
 use std::collections::BTreeSet;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::HostId;
 
-/// An election is over when nothing was heard of it for so long: no candidate waits more than three seconds
-/// between two frames (MS-BRWS 3.3.5.8).
+/// The silence after which an election counts as over. No candidate waits more than three seconds
+/// between frames (MS-BRWS 3.3.5.8).
 const ELECTION_GAP: SimDuration = SimDuration::from_secs(5);
 
 #[derive(Default, Debug)]
 pub(in crate::model) struct Mastership {
-    /// Its hosts that are on, by their adapters.
+    /// The number of adapters of running hosts in the electorate.
     pub members: u32,
-    /// Its masters that do not stand still.
+    /// The masters that are not paused.
     pub masters: BTreeSet<BrowserId>,
-    /// From when to when it had members and no master, and when it had several.
+    /// The intervals in which the electorate had members but no master.
     pub(super) vacant: Spells,
+    /// The intervals in which the electorate had several masters.
     pub(super) contested: Spells,
-    /// When each host was master, in the order in which they first were.
+    /// The intervals in which each host was master, ordered by the host's first term.
     pub(super) terms: Vec<(HostId, Spells)>,
     electing_until: SimTime,
 }
 
-/// Stretches of time, the last of which may still last.
+/// A sequence of time intervals, the last of which may still be open.
 #[derive(Default, Debug)]
 pub(super) struct Spells(Vec<(SimTime, Option<SimTime>)>);
 
@@ -36,12 +37,12 @@ impl Spells {
         }
     }
 
-    /// How long each was, up to `end`.
+    /// Returns the length of each interval. An open interval is counted up to `end`.
     pub(super) fn lengths(&self, end: SimTime) -> impl Iterator<Item = SimDuration> {
         self.0.iter().map(move |(from, until)| until.unwrap_or(end).since(*from))
     }
 
-    /// As a line that is 1 while one lasts.
+    /// Returns a step series that is 1 during each interval and 0 otherwise.
     pub(super) fn points(&self) -> Vec<(f64, f64)> {
         let ends = self.0.iter().flat_map(|&(from, until)| [(Some(from), 1.0), (until, 0.0)]);
         ends.filter_map(|(at, value)| Some((at?.as_secs_f64(), value))).collect()
@@ -49,7 +50,7 @@ impl Spells {
 }
 
 impl Mastership {
-    /// A browser is master from now on, or is not; `members` are counted already.
+    /// Records whether a browser is master from `at` onwards. `members` must already be up to date.
     pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
         let is_news = if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
         if is_news {
@@ -68,7 +69,7 @@ impl Mastership {
         !self.vacant.0.is_empty() || !self.terms.is_empty()
     }
 
-    /// Somebody calls for an election or takes part in one. Returns whether none was going on.
+    /// Records election activity. Returns `true` if it starts a new election.
     pub(super) fn elects(&mut self, at: SimTime) -> bool {
         std::mem::replace(&mut self.electing_until, at + ELECTION_GAP) <= at
     }

@@ -1,4 +1,5 @@
-//! What browsing measures: who is master, how good the lists are, why there were elections, what was sent.
+//! Browser metrics: who is master, the quality of the lists, the causes of elections, and the
+//! traffic sent.
 
 pub(super) mod census;
 mod gauge;
@@ -68,7 +69,7 @@ pub(super) const CHARTS: [Caption; 3] = [
     ("master-browsers", "Who is master browser", "subnet: host"),
 ];
 
-/// Watches the browsers of a plan, if it has any.
+/// Creates the browser collector, or returns `None` if the plan has no browsers.
 pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
     plan.browsers().next()?;
     Some(Box::new(BrowserWatch {
@@ -89,11 +90,11 @@ pub(super) struct BrowserWatch {
     pub census: BrowserCensus,
     pub requests: BrowseRequests,
     elections: BTreeMap<&'static str, u64>,
-    /// Frames and bytes.
+    /// The number of frames and of bytes sent, by frame kind.
     sent: BTreeMap<FrameKind, (u64, u64)>,
     fetch_bytes: u64,
     failed_fetches: u64,
-    /// Whose last fetch from whom has failed: the timeline has told of it.
+    /// Pairs of browser and source whose last fetch failed and has been reported in the timeline.
     failing: BTreeSet<(BrowserId, NetbiosName)>,
     breaches: u64,
 }
@@ -116,7 +117,7 @@ impl Watcher for BrowserWatch {
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
         let mut all = Vec::from_iter(&self.census.electorates);
-        // A client may have called for an election where the domain has nobody.
+        // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
         all.sort_by_key(|electorate| &electorate.is);
         self.draw(&all, out);

@@ -1,4 +1,4 @@
-//! What came of it when people asked for a list.
+//! Metrics for the outcomes of users' browse requests.
 
 use crate::BrowseFailure;
 use crate::model::news::BrowseNews;
@@ -20,15 +20,16 @@ measures! {
         "Requests for a browse list that came to an end.";
 }
 
-/// A condition asks whether people are shown these servers.
+/// The servers whose presence in browse results a condition checks.
 pub(in crate::model) struct LookedFor(pub Vec<NetbiosName>);
 
 #[derive(Default)]
 pub(in crate::model) struct BrowseRequests {
-    /// Nothing else is kept of a list: thousands of hosts see thousands of names.
+    /// The only names that are kept from a result, because thousands of hosts can each see
+    /// thousands of names.
     looked_for: BTreeSet<NetbiosName>,
     open: BTreeMap<(HostId, u32), SimTime>,
-    /// What each host was last shown of those, or why nothing.
+    /// For each host, the names from `looked_for` in its latest result, or the reason for failure.
     pub latest: BTreeMap<HostRef, Result<BTreeSet<NetbiosName>, BrowseFailure>>,
     times: Distribution,
     ended: u64,

@@ -1,4 +1,4 @@
-//! Browser frames to values and back.
+//! Encoding and decoding of browser frames.
 
 use super::names::{before_nul, push_text};
 use super::{
@@ -10,11 +10,11 @@ use crate::wire::mailslot::{BROWSE, LANMAN, MailslotWrite};
 use winstorm_base::{ByteReader, Misread};
 use winstorm_wire::NetbiosName;
 
-/// Where an announcement has its signature.
+/// The offset of the signature field in an announcement.
 const SIGNATURE_AT: usize = 30;
 
-/// The frame in a UDP payload of port 138 and the name it is for, in any scope; `None` if it holds no whole
-/// frame.
+/// Returns the destination name (ignoring the scope) and the browser frame in a port 138 UDP
+/// payload, or `None` if it holds no complete frame.
 pub fn peek_frame(packet: &[u8]) -> Option<(NetbiosName, BrowseFrame<'_>)> {
     let (to, data) = datagram::peek_destination(packet)?;
     let write = MailslotWrite::decode(data).ok()?;
@@ -22,12 +22,21 @@ pub fn peek_frame(packet: &[u8]) -> Option<(NetbiosName, BrowseFrame<'_>)> {
 }
 
 impl<'a> BrowseFrame<'a> {
-    /// Reads the message that was written to a mailslot. Bytes behind the frame are no error.
+    /// Decodes a message written to `mailslot`, ignoring any bytes after the frame.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`BrowseFrameError`] if the mailslot is not a browser mailslot, the opcode is
+    /// unknown or the frame is truncated.
     pub fn decode(mailslot: &[u8], bytes: &'a [u8]) -> Result<BrowseFrame<'a>, BrowseFrameError> {
         BrowseFrame::decode_with_trailing(mailslot, bytes).map(|(frame, _)| frame)
     }
 
-    /// The same, and the bytes behind the frame.
+    /// Decodes a message written to `mailslot`, and returns the frame and the bytes after it.
+    ///
+    /// # Errors
+    ///
+    /// Fails in the same cases as [`BrowseFrame::decode`].
     pub fn decode_with_trailing(
         mailslot: &[u8],
         bytes: &'a [u8],
@@ -38,7 +47,7 @@ impl<'a> BrowseFrame<'a> {
         Ok((read_frame(&mut reader, kind)?, reader.rest()))
     }
 
-    /// Appends the frame's bytes.
+    /// Appends the encoded frame to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.push(self.kind().opcode());
         match *self {
@@ -103,8 +112,10 @@ impl ServerAnnouncement<'_> {
     }
 }
 
-/// LAN Manager's announcement begins as a host announcement does, and its mailslot may hold either: there
-/// the signature tells them apart.
+/// Determines the kind of frame in `bytes`.
+///
+/// A LAN Manager announcement starts like a host announcement, and the LAN Manager mailslot may
+/// carry either, so the signature is used to distinguish them.
 fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError> {
     if !mailslot.eq_ignore_ascii_case(BROWSE) {
         if !mailslot.eq_ignore_ascii_case(LANMAN) {
@@ -127,7 +138,7 @@ impl Misread for BrowseFrameError {
     }
 }
 
-/// What follows the opcode.
+/// Reads the part of a frame that follows the opcode.
 fn read_frame<'a>(
     reader: &mut ByteReader<'a, BrowseFrameError>,
     kind: FrameKind,
@@ -158,7 +169,7 @@ fn read_frame<'a>(
         }
         FrameKind::ResetState => BrowseFrame::ResetState { options: reader.u8()? },
         FrameKind::LanManAnnouncement => {
-            // Its opcode has two bytes.
+            // The LAN Manager opcode is two bytes long; skip the second byte.
             reader.u8()?;
             BrowseFrame::LanManAnnouncement {
                 server_type: ServerType(reader.u32()?),

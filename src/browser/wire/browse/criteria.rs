@@ -1,9 +1,12 @@
-//! What decides an election before uptime and name do (MS-BRWS 2.2.3).
+//! Election criteria, which decide a browser election before uptime and name are compared (MS-BRWS
+//! 2.2.3).
 
 use std::fmt;
 
-/// Election criteria: class of system, browser version and role bits, from the highest byte down. They are
-/// compared as one number, and the higher wins.
+/// Browser election criteria: operating system level, browser version and role bits, from the most
+/// significant byte down.
+///
+/// Criteria are compared as a single number, and the higher value wins.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Criteria(pub u32);
 
@@ -16,23 +19,24 @@ impl Criteria {
     pub const RUNNING_MASTER: u8 = 0x04;
     /// Role bit: a preferred master.
     pub const PREFERRED_MASTER: u8 = 0x08;
-    /// Role bit: its transport can use WINS.
+    /// Role bit: the candidate's transport can use WINS.
     pub const WINS_CLIENT: u8 = 0x20;
     /// Role bit: the primary domain controller.
     pub const PDC: u8 = 0x80;
 
-    /// From its parts. The browser version is major and minor as in announcements: 15.1 makes `..010F..`.
+    /// Creates criteria from their components. `browser_version` is major and minor, as in
+    /// announcements: 15.1 yields `..010F..`.
     pub const fn new(os_level: u8, browser_version: [u8; 2], roles: u8) -> Criteria {
         Criteria(u32::from_le_bytes([roles, browser_version[0], browser_version[1], os_level]))
     }
 
-    /// The class of system: 1 Windows for Workgroups and 9x, 16 NT Workstation, 32 NT Server, or Samba's
-    /// `os level`.
+    /// Returns the operating system level: 1 for Windows for Workgroups and 9x, 16 for NT
+    /// Workstation, 32 for NT Server, or Samba's `os level` setting.
     pub const fn os_level(self) -> u8 {
         (self.0 >> 24) as u8
     }
 
-    /// The role bits.
+    /// Returns the role bits, such as [`Criteria::PDC`].
     pub const fn roles(self) -> u8 {
         self.0 as u8
     }

@@ -1,18 +1,21 @@
-//! Names inside frames: texts that end with a NUL, not padded with blanks as NetBIOS names are.
+//! Names in browser frames, which are NUL-terminated rather than space-padded like NetBIOS names.
 
 use std::fmt;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The name field of an announcement. Behind the NUL stands old memory in frames of XP and later, and Samba
-/// fills all 16 bytes with a long host name: compare [`PaddedName::text`] or [`PaddedName::name`].
+/// The 16-byte name field of an announcement.
+///
+/// XP and later leave stale memory after the NUL, and Samba fills all 16 bytes if the host name is
+/// long. Compare [`PaddedName::text`] or [`PaddedName::name`] rather than the raw bytes.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub struct PaddedName(pub [u8; 16]);
 
-/// The names of a backup list, at most 255.
+/// The browser names in a backup list, at most 255.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct BackupNames<'a>(pub(super) &'a [u8]);
 
-/// The NetBIOS name of a name in a frame: its first 15 bytes, with ASCII letters in upper case.
+/// Converts a name from a frame to a NetBIOS name by taking its first 15 bytes and upper-casing
+/// ASCII letters.
 #[inline]
 pub fn name_of(text: &[u8], suffix: Suffix) -> NetbiosName {
     let mut bytes = [b' '; 16];
@@ -22,31 +25,32 @@ pub fn name_of(text: &[u8], suffix: Suffix) -> NetbiosName {
     NetbiosName::from_bytes(bytes).with_suffix(suffix)
 }
 
-/// What stands before the first NUL; all, if there is none.
+/// Returns the bytes before the first NUL, or all of `bytes` if there is no NUL.
 pub(in crate::wire) fn before_nul(bytes: &[u8]) -> &[u8] {
     &bytes[..bytes.iter().position(|&b| b == 0).unwrap_or(bytes.len())]
 }
 
-/// Appends a text and its NUL. One that has a NUL of its own ends there, lest it shift what follows.
+/// Appends `text` and a terminating NUL. The text is cut at any embedded NUL, which would otherwise
+/// shift the following fields.
 pub(super) fn push_text(text: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(before_nul(text));
     out.push(0);
 }
 
 impl PaddedName {
-    /// The first 16 bytes of a text, and zeros behind it.
+    /// Creates a name field from the first 16 bytes of `text`, padded with zeros.
     pub fn new(text: &[u8]) -> PaddedName {
         let mut bytes = [0; 16];
         bytes.iter_mut().zip(text).for_each(|(to, from)| *to = *from);
         PaddedName(bytes)
     }
 
-    /// What stands before the NUL.
+    /// Returns the bytes before the first NUL.
     pub fn text(&self) -> &[u8] {
         before_nul(&self.0)
     }
 
-    /// The NetBIOS name: see [`name_of`].
+    /// Converts the field to a NetBIOS name with [`name_of`].
     pub fn name(&self, suffix: Suffix) -> NetbiosName {
         name_of(self.text(), suffix)
     }
@@ -59,7 +63,7 @@ impl fmt::Debug for PaddedName {
 }
 
 impl<'a> BackupNames<'a> {
-    /// The first 255 of these names, laid out in `room`, which is emptied first.
+    /// Builds a list from the first 255 of `names`, using `room` as storage after clearing it.
     pub fn new<'n>(
         names: impl IntoIterator<Item = &'n [u8]>,
         room: &'a mut Vec<u8>,
@@ -69,7 +73,7 @@ impl<'a> BackupNames<'a> {
         BackupNames(room)
     }
 
-    /// The names in order.
+    /// Returns the names in order, without their NULs.
     pub fn iter(&self) -> impl Iterator<Item = &'a [u8]> + Clone + use<'a> {
         self.0.split_inclusive(|&b| b == 0).map(before_nul)
     }

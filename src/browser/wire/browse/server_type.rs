@@ -1,9 +1,10 @@
-//! What a server says it is, and what a client asks a list for (MS-BRWS 2.2.1, MS-RAP 2.5.5.2.1).
+//! Server type bits, which servers announce and clients use to filter browse lists (MS-BRWS 2.2.1,
+//! MS-RAP 2.5.5.2.1).
 
 use std::fmt;
 use std::ops::{BitOr, BitOrAssign};
 
-/// The ServerType bits. Every bit is kept.
+/// The ServerType bit field. Unknown bits are preserved.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ServerType(pub u32);
 
@@ -50,32 +51,32 @@ bits! {
 }
 
 impl ServerType {
-    /// In an announcement: the server leaves.
+    /// No bits set. In an announcement, this value means that the server is shutting down.
     pub const NONE: ServerType = ServerType(0);
-    /// In a request for a list: all servers.
+    /// All bits set. In a list request, this value selects all servers.
     pub const ALL: ServerType = ServerType(u32::MAX);
 
-    /// Whether it has all of these bits.
+    /// Returns `true` if all of `bits` are set.
     pub const fn contains(self, bits: ServerType) -> bool {
         self.0 & bits.0 == bits.0
     }
 
-    /// Whether it has any of them.
+    /// Returns `true` if any of `bits` is set.
     pub const fn intersects(self, bits: ServerType) -> bool {
         self.0 & bits.0 != 0
     }
 
-    /// The same with these bits set.
+    /// Returns a copy with `bits` set.
     pub const fn with(self, bits: ServerType) -> ServerType {
         ServerType(self.0 | bits.0)
     }
 
-    /// The same with these bits clear.
+    /// Returns a copy with `bits` cleared.
     pub const fn without(self, bits: ServerType) -> ServerType {
         ServerType(self.0 & !bits.0)
     }
 
-    /// What its known bits say, for people, the lowest first.
+    /// Returns a description of each known bit that is set, lowest bit first.
     pub fn words(self) -> impl Iterator<Item = &'static str> {
         WORDS.iter().filter(move |(bit, _)| self.contains(*bit)).map(|(_, words)| *words)
     }

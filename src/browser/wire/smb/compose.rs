@@ -1,57 +1,63 @@
-//! The messages of a session that fetches lists (MS-CIFS 2.2.4). Each is appended as a session message.
+//! The SMB messages of a session that fetches browse lists (MS-CIFS 2.2.4). Each function appends a
+//! NetBIOS session message.
 
 use super::{HEADER_LEN, NO_DIALECT, SmbHeader, TREE_CONNECT, push_words};
 
 pub(super) const DIALECT: &[u8] = b"\x02NT LM 0.12\0";
-/// In place of a chained command.
+/// The AndX command value which indicates that no chained command follows.
 const NO_MORE: u16 = 0x00FF;
-/// The longest message that a server here takes, as NT has it.
+/// The maximum message size in bytes that the server accepts, as in NT.
 const SERVER_BUFFER: u16 = 4356;
-/// No client takes less (MS-CIFS 2.2.4.52.2).
+/// The smallest message size in bytes that every client accepts (MS-CIFS 2.2.4.52.2).
 const CLIENT_BUFFER_MIN: u16 = 1024;
 const PIPE: &[u8] = b"\\PIPE\\LANMAN\0";
-/// NativeOS and NativeLanMan.
+/// The NativeOS and NativeLanMan strings.
 const MAKE: &[u8] = b"winstorm\0winstorm\0";
 
-/// Where the bytes of a first block with so many words begin.
+/// Returns the offset of the data bytes in a first block that has `words` parameter words.
 const fn bytes_at(words: usize) -> usize {
     HEADER_LEN + 1 + 2 * words + 2
 }
 
-/// A message without words and bytes: an error, a tree disconnect.
+/// Appends a message without words or bytes, such as an error response or a tree disconnect.
 pub fn bare(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[], &[])], out);
 }
 
-/// Offers the one dialect.
+/// Appends a negotiate request that offers only NT LM 0.12.
 pub fn negotiate(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[], &[DIALECT])], out);
 }
 
-/// Accepts the dialect at this place, or none.
+/// Appends a negotiate response that accepts the dialect at this index, or rejects all dialects if
+/// `None`.
 pub fn negotiated(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
     let Some(dialect) = dialect else { return header.encode(&[(&[NO_DIALECT], &[])], out) };
-    // Nobody's password is checked, and so none should be sent: share level security, with no challenge.
+    // Passwords are never checked, so clients should send none: use share-level security without a
+    // challenge.
     let mut fields = Vec::from(dialect.to_le_bytes());
     fields.push(0);
-    // Requests at once, circuits, the buffer; then raw size, key, capabilities, time and zone, all 0.
+    // Maximum outstanding requests, virtual circuits and buffer size. Raw size, session key,
+    // capabilities, time and time zone are all 0.
     push_words(&[2, 1, SERVER_BUFFER], &mut fields);
     fields.resize(34, 0);
     let words = Vec::from_iter(fields.as_chunks().0.iter().map(|&pair| u16::from_le_bytes(pair)));
-    // No domain, in two bytes: Samba reads it as Unicode whatever the header says.
+    // The empty domain name takes two bytes, because Samba reads it as Unicode regardless of the
+    // header.
     header.encode(&[(&words, &[b"\0\0"])], out);
 }
 
-/// Logs on without name and password.
+/// Appends an anonymous session setup request.
 pub fn session_setup(header: SmbHeader, out: &mut Vec<u8>) {
-    // Circuit 1: a 0 would make Windows drop this host's other sessions.
+    // Use virtual circuit 1, because 0 would make Windows drop this host's other sessions.
     header
         .encode(&[(&[NO_MORE, 0, u16::MAX, 2, 1, 0, 0, 0, 0, 0, 0, 0, 0], &[b"\0\0", MAKE])], out);
 }
 
 const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_MORE, 0, 0], &[b"IPC\0\0"]);
 
-/// Admits a guest, and connects its tree if that was asked for in the same message.
+/// Appends a session setup response that admits a guest. If `with_tree` is set, also answers a
+/// chained tree connect.
 pub fn session_stands(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
     let (bytes, next) = ([MAKE, b"\0"], (bytes_at(3) + MAKE.len() + 1) as u16);
     match with_tree {
@@ -60,22 +66,22 @@ pub fn session_stands(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
     }
 }
 
-/// Asks for `IPC$` of a server.
+/// Appends a tree connect request for the `IPC$` share of `server`.
 pub fn tree_connect(header: SmbHeader, server: &[u8], out: &mut Vec<u8>) {
     header.encode(&[(&[NO_MORE, 0, 0, 1], &[b"\0\\\\", server, b"\\IPC$\0IPC\0"])], out);
 }
 
-/// Grants it.
+/// Appends a successful tree connect response.
 pub fn tree_connected(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[IPC_CONNECTED], out);
 }
 
-/// Answers a log-off.
+/// Appends a logoff response.
 pub fn logged_off(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[NO_MORE, 0], &[])], out);
 }
 
-/// A call of the Remote Administration Protocol.
+/// Appends a transaction request that carries a Remote Administration Protocol call.
 pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
     let (count, at) = (parameters.len() as u16, (bytes_at(14) + PIPE.len()) as u16);
     header.encode(
@@ -87,7 +93,8 @@ pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
     );
 }
 
-/// Its answer, in as many messages as the client's buffer makes necessary.
+/// Appends a transaction response, split into messages that fit the client's `buffer` size in
+/// bytes.
 pub fn transaction_answer(
     header: SmbHeader,
     parameters: &[u8; 8],

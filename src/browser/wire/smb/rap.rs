@@ -1,52 +1,53 @@
-//! NetServerEnum2 and NetServerEnum3 (MS-RAP 2.5.5): a list of servers or domains, 64 KB at a time.
+//! NetServerEnum2 and NetServerEnum3 (MS-RAP 2.5.5), which enumerate servers or domains up to 64 KB
+//! at a time.
 
 use super::{DamagedSmb, SmbReader, push_words};
 use crate::wire::browse::{ServerType, before_nul};
 
-/// ERROR_INVALID_FUNCTION: domains and servers were asked for at once.
+/// ERROR_INVALID_FUNCTION: the request asked for both domains and servers.
 pub const INVALID_FUNCTION: u16 = 1;
-/// ERROR_NOT_SUPPORTED: another call.
+/// ERROR_NOT_SUPPORTED: the request is not a supported call.
 pub const CALL_NOT_SUPPORTED: u16 = 50;
-/// ERROR_REQ_NOT_ACCEP: the host keeps no list.
+/// ERROR_REQ_NOT_ACCEP: the host does not maintain a browse list.
 pub const NOT_ACCEPTED: u16 = 71;
-/// ERROR_MORE_DATA: the list is cut.
+/// ERROR_MORE_DATA: the list was truncated.
 pub const MORE_DATA: u16 = 234;
 /// NERR_InternalError.
 pub const INTERNAL_ERROR: u16 = 2140;
-/// ERROR_NO_BROWSER_SERVERS_FOUND: it has no list of that domain.
+/// ERROR_NO_BROWSER_SERVERS_FOUND: the host has no list for the requested domain.
 pub const NO_BROWSERS: u16 = 6118;
 
 const ENUM2: u16 = 104;
 const ENUM3: u16 = 215;
 const NAME_LEN: usize = 16;
-/// Of an entry of level 1, without its comment.
+/// The length in bytes of a level 1 entry, excluding its comment.
 const ENTRY_LEN: usize = 26;
 
-/// A server or a domain in a list; texts stand without their NUL.
+/// A server or domain in a browse list. Strings exclude their NUL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ServerEntry<'a> {
-    /// At most 16 bytes.
+    /// The server or domain name, at most 16 bytes.
     pub name: &'a [u8],
-    /// Major and minor.
+    /// The operating system version, major and minor.
     pub os_version: [u8; 2],
-    /// What it serves.
+    /// The services that the server offers.
     pub server_type: ServerType,
-    /// A server's comment, a domain's master.
+    /// The server's comment or, for a domain, the name of its master browser.
     pub comment: &'a [u8],
 }
 
-/// The parameters of a call.
+/// The parameters of a NetServerEnum2 or NetServerEnum3 request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ServerEnum<'a> {
-    /// Level 1; level 0 is names only.
+    /// `true` for information level 1; `false` for level 0, which returns only names.
     pub has_details: bool,
-    /// Bytes that may come back.
+    /// The maximum size of the response data in bytes.
     pub buffer: u16,
-    /// Which entries.
+    /// The server types to list.
     pub types: ServerType,
-    /// Empty for the server's own.
+    /// The domain to list, or empty for the server's own.
     pub domain: &'a [u8],
-    /// NetServerEnum3: the name to go on at.
+    /// The name at which a NetServerEnum3 listing resumes; `None` for NetServerEnum2.
     pub first: Option<&'a [u8]>,
 }
 
@@ -54,15 +55,18 @@ fn text<'a>(reader: &mut SmbReader<'a>) -> Result<&'a [u8], DamagedSmb> {
     reader.take(before_nul(reader.ahead()).len() + 1).map(before_nul)
 }
 
-/// The parameters of an answer.
+/// Encodes the parameter block of a response.
 pub fn outcome(status: u16, returned: u16, available: u16) -> [u8; 8] {
     let [[a, b], [c, d], [e, f]] = [status, returned, available].map(u16::to_le_bytes);
     [a, b, 0, 0, c, d, e, f]
 }
 
 impl<'a> ServerEnum<'a> {
+    /// Decodes the parameters of a transaction request.
+    ///
     /// # Errors
-    /// Another call, another level, or parameters that end early.
+    ///
+    /// Returns [`DamagedSmb`] if the call or level is unsupported or the parameters are truncated.
     pub fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, DamagedSmb> {
         let reader = &mut SmbReader::new(parameters);
         let (call, shape, _) = (reader.u16()?, text(reader)?, text(reader)?);
@@ -76,7 +80,7 @@ impl<'a> ServerEnum<'a> {
         Ok(ServerEnum { has_details: level == 1, buffer, types, domain, first })
     }
 
-    /// As the parameters of a transaction.
+    /// Encodes the request as transaction parameters.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::from(if self.first.is_some() { ENUM3 } else { ENUM2 }.to_le_bytes());
         out.extend_from_slice(if self.first.is_some() { b"WrLehDzz\0" } else { b"WrLehDz\0" });
@@ -89,7 +93,8 @@ impl<'a> ServerEnum<'a> {
         out
     }
 
-    /// Parameters and data of the answer: as many of the entries as fit.
+    /// Returns the parameters and data of a response that holds as many of `entries` as fit in the
+    /// client's buffer.
     pub fn answer<'e>(
         &self,
         mut entries: impl Iterator<Item = ServerEntry<'e>>,
@@ -126,10 +131,13 @@ impl<'a> ServerEnum<'a> {
     }
 }
 
-/// The status of an answer of level 1, and its entries. A comment that points nowhere is empty.
+/// Decodes the status and entries of a level 1 response. A comment with an invalid pointer is
+/// treated as empty.
 ///
 /// # Errors
-/// Fewer entries than the parameters say.
+///
+/// Returns [`DamagedSmb`] if the parameters are truncated or `data` holds fewer entries than they
+/// specify.
 pub fn read_answer<'a>(
     parameters: &[u8],
     data: &'a [u8],

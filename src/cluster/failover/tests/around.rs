@@ -1,5 +1,7 @@
-//! On the bench: failover managers of a few nodes, and everything around them played perfectly, with delays
-//! and with the failures a test asks for. It judges after every step.
+//! A test harness for the failover managers of a few nodes.
+//!
+//! The other parts of the service are simulated ideally, with the delays and failures that a test
+//! requests. Invariants are checked after every step.
 
 use crate::failover::Failover;
 use crate::step::{Asker, Notice, Turn};
@@ -11,7 +13,7 @@ use crate::{
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
 
-/// What a resource really does on a node.
+/// The actual state of a resource on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Real {
     Starting,
@@ -40,12 +42,12 @@ pub enum Happening {
 pub struct Node {
     pub failover: Failover,
     pub database: Database,
-    /// Of the service; old happenings are for an older life.
+    /// The incarnation of the service. Events for an older incarnation are stale.
     pub life: u32,
-    /// The life with which it became a member.
+    /// The incarnation in which the node became a member.
     joined: u32,
     pub up: bool,
-    /// Entries of the order applied so far.
+    /// The number of entries of the global update order applied so far.
     pub applied: usize,
     pub real: BTreeMap<ResourceId, Real>,
     pub owns: Vec<GroupId>,
@@ -59,27 +61,27 @@ pub struct AroundFailover {
     pub nodes: BTreeMap<NodeId, Node>,
     pub members: NodeSet,
     order: Vec<(NodeId, u32, Asker, Update)>,
-    /// Entries of the order whose proposer was told.
+    /// The entries of the update order whose proposer has been notified.
     answered: BTreeSet<usize>,
-    /// Longest of each delay, milliseconds; zero for none.
+    /// The upper bound of each delay in milliseconds, or zero for no delays.
     pub delay_ms: u64,
-    /// The next so many Online calls of a resource fail.
+    /// The number of upcoming Online calls that fail, by resource.
     pub fail_online: BTreeMap<ResourceId, u32>,
-    /// Resources whose Online or Offline never answers.
+    /// The resources that never answer Online or Offline calls.
     pub silent: Vec<ResourceId>,
-    /// How long Offline takes.
+    /// The duration of the Offline call, by resource.
     pub offline_takes: BTreeMap<ResourceId, SimDuration>,
-    /// The next so many proposals fail.
+    /// The number of upcoming proposals that fail.
     pub refuse: u32,
     pub answers: BTreeMap<u32, Result<(), ClusterError>>,
     pub calls: Vec<(SimTime, NodeId, ResourceId, ResourceCall)>,
     /// Notices about keys and disks, in order, as short texts.
     pub notes: Vec<(NodeId, String)>,
-    /// Who holds each disk.
+    /// The node that holds each disk.
     pub disks: BTreeMap<DiskId, NodeId>,
     pub updates: usize,
     requests: u32,
-    /// Messages of updates and peers are not lost but the quorum follows this node, if set.
+    /// The node that the quorum follows, if set. Updates and messages between peers are never lost.
     pub quorum_owner: Option<NodeId>,
 }
 
@@ -99,7 +101,8 @@ impl Around for AroundFailover {
 }
 
 impl FailoverLab {
-    /// A cluster whose first node has formed it and whose others have joined, with everything online.
+    /// Creates a cluster that the first node has formed and the others have joined, with all
+    /// resources online.
     pub fn new(config: ClusterConfig) -> FailoverLab {
         FailoverLab::with_delays(config, 0, 1)
     }
@@ -119,7 +122,7 @@ impl FailoverLab {
         lab
     }
 
-    /// Starts a node's service: it forms a cluster, or joins the one there is.
+    /// Starts a node's service, which joins the existing cluster or forms a new one.
     pub fn start(&mut self, id: NodeId) {
         let node = self.around.nodes.get_mut(&id).unwrap();
         assert!(!node.up, "{id:?} is up");
@@ -138,7 +141,7 @@ impl FailoverLab {
     }
 
     fn form(&mut self, id: NodeId) {
-        // The newest database is found on the quorum.
+        // The quorum holds the newest database.
         let newest = self.nodes.values().max_by_key(|node| node.applied).unwrap();
         let (database, applied) = (newest.database.clone(), self.order.len());
         let node = self.around.nodes.get_mut(&id).unwrap();
@@ -154,7 +157,7 @@ impl FailoverLab {
     }
 
     fn join(&mut self, id: NodeId) {
-        // A join waits for a regroup that is going on.
+        // A join waits for any regroup in progress.
         let unsettled = self
             .members
             .iter()
@@ -170,7 +173,7 @@ impl FailoverLab {
             self.deliver(sponsor, self.nodes[&sponsor].applied);
         }
         if !self.is_member(sponsor) {
-            // That was the last it waited for before it stopped.
+            // This was the last event that the node waited for before it stopped.
             return self.later_by(id, SimDuration::from_secs(1), Happening::Join);
         }
         let snapshot = self.nodes[&sponsor].failover.snapshot();
@@ -189,13 +192,13 @@ impl FailoverLab {
         });
     }
 
-    /// Whether a node is there, and has joined in its present life.
+    /// Returns `true` if the node is up and has joined in its current incarnation.
     pub fn is_member(&self, id: NodeId) -> bool {
         let node = &self.nodes[&id];
         self.members.contains(id) && node.up && node.joined == node.life
     }
 
-    /// The node's power goes.
+    /// Cuts the node's power.
     pub fn crash(&mut self, id: NodeId) {
         let node = self.around.nodes.get_mut(&id).unwrap();
         assert!(node.up);
@@ -209,12 +212,12 @@ impl FailoverLab {
         self.later_by(id, SimDuration::from_secs(5), Happening::Detected { dead: id, life });
     }
 
-    /// The node's service is told to stop in order.
+    /// Asks the node's service to stop gracefully.
     pub fn stop(&mut self, id: NodeId, shutting_down: bool) {
         self.act(id, |failover, _, step| failover.stop(shutting_down, step));
     }
 
-    /// The service ends at once; disks are given up by their driver.
+    /// Halts the node's service immediately. The disk driver gives up the disks.
     pub fn halt(&mut self, id: NodeId) {
         let resources = &self.config.resources;
         let node = self.around.nodes.get_mut(&id).unwrap();
@@ -224,7 +227,7 @@ impl FailoverLab {
     }
 
     fn detected(&mut self, dead: NodeId, life: u32) {
-        // Unless it is back already.
+        // Ignore the detection if the node has already rejoined.
         if !self.members.contains(dead) || self.nodes[&dead].joined > life {
             return;
         }
@@ -248,7 +251,7 @@ impl FailoverLab {
         request
     }
 
-    /// Asks and waits for the answer.
+    /// Submits a request and waits for the answer.
     pub fn ask(&mut self, at: NodeId, control: Control) -> Result<(), u32> {
         let request = self.control(at, control);
         self.run(SimDuration::from_millis(20 + 10 * self.delay_ms));
@@ -270,7 +273,7 @@ impl FailoverLab {
         owners.next().map(|(&id, _)| id)
     }
 
-    /// The state of a resource on its group's owner.
+    /// Returns the state of a resource on its group's owner.
     pub fn state(&self, id: ResourceId) -> ResourceState {
         let group = self.config.resources[usize::from(id.0)].group;
         let Some(owner) = self.owner(group) else { return ResourceState::Offline };
@@ -315,7 +318,7 @@ impl FailoverLab {
             }
             Happening::MembersChanged { left } => {
                 let quorum = self.quorum_owner;
-                // Nodes that have joined meanwhile come by their own update.
+                // Nodes that have joined in the meantime are added by their own update.
                 let members = self.nodes[&id].failover.members.and(self.members);
                 self.act(id, |failover, _, step| {
                     failover.members_changed(members, left, quorum, step)
@@ -354,7 +357,7 @@ impl FailoverLab {
             }
             (ResourceEvent::Failed, Some(Real::Starting)) => None,
             (ResourceEvent::Offline, Some(Real::Stopping)) => real.real.remove(&resource),
-            // It was terminated meanwhile.
+            // The resource was terminated in the meantime.
             _ => return,
         };
         self.act(id, |failover, _, step| failover.resource(resource, event, step));
@@ -425,7 +428,8 @@ impl FailoverLab {
                     assert_eq!(result, Ok(()), "{changes:?}");
                     self.act(id, |failover, database, step| failover.load(database, step));
                 }
-                // The node itself has done it when it joined. One that has gone again is none.
+                // The joining node applied this update when it joined. A node that has left again
+                // is not a member.
                 Update::NodeUp { node, .. } if *node != id && self.is_member(*node) => {
                     let node = *node;
                     self.act(id, |failover, _, step| failover.node_up(node, step));
@@ -453,7 +457,7 @@ impl FailoverLab {
         }
     }
 
-    /// Lets a node's failover manager act, and plays what it asks for.
+    /// Runs `act` on a node's failover manager and simulates the outputs and notices that result.
     pub fn act(&mut self, id: NodeId, act: impl FnOnce(&mut Failover, &Database, &mut Turn<'_>)) {
         let (out, notices) = self.turn(id, |around, step| {
             let node = around.nodes.get_mut(&id).unwrap();
@@ -606,7 +610,7 @@ impl FailoverLab {
         }
     }
 
-    /// What must hold at every instant.
+    /// Checks the invariants that must hold at every instant.
     fn judge(&self) {
         let up = || self.nodes.iter().filter(|(_, node)| node.up);
         for (group, _) in (0..).zip(&self.config.groups) {

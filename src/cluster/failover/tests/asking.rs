@@ -1,4 +1,4 @@
-//! What administrators ask for, and what the database changes meanwhile.
+//! Tests of administrator requests and of database changes at run time.
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config, resource};
@@ -41,7 +41,7 @@ fn refusals_have_their_windows_numbers() {
         (Control::ResumeNode(NodeId(9)), 5042),
     ];
     for (control, error) in asked {
-        // The answer is the same wherever one asks.
+        // The answer is the same on every node.
         for node in [A, B] {
             assert_eq!(lab.ask(node, control.clone()), Err(error), "{control:?} at {node:?}");
         }
@@ -66,7 +66,7 @@ fn while_a_group_moves_it_is_not_available() {
         assert_eq!(lab.ask(B, to(other)), Err(error));
         lab.run(SimDuration::from_secs(40));
         assert_eq!(lab.owner(G), Some(NodeId(other)));
-        // Not while something is on its way, either.
+        // A move is also refused while a resource is pending.
         lab.silent.push(TOP);
         lab.event(NodeId(other), TOP, ResourceEvent::Failed);
         lab.run(SECOND);
@@ -89,7 +89,7 @@ fn wishes_take_dependencies_and_dependents_along_and_outlive_their_node() {
     assert_eq!(lab.ask(B, Control::OfflineGroup(G)), Ok(()));
     lab.run(SECOND);
     assert_eq!(states(&lab), [off, off, off]);
-    // One resource: with what it needs, without what needs it.
+    // Bringing one resource online also starts its dependencies, but not its dependents.
     assert_eq!(lab.ask(B, Control::OnlineResource(MIDDLE)), Ok(()));
     lab.run(SECOND);
     assert_eq!(states(&lab), [on, on, off]);
@@ -136,7 +136,7 @@ fn one_resource_pins_its_group() {
     assert_eq!(lab.ask(A, to(2)), Err(5071));
     lab.crash(A);
     lab.run(SimDuration::from_secs(10));
-    // Somebody has to know it; nobody there can run it (KB 313882).
+    // Some node must own the group, even though none can run it (KB 313882).
     assert_eq!((lab.owner(G), lab.state(DISK)), (Some(B), ResourceState::Offline));
     assert_eq!(lab.ask(B, Control::OnlineGroup(G)), Err(5071));
     assert_eq!(lab.ask(B, Control::OnlineResource(TOP)), Err(5015));
@@ -145,7 +145,7 @@ fn one_resource_pins_its_group() {
     lab.run(SimDuration::from_secs(3));
     assert_eq!(lab.owner(G), Some(A));
     assert!(lab.all_online());
-    // A node added to the list can have it.
+    // A node added to the possible owners can run the group.
     let owners = DbData::Texts(vec!["1".into(), "2".into()]);
     let change = lab.nodes[&A].database.set_resource(TOP, "PossibleOwners", owners);
     lab.propose(A, Update::Database(vec![change]));
@@ -170,7 +170,7 @@ fn a_paused_node_takes_no_groups_and_keeps_its_own() {
     lab.run(SimDuration::from_secs(10));
     assert_eq!(lab.owner(G), Some(B), "nobody else is there");
     assert!(lab.all_online());
-    // The pause ends with the node's own end.
+    // The pause ends when the node's service ends.
     lab.start(A);
     lab.run(SECOND);
     assert_eq!(lab.ask(B, to(1)), Ok(()));
@@ -193,7 +193,7 @@ fn new_resources_appear_offline_and_deleted_ones_vanish() {
     assert_eq!(lab.ask(B, Control::OnlineResource(id)), Ok(()));
     lab.run(SECOND);
     assert_eq!(lab.state(id), ResourceState::Online);
-    // Dependencies set later count from then on.
+    // Dependencies that are set later apply from then on.
     lab.calls.clear();
     let changes = lab.nodes[&A].database.delete_resource(id).unwrap();
     lab.propose(B, Update::Database(changes));

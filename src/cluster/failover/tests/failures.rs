@@ -1,4 +1,4 @@
-//! Polls, time-outs, restarts, thresholds, monitors and limits.
+//! Tests of polls, timeouts, restarts, thresholds, monitors and limits.
 
 use super::around::FailoverLab;
 use super::setup::{A, B, G, MIDDLE, TOP, config, resource};
@@ -23,7 +23,7 @@ fn health(looks_alive: bool, is_alive: bool) -> ResourceEvent {
     ResourceEvent::Health { looks_alive, is_alive }
 }
 
-/// When the resource was called so for the last time.
+/// Returns the time of the most recent such call to the resource.
 fn called(lab: &FailoverLab, id: ResourceId, call: ResourceCall) -> Option<SimTime> {
     lab.calls.iter().rev().find(|c| c.2 == id && c.3 == call).map(|c| c.0)
 }
@@ -44,9 +44,10 @@ fn an_idle_cluster_of_a_hundred_resources_waits_for_nothing() {
 // cluster rule: resource/polls
 #[test]
 fn polls_come_at_whole_intervals_since_the_resource_went_online() {
-    // (looks alive, is alive) and the interval at whose next multiple the failure is found.
+    // The LooksAlive and IsAlive results, and the interval in seconds at whose next multiple the
+    // failure is detected.
     for (found, every) in [((false, false), 5), ((true, false), 60)] {
-        // Two polls in a row: no other interval has both.
+        // Test two consecutive polls, which no other interval has in common.
         for poll in [100, 101] {
             let mut lab = two();
             let due = lab.nodes[&A].failover.resources[&TOP].online_at + secs(every * poll);
@@ -59,7 +60,8 @@ fn polls_come_at_whole_intervals_since_the_resource_went_online() {
             assert!(lab.all_online());
         }
     }
-    // LooksAlive alone is no failure: IsAlive decides. And what is well again before a poll was never ill.
+    // A failed LooksAlive alone is no failure, because IsAlive decides. A resource that recovers
+    // before the next poll never fails.
     let mut lab = two();
     lab.event(A, TOP, health(false, true));
     lab.run(secs(200));
@@ -89,7 +91,8 @@ fn the_pending_time_out_is_the_longest_silence() {
     let end = called(&lab, TOP, ResourceCall::Terminate).unwrap();
     assert_eq!(end, lab.now);
     assert!(end.since(began) > secs(1000));
-    // The same on the way offline: it is terminated, and counts as offline.
+    // The timeout also applies when going offline: the resource is terminated and counts as
+    // offline.
     let mut lab = two();
     lab.silent.push(TOP);
     let to = Some(B);
@@ -147,13 +150,13 @@ fn a_group_fails_over_so_often_and_then_stays() {
         lab.fail_online.insert(TOP, 3);
         lab.event(A, TOP, ResourceEvent::Failed);
         lab.run(SimDuration::from_mins(10));
-        // Three times over: A to B, to A, to B.
+        // Three failovers: A to B, to A, to B.
         assert_eq!((lab.owner(G), lab.state(TOP)), (Some(B), ResourceState::Failed));
         let other = if takes_all { ResourceState::Offline } else { ResourceState::Online };
         assert_eq!(lab.state(MIDDLE), other);
         lab.run(SimDuration::from_hours(1));
         assert!(lab.all_online(), "the retry");
-        // Six hours later the count is forgotten.
+        // Six hours later the failovers no longer count.
         lab.run(SimDuration::from_hours(6));
         lab.event(B, TOP, ResourceEvent::Failed);
         lab.run(secs(5));
@@ -196,7 +199,7 @@ fn a_dead_monitor_takes_its_resources_along_silently_before_sp6() {
         let mut lab = FailoverLab::new(config);
         lab.calls.clear();
         lab.event(A, MIDDLE, ResourceEvent::MonitorDied);
-        // A world that tells it of every resource in the monitor changes nothing.
+        // Reporting the death for every resource in the monitor has no further effect.
         lab.event(A, ResourceId(1), ResourceEvent::MonitorDied);
         lab.run(secs(2));
         assert!(lab.all_online());
@@ -227,7 +230,7 @@ fn beyond_the_limit_resources_are_refused_or_flap() {
         assert_eq!(lab.state(TOP), ResourceState::Failed);
         let tries = lab.events(1069);
         assert_eq!(tries > 1, !enforced, "{tries} failures");
-        // There is room when another one is gone.
+        // The resource starts once there is capacity.
         lab.configure().profile.resources_max = 5;
         lab.run(SimDuration::from_hours(1));
         assert!(lab.all_online());
@@ -288,7 +291,8 @@ fn the_planted_mistake_restores_keys_after_the_start() {
     assert_eq!(called(&lab, TOP, ResourceCall::Online).map(|at| at < online), Some(true));
 }
 
-/// What thresholds and periods say, without anything else: on which node a resource is after each failure.
+/// A model of the thresholds and periods alone, which predicts a resource's node after each
+/// failure.
 struct Model {
     restarts: Vec<SimTime>,
     failovers: Vec<SimTime>,

@@ -1,4 +1,5 @@
-//! The failover manager in a laboratory that plays the other parts, on time, late or never.
+//! Tests of the failover manager in a harness that simulates the other parts, which reply on time,
+//! late or never.
 
 mod around;
 mod asking;

@@ -1,4 +1,4 @@
-//! Groups come online, move, fail, fail over, and fail back.
+//! Tests of groups that come online, move, fail, fail over and fail back.
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, MIDDLE, TOP, config};
@@ -91,7 +91,7 @@ fn a_restarted_resource_takes_its_dependents_along() {
     assert_eq!(drops, 1, "keys of a resource that failed are not saved");
 }
 
-/// Fails the resource so often; says on which node each failure found it.
+/// Fails the resource `count` times and returns the node that it was on at each failure.
 fn failures(lab: &mut FailoverLab, count: usize) -> Vec<NodeId> {
     (0..count)
         .map(|_| {
@@ -112,7 +112,7 @@ fn the_fourth_failure_in_a_period_moves_the_group_and_the_third_by_the_other_rea
     profile.threshold_counts_failures = true;
     let mut lab = FailoverLab::new(config(2, profile));
     assert_eq!(failures(&mut lab, 4), [A, A, A, B]);
-    // Failures further apart than the period are restarts for ever.
+    // Failures further apart than the period only ever cause restarts.
     let mut lab = two();
     for _ in 0..10 {
         assert_eq!(failures(&mut lab, 1), [A]);
@@ -137,7 +137,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     lab.run(SimDuration::from_mins(20));
     assert_eq!(lab.owner(G), Some(A), "it is past two");
     assert!(lab.all_online());
-    // At once, where no window is set.
+    // Without a window, failback is immediate.
     config.groups[1].failback = Failback::Immediate;
     let mut lab = FailoverLab::new(config);
     lab.crash(A);
@@ -146,7 +146,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
     lab.start(A);
     lab.run(SECOND);
     assert_eq!(lab.owner(G), Some(A));
-    // A wish is no failover: the group stays where it was put.
+    // A requested move is not a failover, so the group stays where it was put.
     assert_eq!(lab.ask(A, move_to(B)), Ok(()));
     lab.run(SimDuration::from_hours(1));
     assert_eq!(lab.owner(G), Some(B));

@@ -1,4 +1,4 @@
-//! Who owns a group when things happen at the same time.
+//! Tests of group ownership under concurrent events.
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, DISK, G, TOP, config};
@@ -23,13 +23,13 @@ fn of_two_claims_the_first_counts() {
     let mut lab = cluster(3);
     lab.crash(A);
     lab.run(SimDuration::from_millis(5001));
-    // B's own claim is under way when C's comes through.
+    // B's claim is still in flight when C's is applied.
     let claim = owner_update(&lab, 3, 0);
     lab.propose(C, claim);
     lab.run(secs(10));
     assert_eq!(lab.owner(G), Some(C));
     assert!(lab.all_online());
-    // An old one does nothing.
+    // A stale claim has no effect.
     let old = owner_update(&lab, 2, 1);
     lab.propose(B, old);
     lab.run(secs(1));
@@ -56,7 +56,7 @@ fn an_owner_that_comes_back_before_anyone_claimed_owns_nothing() {
 
 #[test]
 fn a_target_that_dies_in_the_middle_of_a_move_is_replaced() {
-    // Before everything is offline: the group stays.
+    // If the target dies before all resources are offline, the group stays.
     let mut lab = cluster(3);
     lab.offline_takes.insert(TOP, secs(20));
     assert_eq!(lab.ask(A, Control::MoveGroup { group: G, to: Some(B) }), Ok(()));
@@ -64,7 +64,8 @@ fn a_target_that_dies_in_the_middle_of_a_move_is_replaced() {
     lab.run(secs(30));
     assert_eq!(lab.owner(G), Some(A));
     assert!(lab.all_online());
-    // While the update is under way: it is applied, and the group is nobody's.
+    // If the target dies while the update is in flight, the update is applied and the group becomes
+    // vacant.
     let mut lab = cluster(3);
     lab.control(A, Control::MoveGroup { group: G, to: Some(B) });
     while lab.owner(G).is_some() {
@@ -98,7 +99,7 @@ fn a_move_that_is_refused_brings_the_group_back_online_where_it_was() {
     lab.run(secs(1));
     assert_eq!(lab.owner(G), Some(A));
     assert!(lab.all_online());
-    // A node that stops tries again.
+    // A stopping node retries the handover.
     lab.refuse = 3;
     lab.stop(A, false);
     lab.run(secs(10));
@@ -110,7 +111,7 @@ fn a_move_that_is_refused_brings_the_group_back_online_where_it_was() {
 fn when_the_first_heir_cannot_act_the_second_does() {
     let mut lab = cluster(3);
     lab.crash(A);
-    // B is not told, so it claims nothing.
+    // B is not notified, so it claims nothing.
     let members: NodeSet = [B, C].into_iter().collect();
     lab.act(C, |failover, _, step| {
         failover.members_changed(members, NodeSet::only(A), Some(C), step);

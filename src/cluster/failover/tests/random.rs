@@ -1,5 +1,8 @@
-//! Random stories: nodes die, stop and come back, resources fail, administrators wish, updates are refused.
-//! The laboratory judges every instant; when the faults have ended everything that can be online is.
+//! Randomized tests in which nodes die, stop and return, resources fail, administrators make
+//! requests, and updates are refused.
+//!
+//! The harness checks the invariants at every instant. Once the faults have ended, every resource
+//! that can be online must be online.
 
 use super::around::{FailoverLab, Node, Real};
 use super::setup::{disk, resource};
@@ -12,7 +15,7 @@ use winstorm_base::{SimDuration, Stream, Streams, seeds};
 
 const STEPS: usize = 60;
 
-/// A cluster of its own for each seed. Some node can run everything of each group.
+/// Generates a random cluster in which each group can run entirely on some node.
 fn a_config(chance: &mut Stream) -> ClusterConfig {
     let nodes = chance.between(2, 4) as u8;
     let profile = match chance.below(3) {
@@ -61,7 +64,7 @@ fn a_config(chance: &mut Stream) -> ClusterConfig {
 struct Story {
     lab: FailoverLab,
     chance: Stream,
-    /// Requests, and the life of the node they were put to.
+    /// The requests made, each with the node that received it and that node's incarnation.
     asked: BTreeMap<u32, (NodeId, u32)>,
     told: BTreeMap<&'static str, usize>,
 }
@@ -82,7 +85,7 @@ impl Story {
         nodes.get(at).copied()
     }
 
-    /// Something that runs somewhere.
+    /// Picks a running resource, with its node.
     fn running(&mut self) -> Option<(NodeId, ResourceId)> {
         let all = self.lab.nodes.iter().flat_map(|(&id, node)| {
             node.real.iter().filter(|(_, real)| **real == Real::Running).map(move |(&r, _)| (id, r))
@@ -179,7 +182,7 @@ impl Story {
         }
     }
 
-    /// The faults end: everybody is there, nobody is paused, everything is wished online.
+    /// Ends the faults: starts and resumes all nodes, and requests that everything go online.
     fn heal(&mut self) {
         self.lab.fail_online.clear();
         self.lab.offline_takes.clear();

@@ -1,11 +1,12 @@
-//! Clusters to play with.
+//! Cluster configurations for the tests.
 
 use crate::unit_tests::lab::cluster;
 pub use crate::unit_tests::lab::{disk, resource};
 use crate::*;
 
-/// A Cluster Group with the quorum disk and one service, and a group with a disk (2), a service on it (3)
-/// and another on that (4).
+/// Returns a cluster with two groups: the Cluster Group, with the quorum disk and one service, and
+/// a group with a disk (2), a service that depends on it (3) and a service that depends on that
+/// (4).
 pub fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
     ClusterConfig {
         groups: vec![GroupConfig::new("Cluster Group"), GroupConfig::new("Files")],

@@ -1,4 +1,4 @@
-//! Orderly stops, shutdowns that take too long, and halts.
+//! Tests of graceful stops, shutdowns that exceed their time limit, and halts.
 
 use super::around::FailoverLab;
 use super::setup::{A, B, C, G, MIDDLE, TOP, config};
@@ -25,7 +25,7 @@ fn groups_of_a_node_that_stops_move_first_and_the_quorum_last() {
     let given: Vec<&str> =
         lab.notes.iter().map(|n| n.1.as_str()).filter(|n| n.starts_with("give")).collect();
     assert_eq!(given, ["give 1 true", "give 0 true"]);
-    // It comes back, and everything stays where it is.
+    // When the node returns, the groups stay where they are.
     lab.start(A);
     lab.run(secs(10));
     assert_eq!(lab.owner(G), Some(B));
@@ -40,7 +40,7 @@ fn the_last_node_takes_everything_offline_but_the_quorum() {
     lab.run(secs(1));
     assert!(lab.nodes[&A].stopped);
     let notes: Vec<&str> = lab.notes.iter().map(|n| n.1.as_str()).collect();
-    // The quorum's disk is the node's to give, after the last checkpoint of the database.
+    // The node releases the quorum disk itself, after the last database checkpoint.
     assert!(notes.contains(&"give 1 true") && !notes.iter().any(|n| n.starts_with("give 0")));
     assert!(notes.contains(&"save 1"));
     lab.start(A);
@@ -57,7 +57,7 @@ fn two_nodes_that_stop_at_once_do_not_hand_groups_to_each_other() {
     assert!(lab.nodes[&A].stopped && lab.nodes[&B].stopped);
     assert_eq!(lab.owner(G), Some(C));
     assert!(lab.all_online());
-    // And all of them.
+    // Now stop all nodes at once.
     let mut lab = cluster(3);
     for node in [A, B, C] {
         lab.stop(node, true);
@@ -83,7 +83,7 @@ fn past_its_time_a_shutdown_cuts_everything_off() {
         assert!(!lab.nodes[&A].stopped);
         lab.run(SimDuration::from_millis(20));
         assert!(lab.nodes[&A].stopped);
-        // Writes may have been under way (event 26).
+        // Writes may have been in progress (event 26).
         assert!(lab.notes.iter().any(|n| n.1 == "give 1 false"));
         lab.run(secs(20));
         assert_eq!(lab.owner(G), Some(B));
@@ -104,10 +104,10 @@ fn fixed_builds_kill_a_service_after_three_seconds() {
         let asked = when(ResourceCall::Offline).expect("it is asked to stop");
         assert_eq!(when(ResourceCall::Terminate), ends.then_some(asked + secs(3)));
         assert_eq!(lab.nodes[&A].stopped, ends);
-        // Its keys are saved as after an orderly end.
+        // The service's keys are saved as after a graceful stop.
         assert_eq!(lab.notes.iter().any(|n| n.1 == "save 4"), ends);
     }
-    // Not when only the service of the cluster is stopped.
+    // The service is not killed when only the cluster service stops.
     let mut lab = cluster(2);
     lab.offline_takes.insert(TOP, secs(60));
     lab.stop(A, false);

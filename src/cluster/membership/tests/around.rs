@@ -1,6 +1,8 @@
-//! On the bench: the memberships of a few nodes, networks with delay, loss, duplicates and cuts, and
-//! a quorum that one node at a time holds. Parts that the membership talks to are played in their simplest
-//! form: an update is applied when its message comes, a snapshot is loaded at once.
+//! Test harness for membership: a few nodes, networks with delay, loss, duplication and cuts, and a
+//! quorum that one node holds at a time.
+//!
+//! The other components are minimal stubs: an update is applied when its message arrives, and a
+//! snapshot loads instantly.
 
 use crate::membership::Membership;
 use crate::step::{Notice, Turn};
@@ -12,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use winstorm_base::{Outbox, SimDuration, SimTime};
 
-/// What can wait in the laboratory's queue.
+/// An event in the harness's queue.
 #[derive(Debug)]
 pub enum Thing {
     Deadlines(SimTime),
@@ -21,24 +23,24 @@ pub enum Thing {
     Start(NodeId),
 }
 
-/// One node.
+/// A node of the test cluster.
 #[derive(Debug, Default)]
 pub struct LabNode {
     pub membership: Membership,
-    /// Whether the machine runs, the service may not.
+    /// Whether the host is running. The service may still be stopped.
     pub up: bool,
-    /// Whether it gets no processor: input waits.
+    /// Whether the node is paused, in which case its input is queued.
     pub paused: bool,
     pub halted: Option<HaltReason>,
     pub refused: Option<u32>,
-    /// Memberships it was told of: when, epoch, members, owner of the quorum.
+    /// The membership changes reported to the node: time, epoch, members and quorum owner.
     pub noticed: Vec<(SimTime, u64, NodeSet, Option<NodeId>)>,
-    /// Messages of the test that came, with their sender and the life in which they came.
+    /// The test messages received: sender, the generation in which the message arrived, and body.
     pub got: Vec<(NodeId, u32, Vec<u8>)>,
     pub lost_disk: bool,
-    /// How often it found nobody to join.
+    /// The number of times the node found no cluster to join.
     pub alone: u32,
-    /// Its service account's token at the next start.
+    /// The service account token that the node uses at its next start.
     pub account: u32,
     waiting: VecDeque<(NetworkId, NodeId, Vec<u8>)>,
     life: u32,
@@ -46,24 +48,24 @@ pub struct LabNode {
 
 pub type MembershipLab = Lab<AroundMembership>;
 
-/// A cluster.
+/// The simulated environment of a test cluster.
 #[derive(Default)]
 pub struct AroundMembership {
-    /// Nodes that are set up otherwise.
+    /// Nodes whose configuration differs from the common one.
     pub others: BTreeMap<NodeId, Arc<ClusterConfig>>,
-    /// Joins that fail with this error when they are proposed.
+    /// Makes joins fail with an error when they are proposed.
     pub failing: Option<(u32, u32)>,
     pub nodes: Vec<LabNode>,
-    /// In thousandths.
+    /// The packet loss rate, in thousandths.
     pub loss: u64,
     pub duplicates: u64,
     pub delay: (SimDuration, SimDuration),
-    /// Directions that carry nothing: network, from, to.
+    /// The network directions that are cut: network, sender and receiver.
     pub cuts: Vec<(NetworkId, NodeId, NodeId)>,
-    /// Who holds the quorum.
+    /// The node that holds the quorum.
     pub holder: Option<NodeId>,
     pub arbitration: SimDuration,
-    /// A service that has ended is started again after this time, if at all.
+    /// The delay before a stopped service restarts. `None` if it stays stopped.
     pub restart: Option<SimDuration>,
     pub snapshot: usize,
     pub datagrams: u64,
@@ -92,14 +94,14 @@ impl LabNode {
         self.membership.next_deadline().filter(|_| self.up && !self.paused)
     }
 
-    /// Another number for each start of the service, and each end.
+    /// Returns a number that changes whenever the service starts or ends.
     pub fn life(&self) -> u32 {
         self.life
     }
 }
 
 impl MembershipLab {
-    /// Nodes on some internal networks, with a quorum disk; nothing is started.
+    /// Creates a cluster with internal networks and a quorum disk. No node is started.
     pub fn new(nodes: u8, networks: u8, profile: ClusterProfile, seed: u64) -> MembershipLab {
         let around = AroundMembership {
             nodes: (0..nodes).map(|_| LabNode::default()).collect(),
@@ -147,7 +149,7 @@ impl MembershipLab {
         self.act(NodeId(n), |membership, step| membership.join(step));
     }
 
-    /// The machine dies.
+    /// Crashes the host of node `n`.
     pub fn crash(&mut self, n: u8) {
         let node = self.node(n);
         node.up = false;
@@ -166,27 +168,27 @@ impl MembershipLab {
         if std::mem::take(&mut self.node(n).lost_disk) {
             self.end_service(n, HaltReason::LostQuorum);
         }
-        // First the timers that are overdue, then what has come meanwhile.
+        // Run the overdue timers first, then deliver the queued input.
         self.act(NodeId(n), |membership, step| membership.on_deadline(step));
         while let Some((network, from, bytes)) = self.node(n).waiting.pop_front() {
             self.deliver(network, from, NodeId(n), &bytes);
         }
     }
 
-    /// Changes the set-up before anything is started.
+    /// Changes the configuration. Call this before starting any node.
     pub fn setup(mut self, change: impl FnOnce(&mut ClusterConfig)) -> MembershipLab {
         change(self.configure());
         self
     }
 
-    /// Whether each of these hears the other on some network.
+    /// Returns `true` if `a` and `b` can each reach the other on some network.
     pub fn can_talk(&self, a: NodeId, b: NodeId) -> bool {
         let one_way =
             |a, b| self.config.internal_networks().any(|net| !self.cuts.contains(&(net, a, b)));
         one_way(a, b) && one_way(b, a)
     }
 
-    /// Nodes that are members of something.
+    /// Returns the running nodes that are members of some cluster.
     pub fn alive(&self) -> NodeSet {
         let alive = |node: &&LabNode| node.up && !node.membership.members().is_empty();
         let numbered = (1u8..).map(NodeId).zip(&self.nodes);
@@ -263,7 +265,7 @@ impl MembershipLab {
         }
     }
 
-    /// A former holder learns that its disk was taken from it as soon as it runs again.
+    /// Takes the disk from a former holder, which notices the loss as soon as it runs again.
     fn loses_disk(&mut self, node: NodeId) {
         let former = self.node(node.0);
         if former.up && former.paused {
@@ -271,14 +273,14 @@ impl MembershipLab {
         }
     }
 
-    /// Whether the holder of the quorum keeps others from it.
+    /// Returns `true` if the quorum holder is able to defend its reservation.
     fn defends(&self, holder: NodeId) -> bool {
         let node = &self.nodes[holder.0 as usize - 1];
         node.up && !node.paused && !node.membership.members().is_empty()
     }
 
-    /// Whatever a node is told must agree with what others were told in the same regroup, and with who
-    /// holds the quorum.
+    /// Checks that a membership reported to a node agrees with those reported to others in the same
+    /// regroup, and with the quorum holder.
     fn check_notice(&self, me: NodeId, members: NodeSet, owner: Option<NodeId>) {
         let mine = self.nodes[me.0 as usize - 1].membership.epoch;
         for (other, node) in (1u8..).map(NodeId).zip(&self.nodes) {
@@ -302,7 +304,7 @@ impl MembershipLab {
         self.act(to, |membership, step| membership.datagram(network, from, bytes, step));
     }
 
-    /// Lets a node act, and carries out what it asks for.
+    /// Runs `act` on a node and carries out the resulting outputs.
     pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Turn<'_>)) {
         let its = Arc::clone(self.others.get(&me).unwrap_or(&self.config));
         let common = std::mem::replace(&mut self.config, its);
@@ -402,7 +404,7 @@ impl MembershipLab {
         }
     }
 
-    /// Another part of the service ends it.
+    /// Halts the service of node `n`, as another of its components would.
     pub fn end_service(&mut self, n: u8, reason: HaltReason) {
         let node = self.node(n);
         node.membership = Membership::default();
@@ -410,7 +412,7 @@ impl MembershipLab {
         self.again(NodeId(n));
     }
 
-    /// The service of this node has ended.
+    /// Records that a node's service has ended, and schedules its restart if one is configured.
     pub fn again(&mut self, me: NodeId) {
         self.node(me.0).life += 1;
         if let Some(after) = self.restart {

@@ -1,4 +1,4 @@
-//! Form, join, heartbeats and the plain regroup of two nodes.
+//! Tests of forming, joining, heartbeats and the basic two-node regroup.
 
 use super::around::*;
 use crate::{ClusterEvent, ClusterProfile, HaltReason, NetworkId, NodeId};
@@ -30,7 +30,7 @@ fn a_dead_node_is_found_in_time_and_the_survivor_arbitrates() {
         lab.crash(1);
         assert!(lab.run_until(secs(20), |lab| lab.regroups > 0));
         let found = lab.now.since(died);
-        // Six missed of 1.2 s each, counted from the last one heard.
+        // Six missed heartbeats of 1.2 s each, counted from the last one received.
         assert!(found >= millis(6000) && found <= millis(8401), "{found}");
         assert!(lab.run_until(secs(30), |lab| lab.members(2) == set(&[2])));
         lab.run(secs(1));
@@ -56,7 +56,7 @@ fn one_network_lost_is_no_node_lost() {
     assert_eq!(lab.regroups, 0);
     let (at, event) = lab.logged(2).last().cloned().expect("an event");
     assert_eq!(event, ClusterEvent::InterfaceLost { node: NodeId(1), network: NetworkId(0) });
-    // Node 1 beats at multiples of 1.2 s, and node 2 looks half-way between them.
+    // Node 1 sends heartbeats at multiples of 1.2 s, and node 2 checks halfway between them.
     let missed = at.nanos() / millis(1200).nanos() - began.nanos() / millis(1200).nanos();
     assert_eq!((event.id(), missed), (1123, 2));
     // Messages take the other network.
@@ -100,7 +100,7 @@ fn of_two_that_cannot_talk_the_holder_lives() {
     assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
 }
 
-/// A cluster of these nodes, of which the last ones are not started.
+/// Creates a cluster of `nodes` nodes and starts only the first `started`.
 fn partly(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> MembershipLab {
     let mut lab = MembershipLab::new(nodes, 2, profile, seed);
     for n in 1..=started {
@@ -169,8 +169,8 @@ fn a_node_that_is_back_before_it_is_missed_is_let_in_again() {
     lab.crash(3);
     lab.run(secs(1));
     lab.start(3);
-    // Its own probe tells that it was gone: one regroup without waiting for the silence, with the
-    // arbitration, then the join.
+    // The node's own probe reveals the restart: one regroup with arbitration runs without waiting
+    // for missed heartbeats, and then the node joins.
     assert!(lab.run_until(secs(14), |lab| lab.members(1) == set(&[1, 2])));
     assert!(lab.run_until(secs(20), |lab| lab.members(3) == set(&[1, 2, 3])));
     assert_eq!((lab.node(3).alone, lab.node(3).refused), (0, None));
@@ -182,7 +182,7 @@ fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
     lab.pause(1, true);
     lab.start(2);
     assert!(lab.run_until(secs(7), |lab| lab.nodes[1].alone == 1));
-    // One that always answers and never takes it neither.
+    // Nor does a cluster that always answers but never admits the node.
     let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
     let now = lab.now;
     lab.act(NodeId(1), |membership, step| membership.start_regroup(5, step));
@@ -203,7 +203,7 @@ fn who_is_refused_for_good_is_told_why() {
     let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
     lab.node(1).membership.evict(NodeId(2));
     assert_eq!(refused(&mut lab), Some(5042));
-    // Another version, another cluster.
+    // A different version, and a different cluster.
     let mut lab = partly(2, 1, 1, ClusterProfile::nt40(6));
     let mut other = (*lab.config).clone();
     other.profile = ClusterProfile::w2k3(0);
@@ -291,7 +291,7 @@ fn a_joiner_that_dies_and_comes_back_is_taken_at_once() {
         lab.start(3);
         let all = set(&[1, 2, 3]);
         let joined = |lab: &MembershipLab| (1..=3).all(|n| lab.members(n) == all);
-        // At once, or after the regroup that removes its former life.
+        // The node joins immediately, or after the regroup that removes its previous incarnation.
         assert!(lab.run_until(secs(25), joined), "{delay}: {:?}", lab.members(3));
         assert_eq!((lab.node(3).alone, lab.node(3).refused), (0, None), "{delay}");
     }

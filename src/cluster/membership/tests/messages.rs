@@ -1,4 +1,5 @@
-//! Reliable messages: exactly once, in order, and only between the incarnations they were meant for.
+//! Tests that reliable messages arrive exactly once, in order, and only between the intended
+//! incarnations.
 
 use super::super::channel::Channel;
 use super::around::*;
@@ -7,7 +8,7 @@ use crate::{ClusterProfile, NodeId};
 use std::collections::BTreeMap;
 use winstorm_base::{SimTime, Streams, seeds};
 
-/// A message that says from which life of which node it is, to which life, and its number.
+/// Builds a message that encodes its sender, its receiver, their generations and a sequence number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
     let life = |n: u8| lab.nodes[n as usize - 1].life() as u8;
     let mut body = vec![from, life(from), to, life(to)];
@@ -101,7 +102,8 @@ fn a_member_that_takes_nothing_more_is_removed() {
     assert_eq!(lab.alive(), set(&[1, 2]));
 }
 
-/// Two channels and a network that drops, doubles and reorders, without any membership.
+/// Tests two channels without membership, over a network that drops, duplicates and reorders
+/// packets.
 #[test]
 fn channels_alone_keep_their_promise() {
     let profile = ClusterProfile::w2k(3);

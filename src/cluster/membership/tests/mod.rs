@@ -1,4 +1,4 @@
-//! The membership of whole clusters in memory: see [`around`].
+//! In-memory tests of the membership protocol on whole clusters.
 
 mod around;
 mod joins;

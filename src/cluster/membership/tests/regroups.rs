@@ -1,4 +1,5 @@
-//! The regroup in single cases: pruning, a second failure, pauses, leaves, majorities, detection times.
+//! Tests of specific regroup cases: pruning, a second failure, pauses, leaves, majorities and
+//! detection times.
 
 use super::super::regroup::{SurvivalVerdict, majority_of_previous};
 use super::around::*;
@@ -59,7 +60,8 @@ fn a_second_failure_makes_the_regroup_begin_again() {
 #[test]
 fn when_the_arbiter_cannot_win_the_next_one_tries() {
     let mut lab = four(1);
-    // Node 1 holds the quorum and is cut off with nobody; 2 arbitrates, loses and halts, then 3, then 4.
+    // Node 1 holds the quorum and is isolated. Node 2 arbitrates, loses and halts, then node 3,
+    // then node 4.
     lab.split(&[1], &[2, 3, 4]);
     lab.run(secs(120));
     assert_eq!(lab.members(1), set(&[1]));
@@ -78,7 +80,7 @@ fn a_node_that_wakes_from_a_long_pause_is_poisoned() {
     lab.pause(3, false);
     assert!(lab.run_until(secs(2), |lab| lab.nodes[2].halted.is_some()));
     assert_eq!(lab.node(3).halted, Some(HaltReason::Poisoned));
-    // A short pause is none.
+    // A short pause has no effect.
     lab.pause(2, true);
     lab.run(secs(5));
     lab.pause(2, false);
@@ -138,12 +140,12 @@ fn a_majority_node_set_lives_with_more_than_half() {
     lab.run(secs(60));
     assert_eq!(lab.alive(), set(&[3, 4, 5]));
     assert_eq!(lab.node(1).halted, Some(HaltReason::LostRegroup));
-    // Of four, two are too few, on either side.
+    // Two nodes out of four are too few, on either side.
     let mut lab = mnes(4);
     lab.split(&[1, 2], &[3, 4]);
     lab.run(secs(60));
     assert!(lab.alive().is_empty());
-    // The list of forcequorum is what counts.
+    // With `forcequorum`, only the listed nodes count.
     let mut lab = mnes(4);
     for n in 1..=4 {
         lab.act(NodeId(n), |membership, _| membership.set_voters(Some(set(&[1, 2, 3]))));
@@ -242,7 +244,7 @@ fn bytes_from_strangers_are_nothing() {
         bytes.extend((0..chance.below(120)).map(|_| (chance.next_u64() & chance.next_u64()) as u8));
         lab.act(NodeId(1), |membership, step| membership.datagram(network, from, &bytes, step));
         if lab.node(1).halted.is_some() {
-            // A well-formed poison, or the like, of a member is believed.
+            // A well-formed packet from a member, such as a poison packet, is trusted.
             lab = four(seed);
         }
     }

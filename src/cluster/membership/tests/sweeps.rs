@@ -1,4 +1,5 @@
-//! Thousands of seeds: whatever fails, the survivors agree, hear each other, and are one cluster.
+//! Randomized tests over thousands of seeds: after any faults, the survivors agree, can reach each
+//! other and form one cluster.
 
 use super::around::*;
 use crate::{ClusterProfile, NodeId, NodeSet};
@@ -21,7 +22,7 @@ fn assembled(seed: u64, nodes_max: u64) -> MembershipLab {
     lab
 }
 
-/// A random pair of nodes that are not one.
+/// Returns a random pair of distinct nodes.
 fn pair(lab: &mut MembershipLab) -> (u8, u8) {
     let nodes = lab.nodes.len() as u64;
     let a = lab.chance.between(1, nodes) as u8;
@@ -29,7 +30,7 @@ fn pair(lab: &mut MembershipLab) -> (u8, u8) {
     (a, if b >= a { b + 1 } else { b })
 }
 
-/// One random fault.
+/// Injects one random fault.
 fn fault(lab: &mut MembershipLab) {
     let (a, b) = pair(lab);
     let up = lab.node(a).up;
@@ -63,7 +64,7 @@ fn fault(lab: &mut MembershipLab) {
     }
 }
 
-/// Every member of what a node believes in believes in the same, and no two believe in different clusters.
+/// Returns `true` if every live node sees exactly the live nodes as the members.
 fn agree(lab: &MembershipLab) -> bool {
     let alive = lab.alive();
     alive.iter().all(|node| lab.members(node.0) == alive)

@@ -1,4 +1,5 @@
-//! What the parts of a cluster must be together: quorum, dependencies, owners, paths, services.
+//! Consistency checks across a cluster's configuration: quorum, dependencies, owners, paths and
+//! services.
 
 use super::Draft;
 use crate::model::explain::{describe_node, in_words};
@@ -10,7 +11,7 @@ use winstorm_scenario::Build;
 use winstorm_scenario::diagnose::{Mistake, nearest};
 use winstorm_scenario::document::{Item, Span};
 
-/// What decides who is the cluster.
+/// Reads and validates the quorum setting.
 pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("quorum") else { return };
     let Some(text) = node.text() else { return };
@@ -82,7 +83,7 @@ fn quorum_disk(
     Some(id)
 }
 
-/// Everything that needs all resources to be known.
+/// Runs the checks that require all resources to be known.
 pub(super) fn check_cluster(build: &mut Build<'_>, draft: &Draft<'_>) {
     check_cycles(build, draft);
     for (id, _) in draft.numbered() {
@@ -94,12 +95,13 @@ pub(super) fn check_cluster(build: &mut Build<'_>, draft: &Draft<'_>) {
     check_groups(build, draft);
 }
 
-/// A cycle of dependencies is named as a path, once.
+/// Reports each dependency cycle once, as a path.
 fn check_cycles(build: &mut Build<'_>, draft: &Draft<'_>) {
     let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
     let mut seen = BTreeSet::new();
     for (start, own) in draft.numbered() {
-        // Every entry is a resource and those of its dependencies that are still to be followed.
+        // Depth-first search: each stack entry is a resource and its dependencies that remain to be
+        // visited.
         let mut way = Vec::from_iter(seen.insert(start).then(|| (start, own.depends_on.iter())));
         while let Some((at, next)) = way.last_mut().map(|(at, rest)| (*at, rest.next())) {
             let Some(&to) = next else {
@@ -119,7 +121,7 @@ fn check_cycles(build: &mut Build<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// What each type must depend on.
+/// Checks that a resource has the dependencies its type requires.
 fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     let resources = &draft.config().resources;
     let resource = &resources[usize::from(id.0)];
@@ -182,8 +184,8 @@ fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     }
 }
 
-/// WINS and DHCP keep their databases on a disk of their group and serve at one of its addresses.
-/// `has` says whether they have the address, and the name, that they need.
+/// Checks that a WINS or DHCP resource keeps its database on a disk of its group and has an address
+/// to serve on. `has` holds whether the address and the name requirements are met.
 fn check_database(
     build: &mut Build<'_>,
     draft: &Draft<'_>,
@@ -229,7 +231,7 @@ fn check_path(build: &mut Build<'_>, path: &str, key: &str, letters: &[char], sp
     build.out.add(Mistake::new(span, message).hint(hint).note(rule));
 }
 
-/// Preferred owners, and those of the other resources of the group, must leave a node to run it.
+/// Checks that every possible owner of an IP Address resource has an adapter on its network.
 fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     let config = draft.config();
     let resource = &config.resources[usize::from(id.0)];
@@ -248,7 +250,7 @@ fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     }
 }
 
-/// A generic service must be a service of every node that can run it.
+/// Checks that a generic service is installed on every node that can run it.
 fn check_program(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     let resource = &draft.config().resources[usize::from(id.0)];
     let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
@@ -257,7 +259,8 @@ fn check_program(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     build.have_program(&hosts, service, draft.at(id, "service"));
 }
 
-/// Types of which a cluster has one; and a disk is the resource of one group at most.
+/// Checks that single-instance resource types occur only once, and that no disk belongs to more
+/// than one resource.
 fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
     let mut first = BTreeMap::new();
     for (id, resource) in draft.numbered() {
@@ -285,7 +288,8 @@ fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// A group must have a node that can run all of its resources, and prefer only such.
+/// Checks that some node can run all resources of each group, and that the group prefers only such
+/// nodes.
 fn check_groups(build: &mut Build<'_>, draft: &Draft<'_>) {
     let config = draft.config();
     for (place, group) in config.groups.iter().enumerate() {
@@ -317,7 +321,7 @@ fn check_groups(build: &mut Build<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// The nodes that can run a resource.
+/// Returns the nodes that can run a resource.
 fn owners(draft: &Draft<'_>, resource: &ResourceConfig) -> NodeSet {
     match resource.possible_owners.is_empty() {
         true => draft.config().node_ids().collect(),
@@ -325,7 +329,7 @@ fn owners(draft: &Draft<'_>, resource: &ResourceConfig) -> NodeSet {
     }
 }
 
-/// The letters of the disks a resource depends on, directly or not.
+/// Returns the drive letters of the disks that a resource depends on, directly or indirectly.
 fn disk_letters(draft: &Draft<'_>, id: ResourceId) -> Vec<char> {
     let letter = |id: ResourceId| match draft.plan.kind(id) {
         ResourceKind::PhysicalDisk { disk, .. } => {

@@ -1,4 +1,5 @@
-//! Groups: the one setup makes, those of the file, and where each goes.
+//! Lowers a cluster's groups and their placement policies, including the group that the setup
+//! program creates.
 
 use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::model::reading::node_list;
@@ -9,13 +10,14 @@ use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{Build, values};
 
-/// Groups and resources one cluster may have here: far beyond every product, well within their numbers.
+/// The maximum number of groups, and likewise of resources, in one cluster. The limit is far beyond
+/// any product's and well within the range of the IDs.
 const THINGS_MAX: usize = 20_000;
-/// Resources setup makes in the Cluster Group, by key.
+/// The keys of the resources that the setup program creates in the Cluster Group.
 pub(super) const CLUSTER_IP: &str = "cluster-ip";
 pub(super) const CLUSTER_NAME: &str = "cluster-name";
 
-/// The names of all groups and resources, and what is said about the groups.
+/// Collects the names of all groups and resources, and reads the groups' settings.
 pub(super) fn cluster_groups(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     let entries = &draft.table.inner("group").entries;
     let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
@@ -101,7 +103,7 @@ fn group_config(build: &mut Build<'_>, draft: &Draft<'_>, place: usize) -> Group
     }
 }
 
-/// `never`, `immediate`, or two full hours.
+/// Parses a failback policy: `never`, `immediate`, or a window between two full hours.
 fn read_failback(build: &mut Build<'_>, node: &Item) -> Failback {
     let text = node.text().unwrap_or_default().trim();
     let hour = |text: &str| {
@@ -128,7 +130,8 @@ fn read_failback(build: &mut Build<'_>, node: &Item) -> Failback {
     Failback::Prevent
 }
 
-/// What setup puts into the Cluster Group: the quorum disk unless a group has it, address and name.
+/// Adds the resources that the setup program puts in the Cluster Group: the quorum disk, unless a
+/// group already has it, and the cluster's address and name.
 fn made_by_setup(draft: &mut Draft<'_>) {
     let quorum = draft.table.text("quorum").unwrap_or_default();
     let disk = draft.disk(quorum);
@@ -152,7 +155,8 @@ fn made_by_setup(draft: &mut Draft<'_>) {
 }
 
 impl Draft<'_> {
-    /// What a resource is called: its key, with its group's where several groups have that key.
+    /// Returns a resource's name: its key, prefixed with its group's key if several groups use the
+    /// same one.
     pub(super) fn full_name(&self, id: ResourceId) -> String {
         let own = &self.resources[usize::from(id.0)];
         let shared = self.resources.iter().filter(|r| r.key == own.key).count() > 1;

@@ -1,8 +1,8 @@
-//! Clusters: from what a person writes to what the nodes are started with.
+//! Lowers the clusters of a scenario file to the configuration that their nodes start with.
 //!
-//! In this order: the version, the nodes, networks and disks, then the names of all groups and resources,
-//! then each resource, then what they must be together. What a version never supported is refused here with
-//! the reason that it had.
+//! The order is: the version, nodes, networks and disks; the names of all groups and resources;
+//! each resource; and finally the checks across them. Anything that a Windows version never
+//! supported is rejected here, with the historical reason.
 
 mod checks;
 mod groups;
@@ -34,14 +34,14 @@ use winstorm_scenario::{Build, DurationRange, HostRef, in_capitals, values};
 use winstorm_sim::disk::DiskParams;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// From a node's boot to the start of its cluster service, unless the file says otherwise.
+/// The default delay between a node's boot and the start of its cluster service.
 const STARTS_AFTER: DurationRange = DurationRange::fixed(SimDuration::from_secs(5));
-/// Signatures made for disks that have none: this one and those after it.
+/// The first of the consecutive signatures that are generated for disks without one.
 const FIRST_SIGNATURE: u32 = 0x5743_0001;
-/// The key and the name of the group that every cluster has.
+/// The scenario key and the display name of the group that every cluster has.
 const CLUSTER_GROUP: (&str, &str) = ("cluster-group", "Cluster Group");
 
-/// A cluster that is being read.
+/// A cluster that is being lowered.
 struct Draft<'a> {
     /// The default settings of the WINS resource, if the cluster has one.
     wins: Option<WinsPlan>,
@@ -52,20 +52,21 @@ struct Draft<'a> {
     resources: Vec<DraftResource<'a>>,
 }
 
-/// A group: its key in the file, and its table there.
+/// A group's key and table in the scenario file.
 struct DraftGroup<'a> {
     key: String,
     table: &'a Table,
 }
 
-/// A resource: its key in the file, and its table there; none for one that setup makes.
+/// A resource's key and table in the scenario file. Resources that the setup program creates have
+/// no table.
 struct DraftResource<'a> {
     key: String,
     group: GroupId,
     span: Span,
     table: Option<&'a Table>,
-    /// Whether what it is and what it depends on could be read: otherwise the mistake has been reported, and
-    /// nothing more is asked of it.
+    /// Whether the resource's type and dependencies could be read. If not, an error has been
+    /// reported and further checks are skipped.
     known: bool,
 }
 
@@ -90,7 +91,8 @@ pub(super) fn read_clusters(build: &mut Build<'_>) {
     for (host, table) in build.first_hosts() {
         let group = build.plan.hosts[host.index()].group;
         for program in &mut build.plan.groups[group.index()].programs {
-            // What it writes goes through the cluster's own registry, where changes reach every node.
+            // A cluster-aware program writes through the cluster registry, so its changes reach
+            // every node.
             if table.inner("service").inner(&program.name).is_on("cluster_aware") {
                 program.hive = Some(CLUSTER_KEY);
             }
@@ -98,8 +100,10 @@ pub(super) fn read_clusters(build: &mut Build<'_>) {
     }
 }
 
-/// What it means for a host to be a node. NetBT is not bound where an adapter only joins it to the other
-/// nodes, as Microsoft advises: clients could not reach such an address (Q193890, Q258750).
+/// Configures the hosts that are cluster nodes.
+///
+/// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
+/// could not reach those addresses (Q193890, Q258750).
 fn mark_nodes(build: &mut Build<'_>, cluster: &ClusterPlan) {
     for host in &cluster.hosts {
         let own = &mut build.plan.hosts[host.index()];
@@ -112,7 +116,7 @@ fn mark_nodes(build: &mut Build<'_>, cluster: &ClusterPlan) {
     }
 }
 
-/// Keeps the addresses of clusters from hosts that are content with any.
+/// Reserves the clusters' addresses, so that they are not assigned to hosts automatically.
 pub(super) fn reserve_virtual_addresses(build: &mut Build<'_>) {
     for entry in build.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
@@ -158,7 +162,7 @@ fn read_draft<'a>(build: &mut Build<'_>, entry: &Entry, table: &'a Table) -> Dra
     Draft { wins: None, table, span, plan, groups: Vec::new(), resources: Vec::new() }
 }
 
-/// The hosts that are the nodes, in the order of the file.
+/// Reads the hosts that are the cluster's nodes, in file order.
 fn read_nodes(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("nodes") else { return };
     for item in node.items() {
@@ -187,7 +191,7 @@ fn read_nodes(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// As many nodes as the version supports, unless the scenario is a study of more.
+/// Checks that the version supports this many nodes, unless the scenario sets `study`.
 fn node_count(build: &mut Build<'_>, draft: &Draft<'_>) {
     let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
     let Some(node) = draft.table.get("nodes") else { return };
@@ -199,7 +203,7 @@ fn node_count(build: &mut Build<'_>, draft: &Draft<'_>) {
     }
 }
 
-/// Networks are subnets; a node has an address where it has an adapter.
+/// Reads the networks. Each is a subnet, on which a node has an address if it has an adapter there.
 fn read_networks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("networks") else { return };
     let Some(table) = node.table() else { return };
@@ -218,7 +222,8 @@ fn read_networks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     check_networks(build, draft, node);
 }
 
-/// Every two nodes must hear each other on some network, or no second node ever joins (event 1079).
+/// Checks that every pair of nodes shares an internal network. Otherwise the second node could
+/// never join (event 1079).
 fn check_networks(build: &mut Build<'_>, draft: &Draft<'_>, node: &Item) {
     let config = &draft.plan.config;
     if draft.plan.hosts.len() < 2 {
@@ -262,7 +267,7 @@ fn shared_disks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// A drive letter that no other disk and no node's own disk has.
+/// Reads a drive letter, and checks that no other shared or local disk uses it.
 fn read_letter(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
     let Some(node) = disk.get("letter") else { return '?' };
     let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
@@ -299,7 +304,7 @@ fn read_signature(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, place:
     signature
 }
 
-/// The signature of a disk.
+/// Parses a disk signature of eight hexadecimal digits.
 pub fn signature_in(build: &mut Build<'_>, node: &Item) -> Option<u32> {
     let text = node.text()?;
     let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
@@ -310,7 +315,7 @@ pub fn signature_in(build: &mut Build<'_>, node: &Item) -> Option<u32> {
     u32::from_str_radix(text, 16).ok().filter(|_| digits)
 }
 
-/// What a table says that the service is started with.
+/// Reads the service's start switches from `table`.
 pub fn start_switches(
     build: &mut Build<'_>,
     cluster: &ClusterPlan,
@@ -327,7 +332,7 @@ pub fn start_switches(
     StartSwitches { fix_quorum, no_quorum_logging, reset_quorum_log, force_quorum, account: 0 }
 }
 
-/// The nodes of a cluster that a value names, in the order they are written in.
+/// Reads the cluster nodes that a value names, in the order written.
 fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
     let mut found = Vec::new();
     for item in node.items() {
@@ -346,7 +351,8 @@ fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<N
     found
 }
 
-/// The number of a host in a cluster; a host that is no node of it is a mistake.
+/// Returns the node ID of `host` in `cluster`. Reports an error if the host is not one of its
+/// nodes.
 pub fn node_of(
     build: &mut Build<'_>,
     cluster: &ClusterPlan,
@@ -375,19 +381,20 @@ impl Draft<'_> {
         place.map(|place| DiskId(place as u16))
     }
 
-    /// All resources, with their numbers.
+    /// Returns all resources with their IDs.
     fn numbered(&self) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
         (0..).map(ResourceId).zip(&self.config().resources)
     }
 
-    /// Where a key of a resource stands, or the resource if it is not there.
+    /// Returns the span of `key` in a resource's table, or that of the resource if the key is
+    /// absent.
     fn at(&self, id: ResourceId, key: &str) -> Span {
         let own = &self.resources[usize::from(id.0)];
         own.table.map_or(own.span, |table| table.span_or(key, own.span))
     }
 }
 
-/// The tables of all resources in that of a cluster.
+/// Returns the tables of all resources within a cluster's table.
 fn resource_tables(cluster: &Table) -> impl Iterator<Item = &Table> {
     let groups = cluster.inner("group").entries.iter().filter_map(|group| group.node.table());
     groups.flat_map(|group| &group.inner("resource").entries).filter_map(|own| own.node.table())

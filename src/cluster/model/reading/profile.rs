@@ -1,4 +1,5 @@
-//! Which version a cluster behaves like, and what of it the file changes.
+//! Determines the Windows version that a cluster emulates, and applies the scenario's parameter
+//! overrides.
 
 use super::Draft;
 use crate::ClusterProfile;
@@ -14,7 +15,7 @@ pub(super) fn cluster_profile(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     cluster_parameters(build, draft);
 }
 
-/// That of the first node, of whose version all must be.
+/// Returns the profile of the first node, and checks that all nodes have the same version.
 fn profile_of_nodes(build: &mut Build<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
     let (span, mut first) = (draft.table.span("nodes"), None);
     for &host in &draft.plan.hosts {
@@ -53,7 +54,7 @@ fn cluster_parameters(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// The profile a word names.
+/// Returns the profile that a keyword such as `w2k-sp3` names.
 fn named(word: &str) -> Option<ClusterProfile> {
     let (release, sp) = values::version(word);
     Some(match release {
@@ -64,7 +65,8 @@ fn named(word: &str) -> Option<ClusterProfile> {
     })
 }
 
-/// The cluster service that a host's system has, or why it has none.
+/// Returns the cluster profile of a host's operating system, or the reason why it has no cluster
+/// service.
 fn of_host(profile: HostProfile) -> Result<ClusterProfile, &'static str> {
     match profile {
         HostProfile::Nt40 { sp: 0..=2 } => Err("Cluster Server needs service pack 3"),

@@ -1,7 +1,8 @@
-//! What texts refer to in clusters: groups, resources, disks, nodes, and whoever owns something.
+//! Resolves names in a scenario to a cluster's groups, resources, disks and nodes, and to dynamic
+//! targets such as a group's owner.
 //!
-//! A name that only one cluster, or one group, has stands alone; otherwise its cluster or group comes in
-//! front: `files/disk`, `mars/files/disk`.
+//! An unambiguous name needs no prefix. Otherwise it is qualified with its group or cluster:
+//! `files/disk`, `mars/files/disk`.
 
 use super::CLUSTER_GROUP;
 use crate::model::explain::{describe_group, describe_quorum_of};
@@ -14,16 +15,16 @@ use winstorm_scenario::diagnose::{Basis, Mistake, listed, nearest};
 use winstorm_scenario::document::{Item, Span, text_node};
 use winstorm_scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
 
-/// Names listed in a message; of more, only as many as these are shown.
+/// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
 
-/// Things with the names by which a text may call them.
+/// A function that lists a cluster's objects of one kind, each with the names that refer to it.
 type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
 
-/// Something and its cluster; `None` after a mistake.
+/// An object together with its cluster. `None` if an error has been reported.
 type InCluster<T> = Option<(ClusterRef, T)>;
 
-/// The cluster a value names; `true`, or nothing, stands for the only one.
+/// Resolves the cluster that a value names. `true` or an absent value selects the only cluster.
 pub fn cluster_named(build: &mut Build<'_>, node: Option<&Item>, span: Span) -> Option<ClusterRef> {
     let names = Vec::from_iter(build.plan.clusters().iter().map(|own| own.name.clone()));
     if let Some(node) = node.filter(|node| node.text().is_some()) {
@@ -40,7 +41,7 @@ pub fn cluster_named(build: &mut Build<'_>, node: Option<&Item>, span: Span) -> 
     None
 }
 
-/// The one thing of a sort that a text names, in any cluster.
+/// Resolves a name to exactly one object of a kind, searching all clusters.
 fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T>) -> InCluster<T> {
     let (text, span) = (node.text()?.trim(), node.span);
     let mut found = Vec::new();
@@ -64,7 +65,8 @@ fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T
         false => Mistake::new(span, format!("`{text}` is a {what} of {} places", found.len()))
             .hint("write what it belongs to in front: NAME/NAME"),
     };
-    // A subnet that is none of the cluster's networks: the cluster lacks it.
+    // The subnet exists but is not a cluster network, so the error lies in the cluster's
+    // definition.
     let mistake = match what == "network" && build.subnet_named(text).is_some() {
         true => mistake.based_on(Basis::Scenario),
         false => mistake,
@@ -108,7 +110,7 @@ pub fn network_named(build: &mut Build<'_>, node: &Item) -> InCluster<NetworkId>
     })
 }
 
-/// Things of a sort that a value names, each found by `one`, all of one cluster.
+/// Resolves each name in `list` with `one`, and checks that all belong to the same cluster.
 pub fn all_named<T>(
     build: &mut Build<'_>,
     what: &str,
@@ -131,7 +133,7 @@ pub fn all_named<T>(
     found
 }
 
-/// A host that is a node of some cluster.
+/// Resolves a host name to a node of any cluster.
 pub fn node_named(build: &mut Build<'_>, node: &Item) -> InCluster<NodeId> {
     let host = build.host(node)?;
     node_anywhere(build, host, node.span)
@@ -149,14 +151,14 @@ pub fn node_anywhere(build: &mut Build<'_>, host: HostRef, span: Span) -> InClus
     None
 }
 
-/// Nodes of one cluster, by names or in words.
+/// Resolves nodes of one cluster, given by name or as a dynamic target.
 pub fn node_target(build: &mut Build<'_>, node: &Item) -> InCluster<HostTarget> {
     let target = build.target(node)?;
     let cluster = one_cluster(build, &target, node.span)?;
     Some((cluster, target))
 }
 
-/// The cluster all of these hosts are nodes of.
+/// Returns the cluster that all hosts of `target` are nodes of, or reports an error.
 pub fn one_cluster(build: &mut Build<'_>, target: &HostTarget, span: Span) -> Option<ClusterRef> {
     let mut cluster = None;
     for &host in &target.hosts {
@@ -170,15 +172,15 @@ pub fn one_cluster(build: &mut Build<'_>, target: &HostTarget, span: Span) -> Op
     cluster
 }
 
-/// A node of this cluster.
+/// Resolves a host name to a node of `cluster`.
 pub fn read_member(build: &mut Build<'_>, cluster: ClusterRef, node: &Item) -> Option<NodeId> {
     let host = build.host(node)?;
     let plan = build.plan.cluster(cluster).clone();
     node_of(build, &plan, host, node.span)
 }
 
-/// Whoever owns something at that moment: `quorum-owner`, `owner-of files`, `both-nodes`, and with
-/// `all but` in front, the others. `None` if the text is not one of these words.
+/// Resolves a dynamic target: `quorum-owner`, `owner-of files` or `both-nodes`. The prefix
+/// `all but` selects the other nodes. Returns `None` if `text` is none of these.
 pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
     let text = text.trim();
     let word = text.strip_prefix("all but ").map_or(text, str::trim);
@@ -201,7 +203,8 @@ pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Ho
     }))
 }
 
-/// The owner of a group, or without one that of the quorum; or all `others`.
+/// Builds a target for the owner of `group`, or of the quorum if `group` is `None`. If `others` is
+/// set, the target is all other nodes.
 fn read_owner(
     build: &Build<'_>,
     cluster: ClusterRef,
@@ -229,7 +232,7 @@ fn read_among(build: &Build<'_>, cluster: ClusterRef, choose: Choose) -> Option<
     (!hosts.is_empty()).then_some(HostTarget { hosts, choose })
 }
 
-/// What a file calls a group.
+/// Returns the scenario key of the group with this display name.
 pub fn group_key(name: &str) -> &str {
     if name == CLUSTER_GROUP.1 { CLUSTER_GROUP.0 } else { name }
 }

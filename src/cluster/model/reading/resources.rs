@@ -1,4 +1,4 @@
-//! Resources, one by one: what each is, its timers, its keys, whom it depends on.
+//! Lowers individual resources: their type, timers, checkpointed keys and dependencies.
 
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
 use super::{Draft, DraftResource};
@@ -16,7 +16,7 @@ use winstorm_scenario::diagnose::{Basis, Mistake, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::{Build, HostProfile, in_capitals, values};
 
-/// A type, the keys it must have, and those it may have.
+/// A resource type with its required keys and its optional keys.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
 
 pub const PROPERTIES: [Properties; 9] = [
@@ -66,7 +66,7 @@ pub(super) fn cluster_resources(build: &mut Build<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// What a resource is; `None` for one that is refused or not understood.
+/// Reads a resource's type and properties. Returns `None` if the type is rejected or unknown.
 fn resource_kind(
     build: &mut Build<'_>,
     draft: &mut Draft<'_>,
@@ -74,7 +74,7 @@ fn resource_kind(
 ) -> Option<ResourceKind> {
     let own = &draft.resources[usize::from(id.0)];
     let Some(table) = own.table else {
-        // Setup has made it.
+        // The resource was created by the setup program.
         return match own.key.as_str() {
             CLUSTER_IP => virtual_address(build, draft, draft.table, CLUSTER_IP),
             CLUSTER_NAME => Some(ResourceKind::NetworkName { name: draft.config().name.clone() }),
@@ -98,7 +98,8 @@ fn resource_kind(
     }
 }
 
-/// A type that this version does not have is refused with the reason it had.
+/// Reports an error with the historical reason, and returns `true`, if this version lacks the
+/// resource type.
 fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span) -> bool {
     let profile = &draft.plan.config.profile;
     let version = version_word(profile.version);
@@ -140,7 +141,8 @@ fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span
     true
 }
 
-/// Whether a resource has the properties of its type; those of others are mistakes.
+/// Returns `true` if a resource has all required properties of its type. Reports an error for
+/// properties of other types.
 fn read_properties(build: &mut Build<'_>, word: &str, table: &Table, span: Span) -> bool {
     let Some((_, needed, may)) = PROPERTIES.iter().find(|(name, ..)| *name == word) else {
         return false; // which has been reported
@@ -191,7 +193,7 @@ fn disk_of(
     found
 }
 
-/// An IP Address resource, on the network it belongs to.
+/// Reads an IP Address resource and determines its network.
 fn virtual_address(
     build: &mut Build<'_>,
     draft: &Draft<'_>,
@@ -259,7 +261,7 @@ fn possible_owners(build: &mut Build<'_>, draft: &Draft<'_>, table: &Table) -> V
     node_list(build, &draft.plan, node)
 }
 
-/// Keys to checkpoint, each once and relative to HKLM.
+/// Reads the keys to checkpoint, relative to `HKLM`, and rejects duplicates.
 fn read_checkpoints(build: &mut Build<'_>, table: &Table) -> Vec<String> {
     let mut keys: Vec<KeyPath> = Vec::new();
     for node in table.items("checkpoints") {
@@ -275,7 +277,7 @@ fn read_checkpoints(build: &mut Build<'_>, table: &Table) -> Vec<String> {
     keys.iter().map(|key| key.as_str().to_string()).collect()
 }
 
-/// The resources a resource depends on: of its own group, each once.
+/// Reads a resource's dependencies, which must be distinct and in its own group.
 fn read_dependencies(
     build: &mut Build<'_>,
     draft: &Draft<'_>,
@@ -316,7 +318,8 @@ fn read_dependencies(
     found
 }
 
-/// The server behind a WINS resource, not set up: that waits until all servers are known.
+/// Returns the unconfigured server of a WINS resource. It is configured later, once all servers are
+/// known.
 fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
     fresh_wins(match draft.plan.config.profile.version {
         ClusterVersion::Nt40 => HostProfile::Nt40 { sp: draft.plan.config.profile.service_pack },
@@ -325,7 +328,8 @@ fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
     })
 }
 
-/// The network name that setup makes depends on the address it makes.
+/// Returns the dependencies of a resource that the setup program creates: the cluster's name
+/// depends on its address.
 fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
     if draft.resources[usize::from(id.0)].key != CLUSTER_NAME {
         return Vec::new();
@@ -334,7 +338,8 @@ fn setup_dependencies(draft: &Draft<'_>, id: ResourceId) -> Vec<ResourceId> {
     ip.map(|place| ResourceId(place as u16)).into_iter().collect()
 }
 
-/// A DHCP or WINS server's own keys follow it without being listed: KB 816913 shows that DHCP's do.
+/// Adds a DHCP or WINS server's own keys to its checkpoints. They follow the server without being
+/// listed, as KB 816913 shows for DHCP.
 fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
     let keys = match config.kind {
         ResourceKind::Dhcp { .. } => &dhcp::CHECKPOINT_KEYS[..],
@@ -349,12 +354,12 @@ fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
     config
 }
 
-/// A type with its article.
+/// Prefixes a type name with "a" or "an".
 fn a(word: &str) -> String {
     format!("{} {word}", if word.starts_with('i') { "an" } else { "a" })
 }
 
-/// Stands for a resource that could not be read.
+/// Returns a placeholder type for a resource that could not be read.
 fn harmless() -> ResourceKind {
     ResourceKind::GenericApplication { command_line: String::new(), use_network_name: false }
 }
@@ -365,7 +370,8 @@ fn physical_disk(disk: DiskId, table: &Table) -> ResourceKind {
     ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount }
 }
 
-/// A resource of a type that refers to nothing else of its cluster.
+/// Reads a resource whose type refers to nothing else in its cluster. Returns `None` for other
+/// types.
 pub fn plain_kind(word: &str, table: &Table) -> Option<ResourceKind> {
     let text = |key| table.text(key).unwrap_or_default().to_string();
     let (database_path, use_network_name) =

@@ -1,4 +1,4 @@
-//! The WINS servers of clusters: how they are set up, and how a file names them.
+//! Clustered WINS servers: their configuration, and how a scenario refers to them.
 
 use super::refs::group_key;
 use crate::ResourceKind;
@@ -10,7 +10,7 @@ use winstorm_netbios::wins::model::remarks::idle_at_server;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{Build, HostRef, WorldPlan};
 
-/// Partners, parameters and mappings of each cluster's WINS server.
+/// Reads the partners, parameters and mappings of each cluster's WINS server.
 pub fn clustered_servers(build: &mut Build<'_>) {
     for (place, table) in wins_tables(build) {
         let cluster = &build.plan.clusters()[place];
@@ -26,7 +26,7 @@ pub fn clustered_servers(build: &mut Build<'_>) {
         let (Some(index), Some(&first)) = (cluster.wins, nodes.first()) else {
             continue;
         };
-        // Without a table the registries may say something all the same.
+        // Even without a `server` table, the nodes' registries may hold settings.
         let fresh = build.plan.parts.of::<ClusteredWins>()[index].settings.clone();
         let mut at_nodes = Vec::new();
         for node in nodes {
@@ -35,7 +35,7 @@ pub fn clustered_servers(build: &mut Build<'_>) {
             at_nodes.push(wins);
         }
         let cluster = &mut build.plan.parts.of_mut::<ClusterPlan>()[place];
-        // Who set the server up did it where its group is to be.
+        // Assume that the administrator configured the server on the group's preferred node.
         let group =
             cluster.wins_resource().map(|id| cluster.config.resources[usize::from(id.0)].group);
         let group = group.map(|group| &cluster.config.groups[usize::from(group.0)]);
@@ -48,7 +48,7 @@ pub fn clustered_servers(build: &mut Build<'_>) {
     }
 }
 
-/// What these servers are told without effect.
+/// Reports settings of clustered WINS servers that have no effect.
 pub fn idle_at_clusters(build: &mut Build<'_>) {
     for (place, table) in wins_tables(build) {
         let cluster = &build.plan.clusters()[place];
@@ -59,7 +59,7 @@ pub fn idle_at_clusters(build: &mut Build<'_>) {
     }
 }
 
-/// The tables of WINS resources, each with the place of its cluster.
+/// Returns the tables of the WINS resources, each with the index of its cluster.
 pub fn wins_tables<'a>(build: &Build<'a>) -> Vec<(usize, &'a Table)> {
     let clusters = build.named("cluster").iter().filter_map(|entry| entry.node.table());
     let mut found = Vec::new();
@@ -68,14 +68,15 @@ pub fn wins_tables<'a>(build: &Build<'a>) -> Vec<(usize, &'a Table)> {
             super::resource_tables(cluster).filter(|table| table.text("type") == Some("wins"));
         found.extend(wins.map(|table| (place, table)));
     }
-    // A second one in a cluster has been reported, and a refused one is no server.
+    // A second WINS resource in a cluster has already been reported, and a rejected one has no
+    // server.
     found.dedup_by_key(|(place, _)| *place);
     found.retain(|(place, _)| build.plan.clusters().get(*place).is_some_and(|c| c.wins.is_some()));
     found
 }
 
-/// The clustered WINS server that a text names: by its address, a network name of its group, its group
-/// or its resource, the latter two with the cluster in front if need be.
+/// Resolves a clustered WINS server by its address, a network name in its group, its group or its
+/// resource. A group or resource may be prefixed with the cluster.
 pub fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
     let text = text.trim();
     let address = text.parse::<Ipv4Addr>().ok();
@@ -97,6 +98,6 @@ pub fn clustered_server(plan: &WorldPlan, text: &str) -> Option<HostRef> {
         is_name || rest == group || rest == key || rest == format!("{group}/{key}")
     });
     let found = fitting.next()?.hosts.first().copied();
-    // A word that two clusters use names neither: it needs the cluster in front.
+    // A name that two clusters use is ambiguous and needs the cluster prefix.
     fitting.next().is_none().then_some(found).flatten()
 }

@@ -1,7 +1,8 @@
-//! IP Address (Q168567): asks by ARP for its own address, takes it, and tells everybody by the same ARP.
+//! The IP Address resource (Q168567). It probes for its address with ARP, which also announces the
+//! address, and then takes it.
 //!
-//! Who has the address and answers is a conflict (error 5057). Each address with NetBIOS gets a NetBT of its
-//! own, as on Windows.
+//! An answer to the probe is a conflict (error 5057). As on Windows, each address with NetBIOS gets
+//! its own NetBT instance.
 
 use super::{AddressCode, Code, DllPhase, ResourceFailure};
 use crate::model::service::ClusterHost;
@@ -9,20 +10,22 @@ use crate::{FailureCause, NetworkId, ResourceId, ResourceKind};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{Desk, HostNotice};
 
-/// ERROR_CLUSTER_IPADDR_IN_USE.
+/// `ERROR_CLUSTER_IPADDR_IN_USE`: another host has the address.
 const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
-/// ERROR_CLUSTER_INVALID_NETWORK, event 1048: the node has no adapter with the address that it was set up
-/// with on the network of the resource.
+/// `ERROR_CLUSTER_INVALID_NETWORK` (event 1048): the node has no adapter with its configured
+/// address on the resource's network.
 const NO_NETWORK: ResourceFailure = ResourceFailure::with(5054, FailureCause::AdapterParameter);
-/// ERROR_CLUSTER_NETINTERFACE_NOT_FOUND, event 1045: no interface can be made on a dead adapter.
+/// `ERROR_CLUSTER_NETINTERFACE_NOT_FOUND` (event 1045): no interface can be created on a dead
+/// adapter.
 const NO_LINK: ResourceFailure = ResourceFailure::with(5047, FailureCause::TcpIpInterface);
-/// NetBIOS addresses of a node at most (Q248605).
+/// The maximum number of NetBIOS-enabled addresses on a node (Q248605).
 const NETBIOS_MAX: usize = 64;
-/// ERROR_NETBIOS_LIMIT: what event 1044 comes with (Q232910).
+/// `ERROR_NETBIOS_LIMIT`: the error that accompanies event 1044 (Q232910).
 const NETBIOS_LIMIT: ResourceFailure = ResourceFailure::with(1450, FailureCause::NetbiosInterface);
 
 impl ClusterHost {
-    /// The cluster addresses this node has now, and whether they can have names.
+    /// Returns the cluster addresses that this node holds: the resource, the interface and whether
+    /// NetBIOS is enabled.
     pub(in crate::model) fn attached(
         &self,
     ) -> impl Iterator<Item = (ResourceId, InterfaceId, bool)> {
@@ -34,12 +37,12 @@ impl ClusterHost {
         })
     }
 
-    /// Whether this node has a cluster address now: the resource's.
+    /// Returns `true` if this node currently holds the address of `resource`.
     pub fn has_address(&self, resource: ResourceId) -> bool {
         self.attached().any(|(r, _, _)| r == resource)
     }
 
-    /// Nobody has answered so far: take it, or fail.
+    /// Takes the address at the end of the ARP probes, or fails the resource.
     pub(super) fn take_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         match self.try_address(resource, desk) {
             Ok(()) => self.is_online(resource),
@@ -60,11 +63,12 @@ impl ClusterHost {
         };
         let (card, known_as) = self.card(network).ok_or(NO_NETWORK)?;
         if desk.place_of(card).2 != known_as {
-            // To the cluster an adapter with another address is on a new network (Q230356, Q267548).
+            // The cluster treats an adapter with a different address as being on a new network
+            // (Q230356, Q267548).
             return Err(NO_NETWORK);
         }
         if self.spec.config.profile.detects_link_failure && !desk.is_up(card) {
-            // Where link failures are seen, no address is added to a dead adapter (Q257925).
+            // Versions that detect link failures add no address to a dead adapter (Q257925).
             return Err(NO_LINK);
         }
         if netbios && self.attached().filter(|(.., has_names)| *has_names).count() >= NETBIOS_MAX {
@@ -81,7 +85,7 @@ impl ClusterHost {
         Ok(())
     }
 
-    /// The address is given up at once; names that are still there are not released.
+    /// Releases the address immediately, without releasing the names still registered on it.
     pub(super) fn drop_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         let dll = self.dlls.get_mut(usize::from(resource.0));
         let Some(Code::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
@@ -92,8 +96,8 @@ impl ClusterHost {
         }
     }
 
-    /// The adapter of a network has failed, or works again: so do the addresses on it, and where that is
-    /// seen (Q257925) their resources.
+    /// Propagates the failure or repair of an adapter to the addresses on it and, in versions that
+    /// detect link failures (Q257925), to their resources.
     pub(in crate::model) fn addresses_follow_adapter(
         &mut self,
         network: NetworkId,

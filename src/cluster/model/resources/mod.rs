@@ -1,16 +1,17 @@
-//! Resource DLLs as simulated code: what the resource monitor calls, and what it is told.
+//! Simulated resource DLLs: the entry points that the resource monitor calls, and the results they
+//! report.
 //!
 //! | type | online | offline |
 //! | --- | --- | --- |
-//! | IP Address | asks by ARP whether anybody has the address, then takes it | gives it up |
+//! | IP Address | probes for the address with ARP, then takes it | releases it |
 //! | Network Name | registers the name through the NetBT of its addresses | releases it |
-//! | Generic Service, Generic Application | starts a service or program of the host | stops it, or kills it |
-//! | WINS, DHCP | the same, with its database on a shared disk and an address of the group | the same |
-//! | File Share | looks for its folder's disk (event 1068), takes a moment | takes a moment |
-//! | Time Service | takes a moment | takes a moment |
+//! | Generic Service, Generic Application | starts a service or program on the host | stops or kills it |
+//! | WINS, DHCP | starts the server, with its database on a shared disk and an address of the group | stops or kills it |
+//! | File Share | checks for its folder's disk (event 1068), then a short delay | a short delay |
+//! | Time Service | a short delay | a short delay |
 //!
-//! Physical Disk is the cluster service's own. A DLL that has nothing new to tell costs nothing: outcomes of
-//! polls are told when they change.
+//! The cluster service implements Physical Disk itself. Poll results are reported only when they
+//! change, so an idle DLL costs nothing to simulate.
 
 mod address;
 mod name;
@@ -29,22 +30,23 @@ use winstorm_registry::services::{dhcp, wins};
 use winstorm_sim::Desk;
 use winstorm_sim::net::InterfaceId;
 
-/// What types without a program behind them take to come online or go offline. Not documented; "a moment".
+/// The time that types without a program take to go online or offline. The real value is
+/// undocumented ("a moment").
 const MOMENT: SimDuration = SimDuration::from_millis(200);
-/// From the first ARP request for an own address to its use: three requests, a second apart, as TCP/IP of
-/// Windows asks (Q168567: "several times").
+/// The time from the first ARP probe for an address to its use. Windows TCP/IP sends three probes,
+/// one second apart (Q168567: "several times").
 const ARP_PROBES: SimDuration = SimDuration::from_secs(2);
 
-/// ERROR_MOD_NOT_FOUND.
+/// `ERROR_MOD_NOT_FOUND`: the resource DLL cannot be found.
 const NO_MODULE: ResourceFailure = ResourceFailure::with(126, FailureCause::DllNotLoaded);
-/// ERROR_PATH_NOT_FOUND: the disk of a share's folder must be there when the share is made (event 1068); what
-/// becomes of the disk later it does not see (Q174940).
+/// `ERROR_PATH_NOT_FOUND`: the disk of a share's folder is required when the share is created
+/// (event 1068). The share does not notice what happens to the disk later (Q174940).
 const NO_FOLDER: ResourceFailure = ResourceFailure::with(3, FailureCause::ShareNotMade);
-/// Where a node says in which folder its Windows is: the key, the value, and what it is if it is not there.
+/// The registry key, value name and default of a node's Windows folder.
 const SYSTEM_ROOT: (&str, &str, &str) =
     (r"Software\Microsoft\Windows NT\CurrentVersion", "SystemRoot", r"C:\WINNT");
 
-/// What a DLL is doing with one resource.
+/// The lifecycle phase of one resource in its DLL.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 enum DllPhase {
     #[default]
@@ -54,57 +56,58 @@ enum DllPhase {
     Stopping,
 }
 
-/// The code of one resource on one node.
+/// The state of one resource's DLL on one node.
 #[derive(Debug)]
 pub(super) struct Dll {
     phase: DllPhase,
-    /// Counts calls: what was planned since an earlier one is void.
+    /// The number of the latest call. Work scheduled by an earlier call is discarded.
     call: u32,
     code: Code,
-    /// What the database said of the resource when it was last brought online: new properties count from
-    /// the next start (SDK: private properties).
+    /// The resource's configuration when it was last brought online. Property changes take effect
+    /// at the next start (SDK: private properties).
     pub(super) config: ResourceConfig,
 }
 
-/// What kind of code it is.
+/// The simulated behaviour of a resource type.
 #[derive(Debug)]
 enum Code {
-    /// Nothing but time.
+    /// Only a short delay.
     Moment,
     Address(AddressCode),
     Name,
     Share,
-    /// A service or program of the host, if it has one of that name.
+    /// Runs the host's service or program of this name, if there is one.
     Program {
-        /// Its name.
+        /// The name of the service or program.
         name: Arc<str>,
-        /// Whether its end is seen at once (a process), or by the next poll (a service).
+        /// Whether an exit is noticed immediately (a process) rather than at the next poll (a
+        /// service).
         watched: bool,
     },
 }
 
-/// What the code of an IP Address resource has.
+/// The state of an IP Address resource.
 #[derive(Copy, Clone, Debug, Default)]
 struct AddressCode {
-    /// Its place on the network, once it had one.
+    /// The address's network interface, once it has had one.
     interface: Option<InterfaceId>,
-    /// Whether it has the address now.
+    /// Whether the node currently holds the address.
     attached: bool,
-    /// Whether it can have names of its own.
+    /// Whether NetBIOS names can be registered on the address.
     has_names: bool,
 }
 
-/// Why a resource failed.
+/// The reason why a resource failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct ResourceFailure {
-    /// The system's number, or 0 if there is none.
+    /// The Windows error code, or 0 if there is none.
     error: u32,
-    /// What has an entry of its own in the event log.
+    /// The cause, if it has its own event log entry.
     cause: Option<FailureCause>,
 }
 
 impl ResourceFailure {
-    /// One that has no entry of its own.
+    /// Creates a failure that has no event log entry of its own.
     const fn number(error: u32) -> ResourceFailure {
         ResourceFailure { error, cause: None }
     }
@@ -120,7 +123,7 @@ impl Dll {
         Dll { phase: DllPhase::Stopped, call: 0, code, config }
     }
 
-    /// Takes what the database says now. An address keeps its place on the network.
+    /// Adopts the current configuration from the database. An address keeps its network interface.
     fn reread(&mut self, config: ResourceConfig) {
         if config == self.config {
             return;
@@ -132,7 +135,7 @@ impl Dll {
         self.config = config;
     }
 
-    /// Whether code of the resource runs.
+    /// Returns `true` if the resource's code is running.
     pub(super) fn runs(&self) -> bool {
         self.phase != DllPhase::Stopped
     }
@@ -157,8 +160,8 @@ impl Code {
 }
 
 impl ClusterHost {
-    /// Reads what the database says of a resource: one that was created while the cluster runs gets its
-    /// code here.
+    /// Rereads a resource's configuration from the database. A resource created during the run gets
+    /// its DLL state here.
     fn reread_resource(&mut self, resource: ResourceId) {
         let service = self.machine.as_ref();
         let config =
@@ -166,7 +169,7 @@ impl ClusterHost {
         let Some(config) = config else { return };
         let place = usize::from(resource.0);
         while self.dlls.len() <= place {
-            // Numbers that were skipped belong to resources that were never started here.
+            // Skipped IDs belong to resources that were never started on this node.
             let group = config.group;
             let nothing = ResourceConfig::new("", ResourceKind::TimeService, group, Vec::new());
             self.dlls.push(Dll::new(nothing));
@@ -174,8 +177,10 @@ impl ClusterHost {
         self.dlls[place].reread(config);
     }
 
-    /// Whether the resource monitor finds the DLL of a resource's type. A bare file name is found wherever
-    /// the system folder is; a path is one, on this node as on that where the type was installed (Q176522).
+    /// Returns `true` if the resource monitor can find the DLL for a resource's type.
+    ///
+    /// A bare file name is found wherever the system folder is. A full path must be the same on
+    /// this node as on the node where the type was installed (Q176522).
     fn dll_loads(&self, resource: ResourceId, desk: &Desk<'_>) -> bool {
         let (Some(service), Some(dll)) = (&self.machine, self.dll(resource)) else { return true };
         let Some(file) = service.database().dll_of_type(&dll.config.kind) else { return true };
@@ -194,17 +199,17 @@ impl ClusterHost {
         self.dll(resource).map_or(DllPhase::Stopped, |dll| dll.phase)
     }
 
-    /// Tells the service something about a resource.
+    /// Queues a resource event for the service.
     pub(super) fn tell_service(&mut self, resource: ResourceId, event: ResourceEvent) {
         self.answers.push_back(ClusterInput::Resource { resource, event });
     }
 
-    /// Tells the service what the next polls find.
+    /// Reports to the service what its next polls will find.
     fn tell_health(&mut self, resource: ResourceId, well: bool) {
         self.tell_service(resource, ResourceEvent::Health { looks_alive: well, is_alive: well });
     }
 
-    /// The resource monitor calls an entry point.
+    /// Calls an entry point of a resource's DLL, as the resource monitor does.
     pub(super) fn call(&mut self, resource: ResourceId, call: ResourceCall, desk: &mut Desk<'_>) {
         if call == ResourceCall::Online {
             self.reread_resource(resource);
@@ -213,7 +218,7 @@ impl ClusterHost {
             }
         }
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else {
-            // Nothing of it ever ran here.
+            // The resource has never run on this node.
             return match call {
                 ResourceCall::Online => self.tell_service(resource, ResourceEvent::Failed),
                 ResourceCall::Offline => self.tell_service(resource, ResourceEvent::Offline),
@@ -258,19 +263,19 @@ impl ClusterHost {
         let Some(ResourceKind::FileShare { path, .. }) = config else { return };
         match desk.shared_file(path) {
             Some((None, _)) => self.failed(resource, NO_FOLDER, desk),
-            // On a disk of the node's own, or on one that is mounted here.
+            // The folder is on a local disk, or on a shared disk that is mounted here.
             None | Some((Some(_), _)) => self.done_after(resource, MOMENT, desk),
         }
     }
 
-    /// What a call asks for is done after this time, unless another call comes before.
+    /// Schedules the completion of the current call after `time`. A later call cancels it.
     fn done_after(&mut self, resource: ResourceId, time: SimDuration, desk: &Desk<'_>) {
         let Some(dll) = self.dll(resource) else { return };
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
         self.later(desk.time() + time, Due::Step { resource, call, online });
     }
 
-    /// That time has come.
+    /// Completes a call that `done_after` scheduled, unless a later call has superseded it.
     pub(super) fn step(
         &mut self,
         resource: ResourceId,
@@ -298,7 +303,7 @@ impl ClusterHost {
         self.tell_service(resource, ResourceEvent::Offline);
     }
 
-    /// It could not be brought online, or its own code found that it failed.
+    /// Fails a resource that could not be brought online or that detected its own failure.
     fn failed(&mut self, resource: ResourceId, why: ResourceFailure, desk: &mut Desk<'_>) {
         desk.tell_news(ClusterNews::ResourceError { resource, error: why.error });
         self.end_resource(resource, desk);
@@ -306,7 +311,7 @@ impl ClusterHost {
         self.tell_service(resource, event);
     }
 
-    /// Nothing of it is left on this node.
+    /// Removes everything that a resource has on this node.
     fn end_resource(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
         dll.call += 1;
@@ -322,7 +327,7 @@ impl ClusterHost {
         desk.tell_news(ClusterNews::ResourceRuns { resource, runs: false });
     }
 
-    /// A resource and all it depends on.
+    /// Returns `resource` and all of its transitive dependencies.
     fn below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let (mut seen, mut next) = (vec![false; self.dlls.len()], vec![resource]);
         let mut below = Vec::new();
@@ -337,9 +342,9 @@ impl ClusterHost {
     }
 }
 
-/// The resource monitors.
+/// Resource monitors.
 impl ClusterHost {
-    /// The monitor that a resource runs in dies, and all code in it.
+    /// Kills the resource monitor that hosts `resource`, along with all code in it.
     pub(super) fn kill_monitor(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         let separate = |r| self.dll(r).is_some_and(|dll| dll.config.separate_monitor);
         let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&r| self.runs(r));

@@ -1,5 +1,6 @@
-//! Network Name: the name is registered through the NetBT of the addresses it depends on, with the name
-//! servers of the node it is on (Q195462). A refused registration fails the resource (Q217199).
+//! The Network Name resource. It registers its name through the NetBT of the addresses it depends
+//! on, using the name servers of the current node (Q195462). A rejected registration fails the
+//! resource (Q217199).
 
 use super::{DllPhase, ResourceFailure};
 use crate::model::service::ClusterHost;
@@ -7,15 +8,15 @@ use crate::{FailureCause, ResourceId, ResourceKind};
 use winstorm_sim::{Desk, HostNotice, NameIs};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// ERROR_RESOURCE_NOT_FOUND: no address with NetBIOS to register on (Q217057).
+/// `ERROR_RESOURCE_NOT_FOUND`: there is no NetBIOS-enabled address to register on (Q217057).
 const NO_ADDRESS: ResourceFailure = ResourceFailure::with(5007, FailureCause::NameNotRegistered);
-/// ERROR_DUP_NAME: somebody has the name (event 1052 and its kin).
+/// `ERROR_DUP_NAME`: another host has the name (event 1052 and related events).
 const DUPLICATE_NAME: ResourceFailure = ResourceFailure::with(52, FailureCause::NameNotRegistered);
-/// The services whose names a virtual server has: workstation and server.
+/// The suffixes that a virtual server registers: workstation and server.
 const SUFFIXES: [Suffix; 2] = [Suffix::WORKSTATION, Suffix::SERVER];
 
 impl ClusterHost {
-    /// The names of a Network Name resource.
+    /// Returns the NetBIOS names of a Network Name resource.
     pub(in crate::model) fn names_of(&self, resource: ResourceId) -> Vec<NetbiosName> {
         match self.dll(resource).map(|dll| &dll.config.kind) {
             Some(ResourceKind::NetworkName { name }) => {
@@ -25,7 +26,7 @@ impl ClusterHost {
         }
     }
 
-    /// The addresses with NetBIOS that a resource depends on and this node has.
+    /// Returns the NetBIOS-enabled addresses that a resource depends on and that this node holds.
     fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
         let mut below = self.below(resource);
         below.retain(|r| self.attached().any(|(a, _, has_names)| a == *r && has_names));
@@ -43,12 +44,13 @@ impl ClusterHost {
         self.look_at_name(resource, desk);
     }
 
-    /// The name goes at once: released if there still is an address to release it from.
+    /// Drops the name immediately, releasing it if an address remains to send the release from.
     pub(super) fn drop_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         self.ask_names(resource, false, desk);
     }
 
-    /// Tells the addresses below a name to hold it, or to give it up. Whether there are any.
+    /// Asks the addresses that a name depends on to register (`wanted`) or release it. Returns
+    /// `false` if there are no names or no addresses.
     fn ask_names(&self, resource: ResourceId, wanted: bool, desk: &mut Desk<'_>) -> bool {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {
@@ -59,7 +61,7 @@ impl ClusterHost {
         !names.is_empty() && !addresses.is_empty()
     }
 
-    /// A name of a cluster address has another state.
+    /// Handles a state change of a name on a cluster address.
     pub(in crate::model) fn name_is(
         &mut self,
         number: u16,
@@ -80,7 +82,8 @@ impl ClusterHost {
         concerned.into_iter().for_each(|r| self.look_at_name(r, desk));
     }
 
-    /// Whether a name that is on its way has arrived, or one that is there was lost.
+    /// Checks whether a pending registration or release has completed, or a registered name has
+    /// been lost.
     fn look_at_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         let held = self.names.iter().filter(|((address, name), _)| {

@@ -1,9 +1,12 @@
-//! Services and programs of the host behind a resource: Generic Service and Generic Application, WINS and
-//! DHCP. The two servers exist as resources from Windows 2000 on, bind to an address of their group and have
-//! their databases on a disk of it; their parameters are in the registry of the node they run on.
+//! Resources that run a service or program on the host: Generic Service, Generic Application, WINS
+//! and DHCP.
 //!
-//! Alive is a service that the service control manager says is running, and a process that exists. The end
-//! of a process is seen at once, that of a service by the next poll.
+//! WINS and DHCP are resource types from Windows 2000 on. They bind to an address of their group
+//! and keep their databases on one of its disks. Their parameters are in the registry of the node
+//! they run on.
+//!
+//! A service is alive if the service control manager reports it as running, and a process is alive
+//! if it exists. A process's exit is noticed immediately, and a service's at the next poll.
 
 use super::{Code, Dll, DllPhase, MOMENT, ResourceFailure};
 use crate::model::service::ClusterHost;
@@ -11,12 +14,14 @@ use crate::{ResourceId, ResourceKind};
 use std::sync::Arc;
 use winstorm_sim::{Death, Desk, HostNotice, ServicePlace, same_program};
 
-/// ERROR_RESOURCE_NOT_FOUND: no disk, no address or no name to run on.
+/// `ERROR_RESOURCE_NOT_FOUND`: the disk, address or name that the server needs is missing.
 const NO_PLACE: ResourceFailure = ResourceFailure::number(5007);
-/// It ended, or could not be started: what follows says which type it is (event 1042).
+/// The program exited or could not be started. The resource's type determines what is logged (event
+/// 1042).
 const ENDED: ResourceFailure = ResourceFailure::number(0);
 
-/// The program's own file, out of a command line: `notes.exe` of `d:\app\notes.exe /quiet`.
+/// Extracts the program's file name from a command line, such as `mail.exe` from
+/// `d:\app\mail.exe /quiet`.
 pub(super) fn file_name(command_line: &str) -> String {
     let program = match command_line.trim_start().strip_prefix('"') {
         Some(quoted) => quoted.split('"').next().unwrap_or(quoted),
@@ -25,7 +30,7 @@ pub(super) fn file_name(command_line: &str) -> String {
     program.rsplit(['\\', '/']).next().unwrap_or(program).to_owned()
 }
 
-/// Whatever still runs of it ends at once.
+/// Kills the named program if it is still running.
 pub(super) fn kill(name: &Arc<str>, desk: &mut Desk<'_>) {
     desk.notify(HostNotice::Halt(name.clone(), Death::Crash));
 }
@@ -56,7 +61,7 @@ impl ClusterHost {
         }
     }
 
-    /// A service or program runs, or does not any more.
+    /// Handles the start (`runs`) or exit of a service or program.
     pub(in crate::model) fn program_is(&mut self, name: &str, runs: bool, desk: &mut Desk<'_>) {
         let is_behind = |dll: &Dll| match &dll.code {
             Code::Program { name: own, .. } => dll.runs() && same_program(own, name),
@@ -77,7 +82,8 @@ impl ClusterHost {
         }
     }
 
-    /// What a server with a database has to run on now; nothing for other programs.
+    /// Returns the interface, disk and database file that a WINS or DHCP server runs on, or `None`
+    /// for other programs.
     fn place(
         &self,
         resource: ResourceId,

@@ -1,4 +1,4 @@
-//! The registry checkpoints of a cluster as `.reg` files.
+//! Exports the registry checkpoints of a cluster as `.reg` files.
 
 use crate::model::plan::ClusterPlanExt;
 use crate::model::{ClusterWorld, ClusteredHost};
@@ -7,10 +7,10 @@ use winstorm_registry::{Caller, Checks, Registry, Restore};
 use winstorm_scenario::Plan;
 use winstorm_sim::World;
 
-/// Who reads checkpoints here.
+/// The identity under which checkpoints are read for export.
 const CALLER: Caller<'static> = Caller { process: "winstorm", account: "SYSTEM" };
 
-/// Adds them: names and bytes.
+/// Appends the name and content of each exported checkpoint to `files`.
 pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(String, Vec<u8>)>) {
     let (cluster, place) = (&plan.clusters()[site], &world.clusters()[site]);
     let Some(disk) = cluster.config.quorum_disk().and_then(|disk| place.signature(disk)) else {
@@ -35,7 +35,7 @@ pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(Str
         let read = registry.restore(&key, &bytes, &how).ok();
         files.push(match read.and_then(|_| registry.reg_file(&key)) {
             Some(text) => (format!("{name}.reg"), text),
-            // A damaged one is shown as it is.
+            // A damaged checkpoint is exported as raw bytes.
             None => (format!("{name}.cpt"), bytes),
         });
     }

@@ -1,13 +1,12 @@
-//! What must never happen in a cluster, looked at while it runs. A breach fails the run, unless the
-//! scenario expects it by the name of the documented fault that explains it.
+//! Checks the cluster invariants, which are listed in [`rule`], during a run. A violation fails the
+//! run unless the scenario expects it by naming the documented fault that explains it.
 //!
-//! The rules stand in [`rule`].
+//! A node that is paused, or whose service is hung, does not count as up. After it resumes, it
+//! counts as up only once it has had time to learn whether the others continued without it.
 //!
-//! A node that stands still (paused, or its service hung) is not up; neither is one that goes on after it,
-//! until it has had the time to find out whether the others went on without it. And a node that the others
-//! have put out of the membership cannot know it before its own regroup and arbitration have ended: for so
-//! long nothing but the reservations of its disks keeps it from what it owned, which `one-writer` judges.
-//! What it still runs after that time is a breach.
+//! A node that the others have removed from the membership cannot know this until its own regroup
+//! and arbitration have ended. Until then, only disk reservations keep it from using what it owned,
+//! which `one-writer` checks. Anything it still runs after that time is a violation.
 
 use super::look::{BrokenRule, ClusterLook, Scene, learns};
 use super::oracles::Oracles;
@@ -21,53 +20,62 @@ use winstorm_base::SimTime;
 use winstorm_sim::What;
 use winstorm_sim::shared::Violation;
 
-/// Breaches kept; one tells as much as thousands.
+/// The maximum number of violations kept. Further ones add no information.
 const BREACHES_MAX: usize = 1000;
-/// Global updates whose digests are kept: far more than ever are under way at once.
+/// The maximum number of global updates whose digests are kept, far more than are ever in flight at
+/// once.
 const UPDATES_MAX: usize = 4096;
 
-/// The invariants of one cluster.
+/// The invariant checker for one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Invariants {
     pub breaches: Vec<BrokenRule>,
     updates: BTreeMap<u64, u64>,
     last_applied: BTreeMap<NodeId, u64>,
-    /// The changes that were confirmed while some node was down, so that they are in the quorum log. While
-    /// all are up nothing is logged: what is lost when all of them lose power at once is documented for every
-    /// version (Q216064, Q217147).
+    /// The digests, by sequence number, of changes that were confirmed while a node was down and
+    /// are therefore in the quorum log.
+    ///
+    /// Nothing is logged while all nodes are up. The loss of such changes when all nodes lose power
+    /// at once is documented for every version (Q216064, Q217147).
     committed: BTreeMap<u64, u64>,
-    /// What a node that forms has found in the log: the number of its checkpoint, and the changes after it.
+    /// The log contents that each forming node replayed: the checkpoint's sequence number and the
+    /// digests of the later changes.
     replayed: BTreeMap<NodeId, (u64, BTreeMap<u64, u64>)>,
     members: BTreeMap<NodeId, NodeSet>,
-    /// Whether a node was down when an update was applied first.
+    /// Whether a node was down when each update was first applied.
     logged: BTreeMap<u64, bool>,
-    /// Until when a node that was put out of the membership has to give up a group: the group, the node that
-    /// owns it now, the one that did.
+    /// Deadlines for removed nodes to release a group: the deadline, the group, its new owner and
+    /// its former owner.
     to_give_up: Vec<(SimTime, GroupId, NodeId, NodeId)>,
-    /// Who holds the quorum disk, as they see it. A data disk can be lost to a node that has decided by one
-    /// that has not yet: its reservation keeps that one from writing, which `one-writer` judges.
+    /// The nodes that believe they hold the quorum disk.
+    ///
+    /// Data disks are not tracked, because a node that has finished arbitration may take one from a
+    /// node that has not. The reservation then stops the latter from writing, which `one-writer`
+    /// checks.
     holders: NodeSet,
-    /// Bus resets since a node has begun to challenge. Its own is one; another one may have broken the
-    /// reservation of a holder that lives, and cannot know it yet.
+    /// The number of bus resets since each node started its challenge, including its own. Any
+    /// further reset may have broken a live holder's reservation without its knowledge.
     resets: BTreeMap<NodeId, u32>,
-    /// Until when a holder may not know that a bus reset has broken its reservation, by who reset it if that
-    /// was no fault: it learns that when it next would renew. Whoever takes the disk without a challenge,
-    /// because it was named to, gets it.
+    /// The time until which a holder may be unaware that a bus reset broke its reservation, keyed
+    /// by the resetting node (`None` for a fault).
+    ///
+    /// The holder finds out at its next renewal. Until then, a designated owner can take the disk
+    /// without a challenge.
     unaware_until: BTreeMap<Option<NodeId>, SimTime>,
-    /// Nodes that may not know that they are members no more, and gave a confirmed number to another change:
-    /// when they are looked at.
+    /// Nodes that reused a confirmed sequence number, possibly unaware that they are no longer
+    /// members: the time to check, the node and the sequence number.
     reused: Vec<(SimTime, NodeId, u64)>,
-    /// Nodes that have formed or joined since their service was started.
+    /// The nodes that have formed or joined since their service started.
     in_cluster: NodeSet,
-    /// Somebody has challenged for the quorum or defended it since all nodes were in one membership: what
-    /// unsafe arbitration does can come only after that.
+    /// Whether any node has challenged for or defended the quorum since all nodes last shared one
+    /// membership. Unsafe arbitration can explain a violation only after that.
     disputed: bool,
     watchers: BTreeMap<(ResourceId, u32), NodeSet>,
     oracles: Oracles,
 }
 
 impl Invariants {
-    /// Takes one happening of a node of this cluster.
+    /// Processes one event from a node of this cluster.
     pub fn take(
         &mut self,
         at: SimTime,
@@ -88,7 +96,8 @@ impl Invariants {
                 self.oracles.runs(scene, resource);
             }
             (What::Violated(Violation::TwoWriters { disk, nodes }), _) => {
-                // Two that have mounted one disk go on writing after they are members of one another again.
+                // Two nodes that have mounted the same disk keep writing even after they share a
+                // membership again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
                 let [last, writer] = nodes.map(|node| look.node(NodeId(node.0 + 1)));
                 scene.broken(
@@ -120,13 +129,14 @@ impl Invariants {
         self.breaches.truncate(BREACHES_MAX);
     }
 
-    /// The article that explains a breach by unsafe arbitration, if the version has it, and there was one.
+    /// Returns the article on unsafe arbitration if this version has that fault and an arbitration
+    /// has taken place.
     fn dispute(&self, profile: &ClusterProfile) -> Option<&'static str> {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
         is_unsafe.then_some("Q289863")
     }
 
-    /// A node has another membership. If all have the same one, and all are in it, no dispute is left.
+    /// Clears `disputed` once all nodes share one membership that includes them all.
     fn settle(&mut self, plan: &ClusterPlan) {
         let all: NodeSet = plan.config.node_ids().collect();
         self.disputed &=
@@ -160,7 +170,8 @@ impl Invariants {
                 self.to_give_up.push((at + learns(&plan.config.profile), group, node, other));
                 continue;
             }
-            // Which of the two was put out: the other, or this one, which starts again what it still has.
+            // Determine which of the two was removed: the other node, or this one, which is
+            // restarting what it still owns.
             let knows = |a, b| self.members.get(&a).is_some_and(|members| members.contains(b));
             let expelled = match (knows(node, other), knows(other, node)) {
                 (false, _) => Some((node, other)),
@@ -194,7 +205,7 @@ impl Invariants {
         }
     }
 
-    /// Looks at nodes whose time to give up a group is over.
+    /// Checks the nodes whose deadline for releasing a group has passed.
     fn given_up_in_time(&mut self, scene: &mut Scene) {
         let Scene { at, plan, look, .. } = *scene;
         let due = self.to_give_up.partition_point(|(until, ..)| *until < at);
@@ -202,7 +213,7 @@ impl Invariants {
             let runs = |node| look.runs_of(node, group);
             let (Some(_), Some(r)) = (runs(owner), runs(other)) else { continue };
             if !look.is_up(owner, at) || !look.is_up(other, at) {
-                // It sleeps, or has not been awake for long enough to know.
+                // Either node is paused, or has not been running long enough to know.
                 self.to_give_up.push((at + learns(&plan.config.profile), group, owner, other));
             } else {
                 let name = look.running(other, r).map_or(String::new(), |(_, name)| name);
@@ -214,7 +225,8 @@ impl Invariants {
         }
     }
 
-    /// Nodes that gave a confirmed number to another change, and are members still when they must know.
+    /// Reports nodes that reused a confirmed sequence number and are still members after they must
+    /// have learned of their removal.
     fn gone_on_without(&mut self, scene: &mut Scene) {
         let Scene { at, plan, look, .. } = *scene;
         let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();
@@ -313,8 +325,8 @@ impl Invariants {
             let deed = format!("applied update {sequence} after update {last}");
             scene.blame(rule::UPDATE_ORDER, None, &deed);
         }
-        // A number that nobody who is left has applied is given out again; and what a node applies that
-        // cannot know yet that it is no member any more, nobody else will.
+        // A sequence number that no remaining member has applied is reused. Also, no other node
+        // will apply what a removed node applies before it learns of its removal.
         let members = self.members.get(&node).copied().unwrap_or_default();
         let has = |(other, last): (&NodeId, &u64)| {
             *other != node && members.contains(*other) && *last >= sequence
@@ -340,13 +352,13 @@ impl Invariants {
         }
     }
 
-    /// A node has formed a cluster: what was confirmed is in what it begins with.
+    /// Checks that a node that has formed a cluster starts with every confirmed change.
     fn formed(&mut self, scene: &mut Scene) {
         let Scene { node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
-        // Nobody wrote a log.
+        // With this switch, no log was written.
         let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
-        // One that has slept since may stop in the same moment.
+        // A node that was paused in the meantime may stop at this same instant.
         let Some(has) = look.sequence(node) else { return };
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         if newest > has {
@@ -367,17 +379,17 @@ impl Invariants {
                 let deed = format!(
                     "forms the cluster without update {sequence}, which was confirmed{instead}"
                 );
-                // What does not fit into a full log is dropped (Q225081).
+                // A change that does not fit into a full log is dropped (Q225081).
                 let dropped = profile.full_log_drops_change.then_some("Q225081");
                 scene.blame(rule::NOTHING_COMMITTED_LOST, unlogged.or(dropped), &deed);
             }
         }
-        // Whoever forms counts on from what it has.
+        // The forming node continues numbering from its own database.
         self.updates.retain(|&sequence, _| sequence <= has);
         self.committed.retain(|&sequence, _| sequence <= has);
     }
 
-    /// Looks at what is left when the run ends.
+    /// Runs the final checks at the end of the run.
     pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterLook) {
         let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {

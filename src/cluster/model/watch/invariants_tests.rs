@@ -1,4 +1,4 @@
-//! Each rule is told a history that breaks it, and one that nearly does.
+//! Tests each invariant with a history that violates it and one that nearly does.
 
 use super::super::look::SeenCheckpoint;
 use super::*;
@@ -84,12 +84,13 @@ struct Story {
     invariants: Invariants,
     look: Fake,
     at: SimTime,
-    /// The resource of the group.
+    /// The group's resource.
     stock: ResourceId,
 }
 
 impl Story {
-    /// Three nodes of this version are members of one another; their service has one checkpoint, with a file.
+    /// Creates a cluster of three members with this profile. Its service resource has one
+    /// checkpoint, with a file.
     fn new(profile: ClusterProfile) -> Story {
         let none = |_: &str| Err(String::new());
         let plugins = Plugins::new(&[&WINS, &NBT, &NAMES, &COMMON, &REGISTRIES, &CLUSTER]);
@@ -170,7 +171,7 @@ impl Story {
         self.seen(node, Sighting::CheckpointWatched { resource, number: 1, watched });
     }
 
-    /// An update that these nodes apply, and the first of them tells to be done.
+    /// Makes `nodes` apply an update, which the first of them then confirms.
     fn update(&mut self, nodes: &[NodeId], sequence: u64, digest: u64) {
         for &node in nodes {
             self.seen(node, Sighting::Applied { sequence, digest });
@@ -198,7 +199,8 @@ fn a_group_on_two_nodes_breaks_one_owner() {
     assert_eq!(story.broken(), ["one-owner"]);
 }
 
-/// After such a start node B, which is no member any more, gives its group up or keeps it.
+/// Checks both outcomes after `start`: node B, which is no longer a member, either releases its
+/// group or keeps it.
 fn has_to_give_up_in_time(start: impl Fn(&mut Story)) {
     for gives_up in [true, false] {
         let mut story = Story::w2k();
@@ -276,7 +278,7 @@ fn a_write_onto_anothers_volume_breaks_one_writer_by_the_article_that_tells_of_i
         }
         story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         if !challenged {
-            // All have one membership again; what was mounted twice still is.
+            // All nodes share one membership again, but the disk is still mounted twice.
             story.members(A, [A, B, NodeId(3)]);
         }
         story.tell(B, What::Violated(violation));
@@ -341,7 +343,7 @@ fn who_is_named_holder_gets_the_disk_before_the_last_one_has_noticed_a_bus_reset
         let disk = DiskId(0);
         let mut story = Story::w2k();
         story.seen(A, Sighting::DiskHeld { disk, held: true });
-        // A challenge that was lost says nothing of the next time.
+        // A lost challenge has no bearing on the next one.
         story.seen(B, Sighting::ArbitrationBegan { challenge: true });
         (0..2).for_each(|_| story.tell(B, RESET));
         story.seen(B, Sighting::ArbitrationEnded { won: false });
@@ -383,7 +385,8 @@ fn a_number_that_only_the_dead_have_used_is_given_out_again() {
     assert_eq!(story.broken(), [""; 0]);
 }
 
-/// A node that wakes may do so before it knows that it is no member any more. If it stays one, it is a loss.
+/// A resumed node may reuse a confirmed number before it learns of its removal. If it remains a
+/// member, the change is lost.
 #[test]
 fn a_sleeper_that_gives_a_confirmed_number_to_another_change_has_to_stop_in_time() {
     for stops in [true, false] {
@@ -426,7 +429,7 @@ fn a_number_that_was_confirmed_is_not_given_to_another_change() {
     }
 }
 
-/// Node 3 is down: updates 1 to 3 are logged. Then all lose power, and node 2 forms.
+/// Updates 1 to 3 are logged while node 3 is down. Then all nodes lose power, and node 2 forms.
 fn form(profile: ClusterProfile, has: u64, replayed: &[(u64, u64)]) -> Story {
     let mut story = Story::new(profile);
     for node in [A, B] {
@@ -486,7 +489,7 @@ fn a_planned_move_brings_what_was_saved_last() {
     }
 }
 
-/// Oracle 1: a planned move saves what has changed, even if its delay is not over.
+/// Oracle 1: a planned move saves pending changes even if the save delay has not elapsed.
 #[test]
 fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
     for (saves, fails, broken) in
@@ -508,8 +511,8 @@ fn a_change_that_is_given_up_is_saved_unless_its_resource_had_failed() {
     }
 }
 
-/// Oracle 1: the end of an earlier write comes after the key was given up, and the node dies while it
-/// writes the last one.
+/// Oracle 1: an earlier write completes after the key was released, and the node dies during the
+/// final write.
 #[test]
 fn who_dies_while_it_gives_up_leaves_its_last_save_or_the_one_before() {
     for (found, broken) in [(10, vec![]), (11, vec![]), (12, vec!["saved-is-restored"])] {
@@ -525,7 +528,7 @@ fn who_dies_while_it_gives_up_leaves_its_last_save_or_the_one_before() {
     }
 }
 
-/// Oracle 2: after a crash, the last completed save or one that was under way.
+/// Oracle 2: a crash leaves the last completed save or one that was in progress.
 #[test]
 fn a_crash_leaves_a_state_that_was_saved() {
     for (found, broken) in [
@@ -653,7 +656,7 @@ fn a_change_during_a_save_is_saved_after_it() {
         story.key(A, KeyEvent::Saved, 2);
         story.saving(A, 20);
         story.key(A, KeyEvent::Changed, 3);
-        // However long the disk takes.
+        // The change must be saved no matter how long the disk takes.
         story.at += SimDuration::from_mins(2);
         story.members(A, [A]);
         story.saved(A, 20);

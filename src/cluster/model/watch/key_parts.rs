@@ -1,12 +1,12 @@
-//! Parts of a registry key, what is in them, and in which of them a key differs from what it was.
+//! The parts of a registry key, their contents, and the differences between two versions of a key.
 
 use winstorm_registry::{KeyPath, RegKey, Security, Value};
 use winstorm_scenario::data_of;
 
-/// Data of a value are shown up to this many characters.
+/// The maximum number of characters shown of a value's data.
 const DATA_MAX: usize = 60;
 
-/// A part of a key, seen from the key that has the checkpoint.
+/// The path of a part, relative to the checkpointed key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct PartPlace {
     pub(super) key: KeyPath,
@@ -15,13 +15,13 @@ pub(super) struct PartPlace {
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum KeyPart {
-    /// The key itself: whether it is there.
+    /// The existence of the key itself.
     Key,
     Rights,
     Value(String),
 }
 
-/// What is, or was, there.
+/// The content of a part of a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum PartContent {
     Nothing,
@@ -31,7 +31,7 @@ pub(super) enum PartContent {
 }
 
 impl PartPlace {
-    /// Its name below a key with a checkpoint.
+    /// Returns the part's display name, relative to the checkpointed key.
     pub(super) fn name(&self) -> String {
         let key = self.key.as_str();
         match &self.part {
@@ -50,7 +50,7 @@ impl PartPlace {
         self.part == KeyPart::Key && self.key.as_str().is_empty()
     }
 
-    /// Where it is, `key` being the one with the checkpoint.
+    /// Returns the part's full display name under the checkpointed key `key`.
     pub(super) fn full_name(&self, key: &KeyPath) -> String {
         match &self.part {
             KeyPart::Value(_) => format!("{} in {key}", self.name()),
@@ -75,7 +75,7 @@ impl PartPlace {
     }
 }
 
-/// Data as a message shows them.
+/// Formats a value's data for a message, truncating long data.
 pub(super) fn shown(value: &Value) -> String {
     let text = data_of(value);
     match text.char_indices().nth(DATA_MAX) {
@@ -97,8 +97,8 @@ pub(super) fn content_at(key: Option<&RegKey>, place: &PartPlace) -> PartContent
     }
 }
 
-/// The parts in which a key differs from what it was, with what they are now. A key that is gone is one
-/// difference, whatever was in it.
+/// Appends to `out` the parts in which `new` differs from `old`, with their new contents. A deleted
+/// key counts as one difference, whatever it contained.
 pub(super) fn differences(
     old: Option<&RegKey>,
     new: Option<&RegKey>,
@@ -128,7 +128,7 @@ pub(super) fn differences(
     }
     let gone = old.keys().filter(|(name, _)| new.key(name).is_none());
     for (name, _) in new.keys().chain(gone) {
-        // A name that is in a tree makes a path that a tree takes.
+        // A name taken from a tree always forms a valid path.
         if let Ok(key) = below.join(name) {
             differences(old.key(name), new.key(name), &key, out);
         }

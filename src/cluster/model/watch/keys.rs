@@ -1,15 +1,17 @@
-//! What becomes of registry keys with a checkpoint: who changed which value when, what a checkpoint saved and
-//! restored, and what was lost by it. Failures, the timeline and the measures of losses all speak from here.
+//! Tracks checkpointed registry keys: which node changed which value and when, what each checkpoint
+//! saved and restored, and what was lost. Failure messages, the timeline and the loss metrics all
+//! draw on this.
 //!
-//! A change is lost when a node goes on with a content that does not have it:
+//! A change is lost when a node continues with content that lacks it:
 //!
-//! - a key is restored where it was edited while nobody watched it (Q174070: while its resource was offline,
-//!   or on a node that does not own it), or where a failed service wrote it and no save followed;
-//! - a node takes a resource over, and the checkpoint does not have what was changed last on the node that
-//!   owned it: that one has crashed, or the change was made there while the resource was offline.
+//! - A key is restored over an edit made while it was not watched (Q174070: its resource was
+//!   offline, or the node was not the owner), or over an unsaved write by a failed service.
+//! - A node takes over a resource, and the checkpoint lacks the previous owner's latest changes,
+//!   because that node crashed or made the change while the resource was offline.
 //!
-//! What is set back by hand, or is in the restored content all the same, is not lost; neither is what was
-//! edited while the key was on no list. Of a value that was written many times each lost write counts.
+//! A change does not count as lost if it was reverted by hand, is in the restored content anyway,
+//! or was made while the key was not checkpointed. If a value was written many times, each lost
+//! write counts.
 
 use super::look::{ClusterLook, Outside};
 use crate::model::measures::OfCluster;
@@ -23,93 +25,97 @@ use winstorm_sim::What;
 use super::key_parts::{KeyPart, PartContent, PartPlace, content_at, differences, shown};
 use crate::model::now::{name_of, owner_of};
 
-/// Unsaved changes of one key on one node that are remembered one by one. Of more, the last two writes of a
-/// value become one entry that counts both.
+/// The maximum number of unsaved changes tracked individually per key and node. Beyond it, a write
+/// is merged into the previous write of the same value, and both are counted.
 const CHANGES_MAX: usize = 16_384;
-/// Saves of a key that keeps changing are shown one by one up to this many, then only counted.
+/// The maximum number of saves of a constantly changing key that the timeline shows. Further saves
+/// are only counted.
 const SHOWN_MAX: u32 = 5;
-/// Values that a line about a save names.
+/// The maximum number of values named in a timeline line about a save.
 const NAMED_MAX: usize = 3;
 
-/// A checkpoint: its resource, and its number there.
+/// Identifies a checkpoint by its resource and its number within that resource.
 type Id = (ResourceId, u32);
 
-/// A part of a key has another content since then.
+/// A change to one part of a key.
 #[derive(Clone, Debug)]
 struct PartChange {
     place: PartPlace,
-    /// The first and the last write that this stands for, and how many they were.
+    /// The time of the first write that this entry represents. `at` is that of the last, and
+    /// `count` is their number.
     from: SimTime,
     at: SimTime,
     count: u64,
     after: PartContent,
-    /// The checkpoints whose resource the node owned: who takes that over goes on from what was saved of
-    /// them.
+    /// The checkpoints whose resource the node owned at the time. The next owner continues from
+    /// their saved state.
     owned: Vec<Id>,
     saved: bool,
 }
 
-/// A key as one node has it.
+/// A node's copy of a key.
 #[derive(Debug, Default)]
 struct Copy {
     content: Option<RegKey>,
-    /// What was changed since it was restored. Of what is saved, the last change of each part is enough.
+    /// The changes since the key was last restored. Of the saved ones, only the last change to each
+    /// part is kept.
     changes: Vec<PartChange>,
 }
 
-/// Changes of one part of a key that are lost.
+/// Lost changes to one part of a key.
 #[derive(Clone, Debug)]
 pub struct Loss {
-    /// When.
+    /// The time at which the changes were lost.
     pub at: SimTime,
-    /// The resource whose checkpoint it is.
+    /// The resource that the checkpoint belongs to.
     pub resource: ResourceId,
-    /// How many writes.
+    /// The number of lost writes.
     pub count: u64,
-    /// The first and the last of them.
+    /// The times of the first and the last lost write.
     changed: (SimTime, SimTime),
-    /// On which node.
+    /// The name of the node on which the changes were made.
     node: String,
     key: KeyPath,
     place: PartPlace,
     was: PartContent,
-    /// What there is instead.
+    /// The content that the part has instead.
     is: PartContent,
-    /// When the checkpoint was saved last.
+    /// The time at which the checkpoint was last saved.
     saved: Option<SimTime>,
 }
 
-/// The checkpointed keys of one cluster.
+/// The tracker of one cluster's checkpointed keys.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
     listed: BTreeMap<Id, KeyPath>,
-    /// The last update of the database whose lists these are.
+    /// The database sequence number as of which `listed` was read.
     sequence: u64,
     copies: BTreeMap<(NodeId, KeyPath), Copy>,
     watched: BTreeSet<(NodeId, Id)>,
-    /// When a node last read a key for a save, by its number.
+    /// The time at which each node last read a key for a save, by key number.
     read: BTreeMap<(NodeId, u64), SimTime>,
-    /// Files being written: when what they get was read, and why.
+    /// The checkpoint files being written, with the time their content was read and the cause of
+    /// the save.
     saving: BTreeMap<(NodeId, Id), (SimTime, SaveCause)>,
     saved: BTreeMap<Id, SimTime>,
-    /// Saves of a changing key since its last other line in the timeline.
+    /// The number of saves of each changing key since its last other timeline line.
     saves: BTreeMap<Id, u32>,
-    /// Nodes whose registry has changed in this moment.
+    /// The nodes whose registry has changed at the current instant.
     touched: BTreeSet<NodeId>,
     pub losses: Vec<Loss>,
-    /// What each restored checkpoint has lost, until that is told.
+    /// Findings about losses that have not been emitted yet.
     pub untold: Vec<OfCluster>,
-    /// Lines for the timeline, until they are told.
+    /// Timeline lines that have not been emitted yet.
     pub notes: Vec<String>,
 }
 
 impl Keys {
-    /// Those of a cluster as it is set up.
+    /// Creates a tracker for a cluster's initial checkpoints.
     pub fn new(config: &ClusterConfig) -> Keys {
         Keys { listed: listed(&Database::initial(config)), ..Keys::default() }
     }
 
-    /// Takes a happening of a node.
+    /// Processes one event from a node.
     pub fn happened(&mut self, node: NodeId, what: What, now: &Outside) {
         match (what, what.news()) {
             (What::Up, _) => self.read_anew(node, &KeyPath::root(), now),
@@ -126,7 +132,8 @@ impl Keys {
 
     fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &Outside) {
         if event == KeyEvent::Saved {
-            // Also of a key that is on no list yet: a new checkpoint is read before it is listed.
+            // Record this for unlisted keys too, because a new checkpoint is read before it is
+            // listed.
             self.read.insert((node, number), now.at);
         }
         let mut listed = self.listed.iter().filter(|(_, key)| key_number(key) == number);
@@ -135,7 +142,7 @@ impl Keys {
         match event {
             KeyEvent::Saved => {
                 if now.service(node).is_none() {
-                    // By the administrator who has set the cluster up.
+                    // With no service running, this is the initial save made during cluster setup.
                     self.saved.insert(id, now.at);
                     self.saved.extend(listed.map(|(&id, _)| (id, now.at)));
                 }
@@ -201,7 +208,8 @@ impl Keys {
         }
     }
 
-    /// The lists of the database may be others: what was edited while a key was on none is nobody's loss.
+    /// Rereads the checkpoint lists from the database. Edits made while a key was not listed do not
+    /// count as losses.
     fn reloaded(&mut self, node: NodeId, now: &Outside) {
         let Some(service) = now.service(node) else { return };
         let database = service.database();
@@ -226,7 +234,7 @@ impl Keys {
         }
     }
 
-    /// The keys with a checkpoint, each once.
+    /// Returns the distinct keys that have a checkpoint.
     fn keys(&self) -> Vec<KeyPath> {
         let mut keys = Vec::from_iter(self.listed.values().cloned());
         keys.sort();
@@ -234,7 +242,8 @@ impl Keys {
         keys
     }
 
-    /// Takes what a node has at and below a key, or around it, for what it begins with: nobody edited it.
+    /// Takes a node's current content as the baseline for all checkpointed keys at, below or above
+    /// `at`, without recording any edits.
     fn read_anew(&mut self, node: NodeId, at: &KeyPath, now: &Outside) {
         for key in self.keys() {
             if key.is_within(at) || at.is_within(&key) {
@@ -244,7 +253,7 @@ impl Keys {
         }
     }
 
-    /// The moment is over: looks at what was changed in registries.
+    /// Records the registry changes made at the instant that has just ended.
     pub fn look(&mut self, now: &Outside) {
         for node in std::mem::take(&mut self.touched) {
             for key in self.keys() {
@@ -273,7 +282,8 @@ impl Keys {
         }
     }
 
-    /// A save has ended: what was read for it is safe. What the timeline says of it.
+    /// Marks the changes read for a completed save as safe. Returns the timeline line, or `None` if
+    /// it is suppressed.
     fn saved(
         &mut self,
         node: NodeId,
@@ -303,7 +313,7 @@ impl Keys {
         Some(format!("saves {key}: {why}{news}{before}"))
     }
 
-    /// How often a key was saved without a line in the timeline.
+    /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
     fn not_shown(&mut self, id: Id) -> String {
         match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
             0 => String::new(),
@@ -312,9 +322,11 @@ impl Keys {
         }
     }
 
-    /// A node goes on with the content it has of a checkpointed key: it was restored there, or the node has
-    /// saved its own. What others had changed for this checkpoint before they gave it up is gone if it is not
-    /// in it; after a restore, so is what was changed there.
+    /// Records the losses when a node continues with its content of a checkpointed key, after
+    /// restoring it or saving its own copy.
+    ///
+    /// Changes that previous owners made are lost if that content lacks them. After a restore, the
+    /// same applies to the node's own changes.
     fn goes_on(&mut self, node: NodeId, id: Id, restored: bool, now: &Outside) {
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
@@ -361,7 +373,8 @@ impl Keys {
         }
     }
 
-    /// The run is over: what nodes that gave a checkpoint up had changed since another took it.
+    /// Records, at the end of the run, the losses of changes that former owners made after another
+    /// node took over.
     pub fn end(&mut self, now: &Outside) {
         for (node, id) in self.watched.clone() {
             self.goes_on(node, id, false, now);
@@ -370,7 +383,8 @@ impl Keys {
 }
 
 impl Copy {
-    /// Something has another content. `filled`: it is a key, and what is in it is told next.
+    /// Records a change to one part. `filled` means that the part is a key whose contents are
+    /// reported next.
     fn changed(
         &mut self,
         at: SimTime,
@@ -380,7 +394,8 @@ impl Copy {
         filled: bool,
     ) {
         if place.part == KeyPart::Key {
-            // Who deletes a key deletes what was set in it; who makes it again takes that back.
+            // Deleting a key supersedes the changes within it, and recreating the key cancels the
+            // deletion.
             let known = self.changes.len();
             self.changes.retain(|change| match after {
                 PartContent::Nothing => !change.place.key.is_within(&place.key),
@@ -402,7 +417,7 @@ impl Copy {
         self.changes.push(change);
     }
 
-    /// What was changed until then is saved; says what of it is new.
+    /// Marks the changes up to `read` as saved, and returns a description of the newly saved ones.
     fn saved_until(&mut self, read: SimTime) -> String {
         let (mut news, mut seen) = (Vec::new(), BTreeSet::new());
         let mut changes = std::mem::take(&mut self.changes);
@@ -433,7 +448,7 @@ impl Copy {
 }
 
 impl Loss {
-    /// Which changes, of what, when and where, and what there is instead.
+    /// Describes the lost changes, when and where they were made, and the current content.
     pub fn text(&self) -> String {
         let Loss { count, node, key, place, .. } = self;
         let (first, last) = self.changed;
@@ -463,7 +478,7 @@ impl Loss {
     }
 }
 
-/// A key in a node's registry now.
+/// Returns the current content of a key in a node's registry.
 fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a RegKey> {
     now.registry(node)?.key(key)
 }

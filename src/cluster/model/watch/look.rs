@@ -1,5 +1,5 @@
-//! What the invariants of clusters ask the world for, apart from what they are told: few questions, so that a
-//! test can answer them without a world.
+//! The queries that the cluster invariants make of the world in addition to the events they
+//! receive. The interface is small, so that tests can implement it without a world.
 
 use crate::model::news::key_number;
 use crate::model::now::name_of;
@@ -11,68 +11,70 @@ use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::Plan;
 use winstorm_sim::{Host, Life, World};
 
-/// A registry checkpoint as the cluster database of a node lists it.
+/// A registry checkpoint as listed in a node's cluster database.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct SeenCheckpoint {
-    /// The resource.
     pub resource: ResourceId,
-    /// The number in the resource's list.
+    /// The checkpoint's number within the resource's list.
     pub number: u32,
-    /// The key: [`key_number`].
+    /// The key's identifier, from [`key_number`].
     pub key: u64,
-    /// The file, relative to the root of the quorum disk.
+    /// The path of the checkpoint file, relative to the root of the quorum disk.
     pub file: String,
-    /// Of the key's subtree in the node's registry.
+    /// The digest of the key's subtree in the node's registry.
     pub digest: u64,
 }
 
-/// The state of a cluster from outside.
+/// Read access to the state of a cluster from outside.
 pub(super) trait ClusterLook {
-    /// Whether a node's service is awake, and has been for so long that it knows who the members are.
+    /// Returns `true` if a node's service is running unhindered, and has been for long enough to
+    /// know the membership.
     fn is_up(&self, node: NodeId, at: SimTime) -> bool;
-    /// The group and the name of a resource whose code runs on a node.
+    /// Returns the group and name of a resource whose code runs on `node`.
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)>;
-    /// A resource of a group whose code runs on a node.
+    /// Returns a resource of `group` whose code runs on `node`.
     fn runs_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId>;
-    /// The number of the last update in the database of a node that is a member, as it sees it itself.
+    /// Returns the sequence number of a node's database, or `None` if the node does not consider
+    /// itself a member.
     fn sequence(&self, node: NodeId) -> Option<u64>;
-    /// Whether a node is a member, as it sees it itself, and holds the quorum.
+    /// Returns `true` if a node considers itself a member and the quorum owner.
     fn holds_quorum(&self, node: NodeId) -> bool;
-    /// The resources in a node's database.
+    /// Returns the resources in a node's database.
     fn resources(&self, node: NodeId) -> Vec<ResourceId>;
-    /// The checkpoints in a node's database, those of resources that are gone included.
+    /// Returns the checkpoints in a node's database, including those of deleted resources.
     fn listed(&self, node: NodeId) -> Vec<SeenCheckpoint>;
-    /// The checkpoint files on the quorum disk; `None` if the quorum is no disk.
+    /// Returns the checkpoint files on the quorum disk, or `None` if the quorum is not a disk.
     fn files(&self) -> Option<Vec<String>>;
-    /// What people call a node.
+    /// Returns a node's display name.
     fn node(&self, node: NodeId) -> &str;
-    /// What people call a resource, as a node's database has it.
+    /// Returns a resource's display name according to a node's database.
     fn resource(&self, node: NodeId, resource: ResourceId) -> String;
-    /// The path of a checkpointed key.
+    /// Returns the path of the checkpointed key with this identifier.
     fn key(&self, node: NodeId, key: u64) -> String;
 }
 
-/// An invariant was broken.
+/// A violation of a cluster invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokenRule {
-    /// When.
+    /// The time of the violation.
     pub at: SimTime,
-    /// Its name.
+    /// The name of the invariant.
     pub name: &'static str,
-    /// The article that documents it for this version.
+    /// The article that documents this behaviour for the cluster's version, if any.
     pub quirk: Option<&'static str>,
-    /// Who, and what.
+    /// A description of which node did what.
     pub detail: String,
 }
 
 impl BrokenRule {
-    /// What was broken when, and by whom.
+    /// Describes the violation, including its time and the node responsible.
     pub fn text(&self) -> String {
         format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
     }
 }
 
-/// Where and when something is told, what it can be held against, and what it has broken.
+/// The context in which an event is checked: its time and node, the cluster's state, and the
+/// violations found.
 pub(super) struct Scene<'a> {
     pub at: SimTime,
     pub node: NodeId,
@@ -86,22 +88,22 @@ impl<'a> Scene<'a> {
         &self.plan.config.profile
     }
 
-    /// A rule is broken now; `quirk` is the article that explains it.
+    /// Records a violation at the current time. `quirk` is the article that explains it, if any.
     pub fn broken(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
         self.found.push(BrokenRule { at: self.at, name, quirk, detail });
     }
 
-    /// The node breaks it by this deed.
+    /// Records a violation by the current node, where `deed` describes its action.
     pub fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, deed: &str) {
         self.broken(name, quirk, format!("{} {deed}", self.look.node(self.node)));
     }
 }
 
-/// A cluster in the world as it is now.
+/// A view of a cluster's current state in the world.
 pub(super) struct Outside<'a> {
     pub at: SimTime,
     pub plan: &'a ClusterPlan,
-    /// The names of its nodes, by number less one.
+    /// The node names, indexed by node number minus one.
     pub names: &'a [String],
     pub site: &'a ClusterSite,
     pub world: &'a World,
@@ -197,15 +199,15 @@ impl ClusterLook for Outside<'_> {
     }
 }
 
-/// How long a node takes at most to find out that the others go on without it: the longest silence, the
-/// stages of two regroups, and an arbitration.
+/// Returns the longest time that a node needs to learn that the others have continued without it:
+/// the heartbeat timeout, the stages of two regroups, and an arbitration.
 pub(super) fn learns(profile: &ClusterProfile) -> SimDuration {
     profile.heartbeat * u64::from(profile.node_lost_after + 2)
         + profile.regroup_stage_timeout * 4
         + profile.arbitration_max
 }
 
-/// By cluster: the names of its nodes.
+/// Returns the node names of each cluster.
 pub(super) fn names_of_nodes(plan: &Plan) -> Vec<Vec<String>> {
     let names = |cluster: &ClusterPlan| {
         cluster.hosts.iter().map(|&host| plan.name_of(host).into()).collect()

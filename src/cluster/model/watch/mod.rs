@@ -1,5 +1,5 @@
-//! What is true of clusters: who owns what, why groups were away, what checkpoints lost, which rules were
-//! broken. What is measured of that stands in [`super::measures`].
+//! The oracle for clusters. It tracks group ownership, the causes of outages, checkpoint losses and
+//! invariant violations. The metrics derived from these are in [`super::measures`].
 
 mod exports;
 mod invariants;
@@ -34,56 +34,56 @@ use winstorm_scenario::{Audience, HostRef, Plan, Witness};
 use winstorm_sim::shared::Violation;
 use winstorm_sim::{Happening, What, World};
 
-/// Times a group was away that are remembered.
+/// The maximum number of outages recorded per group.
 const ABSENCES_MAX: usize = 65_536;
 
-/// A group as watched.
+/// The observed state of a group.
 #[derive(Clone, Default, Debug)]
 struct GroupWatch {
     name: String,
     online: bool,
-    /// The time it is not, if it ever was.
+    /// The current outage. `None` if the group is online or never was.
     down: Option<Absence>,
     absences: Vec<Absence>,
 }
 
-/// A time in which a group that had been online was not.
+/// A period during which a previously online group was not online.
 #[derive(Clone, Debug)]
 pub struct Absence {
     pub from: SimTime,
     until: SimTime,
-    /// What began it.
+    /// The event that started the outage.
     pub why: String,
-    /// Which resource was given up meanwhile, by whom and why.
+    /// A description of the resource that a node gave up on during the outage, and why.
     pub gave_up: Option<String>,
 }
 
 impl Absence {
-    /// How long it was within a stretch.
+    /// Returns the length of the overlap between the outage and an interval.
     fn within(&self, (from, until): (SimTime, SimTime)) -> SimDuration {
         let (from, until) = (self.from.max(from), self.until.min(until));
         if until > from { until.since(from) } else { SimDuration::ZERO }
     }
 }
 
-/// One cluster as watched.
+/// The observed state of one cluster.
 #[derive(Debug, Default)]
 pub struct SiteWatch {
     groups: Vec<GroupWatch>,
     keys: Keys,
-    /// What was found, and lines for the timeline, until they are told.
+    /// Timeline lines that have not been emitted yet.
     notes: Vec<String>,
     untold: Vec<OfCluster>,
     invariants: Invariants,
 }
 
-/// All clusters of a run as watched.
+/// The oracle that observes all clusters of a run.
 #[derive(Debug)]
 pub struct ClusterWatch {
     plan: Arc<Plan>,
-    /// By host: its cluster and its number, for nodes.
+    /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
-    /// By cluster: the names of its nodes.
+    /// The node names of each cluster.
     names: Vec<Vec<String>>,
     pub sites: Vec<SiteWatch>,
 }
@@ -165,7 +165,7 @@ impl ClusterWatch {
         (&mut self.sites[n], Outside { at, plan, names: &self.names[n], site, world })
     }
 
-    /// Breaches that the scenario does not expect, as failed expectations.
+    /// Returns the violations that the scenario does not expect, as failed expectations.
     fn breaches(&self) -> Vec<ExpectationResult> {
         let mut results: Vec<ExpectationResult> = Vec::new();
         for (index, watch) in self.sites.iter().enumerate() {
@@ -200,8 +200,8 @@ impl SiteWatch {
         SiteWatch { groups, keys: Keys::new(&plan.config), ..SiteWatch::default() }
     }
 
-    /// The longest time within a stretch during which a group was not online, without a break, and how long
-    /// it was there.
+    /// Returns a group's longest continuous outage within an interval, together with its length in
+    /// that interval.
     pub fn longest_absence(
         &self,
         group: GroupId,
@@ -213,19 +213,20 @@ impl SiteWatch {
         lengths.filter(|(length, _)| !length.is_zero()).max_by_key(|(length, _)| *length)
     }
 
-    /// Whether a group was online at some time.
+    /// Returns `true` if the group has ever been online.
     pub fn was_online(&self, group: GroupId) -> bool {
         let watch = self.groups.get(usize::from(group.0));
         watch.is_some_and(|group| group.online || group.down.is_some())
     }
 
-    /// Rules that were broken within a stretch.
+    /// Returns the invariant violations within an interval.
     pub fn breaches(&self, (from, until): (SimTime, SimTime)) -> impl Iterator<Item = &BrokenRule> {
         let all = self.invariants.breaches.iter();
         all.filter(move |breach| breach.at >= from && breach.at <= until)
     }
 
-    /// What was lost of checkpointed keys within a stretch.
+    /// Returns the losses of checkpointed key changes within an interval, for the resource `of` or
+    /// for all resources.
     pub fn lost(
         &self,
         of: Option<ResourceId>,
@@ -245,7 +246,8 @@ impl SiteWatch {
             }
             (What::Down(how), _) => {
                 self.look_at_groups(what, node, now);
-                // Its service has ended a moment before: this is why.
+                // The host's service ended just before this event, so record the host going down as
+                // the real cause.
                 for absence in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
                     if absence.from == now.at {
                         absence.why = format!("{} {}", now.node(node), how.words());
@@ -289,7 +291,7 @@ impl SiteWatch {
                 self.look_at_group(what, node, group, now);
             }
             Sighting::GroupGiven(group) => self.look_at_group(what, node, group, now),
-            // Its resources may be others now: deleted, new, or moved here from another group.
+            // The groups' resources may have been deleted, created or moved between groups.
             Sighting::Reloaded => self.look_at_groups(what, node, now),
             Sighting::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
@@ -319,7 +321,7 @@ impl SiteWatch {
         }
     }
 
-    /// Whether a group is online now, and what follows from that.
+    /// Updates a group's online state, and records the start or end of an outage.
     fn look_at_group(&mut self, what: What, node: NodeId, group: GroupId, now: &Outside) {
         let &Outside { at, site, world, .. } = now;
         let online = group_online(group, site, world);

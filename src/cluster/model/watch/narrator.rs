@@ -1,4 +1,5 @@
-//! What cluster services do and decide, in words, beyond what the timeline says.
+//! Formats the actions and decisions of cluster services as trace text, beyond what the timeline
+//! shows.
 
 use super::key_parts::differences;
 use super::look::{ClusterLook, Outside};
@@ -18,25 +19,25 @@ use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Life, Routine};
 use winstorm_scenario::{Narrator, Plan, Saying};
 use winstorm_sim::{Happening, HostId, World};
 
-/// What arbitrations and reservations are about, whatever the disk is called.
+/// The subject of trace lines about arbitration and quorum reservations, whatever the disk's name.
 const QUORUM: &str = "quorum";
 
 struct ClusterNarrator {
     plan: Arc<Plan>,
-    /// By host: its cluster and its number, for nodes.
+    /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
-    /// By cluster: the names of its nodes.
+    /// The node names of each cluster.
     names: Vec<Vec<String>>,
     known: BTreeMap<HostId, NodeMemory>,
 }
 
-/// What was last told of a node.
+/// The formatter's record of what a node last reported.
 #[derive(Default)]
 struct NodeMemory {
     keys: BTreeMap<u64, RegKey>,
-    /// Checkpoints whose file is being written, by their resources.
+    /// The resources whose checkpoint files are being written.
     writing: Vec<ResourceId>,
-    /// Keys that were restored, and whose resources have not started since.
+    /// The keys that were restored and whose resources have not started since.
     restored: BTreeSet<u64>,
     challenges_since: Option<SimTime>,
 }
@@ -83,7 +84,7 @@ impl Narrator for ClusterNarrator {
     }
 }
 
-/// A resource and its group.
+/// Returns the trace subjects for a resource: its group and the resource itself.
 fn about(id: ResourceId, node: NodeId, now: &Outside<'_>) -> Vec<String> {
     let group = resource(id, now.site, now.world)
         .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
@@ -225,7 +226,7 @@ impl NodeMemory {
                 self.challenges_since = None;
                 return None;
             }
-            // The timeline has these.
+            // The timeline already shows these.
             Sighting::Formed
             | Sighting::Joined
             | Sighting::GroupTaken(_)

@@ -1,8 +1,10 @@
-//! What must hold of registry checkpoints, from outside: [`rule`] says what.
+//! Checks the invariants of registry checkpoints from outside the service. They are listed in
+//! [`rule`].
 //!
-//! Two things are followed: keys of registries, by what the world tells of their content, and files of the
-//! quorum, by what the cluster services tell of their bytes. A write that was begun may be on the disk or
-//! not until its end is told; an end that nobody lived to tell leaves it open for ever.
+//! Two things are tracked: registry keys, through the content digests that the world reports, and
+//! quorum files, through the digests that the cluster services report. A write that has started may
+//! or may not be on disk until its completion is reported. If its node dies first, it stays in
+//! doubt forever.
 
 use super::look::{BrokenRule, ClusterLook, Scene};
 use crate::checkpoint::RETRY;
@@ -12,59 +14,61 @@ use crate::{ClusterProfile, NodeId, ResourceId, ResourceState, Sighting};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
 
-/// Saved contents kept for a key.
+/// The maximum number of saved digests kept per key.
 const SAVES_MAX: usize = 4096;
-/// Writes of one node to one file whose end was never told that are kept.
+/// The maximum number of in-doubt writes kept per node and file.
 const OPEN_MAX: usize = 64;
-/// A save begins this much after it is due at most: what a busy node needs to get round to it.
+/// The longest delay with which a busy node may start a save that is due.
 const LATE: SimDuration = SimDuration::from_millis(100);
 
-/// A checkpoint file.
+/// The tracked state of a checkpoint file.
 #[derive(Clone, Debug, Default)]
 struct File {
-    /// Bytes that are known to have been on the disk last.
+    /// The digest of the last content known to be on disk.
     completed: Option<u64>,
-    /// Bytes whose writing was begun, by node.
+    /// The digests of the writes that each node has started but not completed.
     open: BTreeMap<NodeId, Vec<u64>>,
-    /// Its key is not watched any more.
+    /// Whether the file's key is no longer watched.
     closed: bool,
-    /// What a node wrote after that: whoever takes the resource next has to find it, or what the same node
-    /// had begun to write when it died.
+    /// The node and digest of a save completed after the key was unwatched. The next owner must
+    /// find this content, or one that the same node had started to write when it died.
     given_up: Option<(NodeId, u64)>,
 }
 
-/// What has to be put right before the code of a resource starts.
+/// A condition on a checkpoint that must hold before a resource's code starts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Before {
-    /// The checkpoint has a file: its key is restored, or event 1024 says that it could not be.
+    /// The checkpoint has a file, so its key must be restored, or event 1024 must report the
+    /// failure.
     Restored,
-    /// It has none: its key keeps this content, unless somebody changes it.
+    /// The checkpoint has no file, so its key must keep this content unless it is edited.
     Kept { key: u64, digest: u64 },
 }
 
-/// The checkpoints of one cluster.
+/// The checker of one cluster's checkpoint invariants.
 #[derive(Debug, Default)]
 pub(super) struct Oracles {
-    /// Contents of keys that were saved.
+    /// The digests of the saved contents of each key.
     saved: BTreeMap<u64, BTreeSet<u64>>,
     files: BTreeMap<(ResourceId, u32), File>,
     starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, Before>>,
-    /// The content of a key on a node as it was told last.
+    /// The last reported digest of each key on each node.
     content: BTreeMap<(NodeId, u64), u64>,
-    /// Until when a changed key has to be read for its save.
+    /// The deadline by which each changed key must be read for its save.
     unsaved: BTreeMap<(NodeId, u64), SimTime>,
-    /// Keys that changed and were given up before they were saved: saved before their resource is offline.
+    /// Changed keys that were unwatched before being saved. They must be saved before their
+    /// resource is offline.
     owed: BTreeSet<(NodeId, u64)>,
-    /// Resources that have failed: what is owed for them is owed to nobody.
+    /// Failed resources, whose keys need not be saved.
     failed: BTreeSet<(NodeId, ResourceId)>,
-    /// A write of a node has failed: its saves wait until then.
+    /// The time until which a node's saves are postponed after a failed write.
     retries: BTreeMap<NodeId, SimTime>,
-    /// Files being written.
+    /// The checkpoint files being written.
     writing: BTreeSet<(NodeId, ResourceId, u32)>,
 }
 
 impl Oracles {
-    /// A node's service has ended.
+    /// Forgets the state of a node whose service has ended.
     pub fn down(&mut self, node: NodeId) {
         self.starting.retain(|(of, _), _| *of != node);
         self.content.retain(|(of, _), _| *of != node);
@@ -75,9 +79,9 @@ impl Oracles {
         self.retries.remove(&node);
     }
 
-    /// Something was written into a node's event log.
+    /// Processes an entry in a node's event log.
     pub fn logged(&mut self, at: SimTime, node: NodeId, id: u16, profile: &ClusterProfile) {
-        // A file of the quorum could not be written: event 1080.
+        // Event 1080: a quorum file could not be written.
         if id == 1080 {
             self.writing.retain(|(of, ..)| *of != node);
             let until = at + RETRY + profile.checkpoint_save_delay + LATE;
@@ -92,7 +96,7 @@ impl Oracles {
         }
     }
 
-    /// Time has passed: changes whose save should have begun.
+    /// Reports the changes whose save should have started by now.
     pub fn overdue(&mut self, scene: &mut Scene) {
         let Scene { at, look, .. } = *scene;
         let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
@@ -105,7 +109,7 @@ impl Oracles {
         }
     }
 
-    /// Something happened to a key of a node's registry.
+    /// Processes an event on a key in a node's registry.
     pub fn key(&mut self, scene: &mut Scene, key: u64, event: KeyEvent, digest: u64) {
         let Scene { at, node, look, .. } = *scene;
         let of = (node, key);
@@ -130,8 +134,8 @@ impl Oracles {
                 }
             }
             KeyEvent::NotSaved => {
-                // The service came in time. A key that is not there has nothing to save, and of one that is
-                // closed to it the file keeps what it has.
+                // The service attempted the save in time. A missing key has nothing to save, and
+                // the file of an inaccessible key keeps its content.
                 self.unsaved.remove(&of);
                 self.owed.remove(&of);
             }
@@ -158,7 +162,7 @@ impl Oracles {
         }
     }
 
-    /// A node's service tells something.
+    /// Processes an observation from a node's service.
     pub fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
         let Scene { at, node, look, .. } = *scene;
         match observation {
@@ -209,7 +213,8 @@ impl Oracles {
         }
     }
 
-    /// A resource is offline: what was changed before has been saved, unless it had failed.
+    /// Checks that a resource's changed keys were saved before it went offline, unless it had
+    /// failed.
     fn went_offline(&mut self, scene: &mut Scene, resource: ResourceId) {
         let Scene { at, node, look, .. } = *scene;
         if self.owed.is_empty() {
@@ -254,7 +259,7 @@ impl Oracles {
         }
     }
 
-    /// A resource is on its way online: what has to come before its code runs.
+    /// Records the preconditions for starting the code of a resource that is coming online.
     fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterLook) {
         if self.starting.contains_key(&(node, resource)) {
             return;
@@ -264,20 +269,21 @@ impl Oracles {
         if mine.is_empty() {
             return;
         }
-        // Without a disk the files are on a share of the majority: that they are there is not looked at.
+        // Without a quorum disk the files are on the majority node set's shares, which are not
+        // inspected.
         let Some(files) = look.files() else { return };
         let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
         let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
         let first = |it: &&super::look::SeenCheckpoint| match is_there(&it.file) {
             true => Some((it.number, Before::Restored)),
-            // A key of several resources may come from the file of another one.
+            // A key shared by several resources may be restored from another resource's file.
             false if shared(it.key) => None,
             false => Some((it.number, Before::Kept { key: it.key, digest: it.digest })),
         };
         self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
     }
 
-    /// The code of a resource starts.
+    /// Checks the preconditions when a resource's code starts.
     pub fn runs(&mut self, scene: &mut Scene, resource: ResourceId) {
         let Scene { node, look, .. } = *scene;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
@@ -303,7 +309,8 @@ impl Oracles {
         }
     }
 
-    /// The run is over: what was deleted is gone. `holder` holds the quorum.
+    /// Checks at the end of the run that deletions left nothing behind. `holder` is the quorum
+    /// owner.
     pub fn end(at: SimTime, holder: NodeId, look: &dyn ClusterLook, out: &mut Vec<BrokenRule>) {
         let (known, listed) = (look.resources(holder), look.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
@@ -321,7 +328,7 @@ impl Oracles {
     }
 }
 
-/// A torn file is taken for what it is by versions that check nothing (Q216064).
+/// Returns the article that explains a torn file in versions that load files unchecked (Q216064).
 fn torn(profile: &ClusterProfile) -> Option<&'static str> {
     (!profile.checkpoint_atomic).then_some("Q216064")
 }

@@ -1,5 +1,5 @@
-//! A node of a cluster as tables: its membership, the groups that it owns, its copy of checkpointed keys.
-//! And what its lane on a page says.
+//! The state tables of a cluster node (its membership, the groups it owns and its copies of
+//! checkpointed keys), and the labels of its lane in the report.
 
 use super::key_parts::differences;
 use crate::model::news::ClusterNews;

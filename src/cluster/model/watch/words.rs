@@ -1,10 +1,11 @@
-//! What happens in clusters, in words: for the timeline, and for expectations that say why they failed.
+//! Text descriptions of cluster events, for the timeline and for the explanations of failed
+//! expectations.
 
 use crate::model::{ClusterNews, KeyEvent};
 use crate::{ClusterConfig, GaveUp, GroupId, HaltReason, ResourceState, Sighting};
 use winstorm_sim::shared::Signature;
 
-/// Why a cluster service ended by itself.
+/// Describes the reason why a cluster service halted.
 pub fn halted(why: HaltReason) -> &'static str {
     match why {
         HaltReason::LostRegroup => "the others go on without this node",
@@ -19,12 +20,12 @@ pub fn halted(why: HaltReason) -> &'static str {
     }
 }
 
-/// What a node does to a disk that is another's.
+/// Describes a write to a disk that the node `last` has mounted since.
 pub fn overwrites(disk: Signature, last: &str) -> String {
     format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
 }
 
-/// Why a failed resource is not started again.
+/// Describes why a failed resource is not restarted.
 pub fn gave_up(why: GaveUp) -> String {
     match why {
         GaveUp::NeverRestarted => "its RestartAction is not to restart it".into(),
@@ -41,7 +42,7 @@ pub fn gave_up(why: GaveUp) -> String {
     }
 }
 
-/// What made a condition true or false.
+/// Describes an event as the cause of a condition becoming true or false.
 pub fn cause(news: &ClusterNews, host: &str, config: &ClusterConfig) -> String {
     match *news {
         ClusterNews::Key { event: KeyEvent::Restored, .. } => {
@@ -76,7 +77,7 @@ fn of_cluster(observation: Sighting, host: &str, config: &ClusterConfig) -> Stri
     }
 }
 
-/// What goes behind the name of a resource.
+/// Returns the phrase that follows a resource's name to describe its state.
 pub fn state_in_words(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "is offline",

@@ -1,22 +1,24 @@
-//! Challenge and defence with random phases, pauses and resets.
+//! Tests of challenge and defence with random timing, pauses and resets.
 
 use super::around::*;
 use crate::step::Notice;
 use crate::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
 use winstorm_base::{SimDuration, SimTime, Streams, seeds};
 
-/// How one game between a defender (node 1) and challengers ended.
+/// The outcome of one contest between a defender (node 1) and its challengers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Ended {
-    /// Who said they won, and when.
+    /// The nodes that reported a win, and when.
     winners: Vec<(usize, SimTime)>,
-    /// Who was told to halt because the quorum is lost.
+    /// The nodes that had to halt because they lost the quorum, and when.
     halted: Vec<(usize, SimTime)>,
     reserved: Option<usize>,
 }
 
-/// A defender that holds the quorum, mounted; challengers begin at random times, and everyone may arbitrate.
-/// `pause` is how long the defender sleeps, from shortly before the first challenge.
+/// Runs a contest between a defender that has the quorum mounted and challengers that start at
+/// random times.
+///
+/// `pause` is how long the defender is paused, starting shortly before the first challenge.
 fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDuration) -> Ended {
     let mut chance = Streams::new(seed).stream("arbitration");
     let phases: Vec<SimDuration> =
@@ -32,11 +34,11 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
     lab.nodes.iter_mut().for_each(|node| node.notices.clear());
     if !pause.is_zero() {
         lab.pause(0, pause);
-        // A renewal on its way to the bus when the owner fell asleep is to arrive before the first reset.
+        // A renewal that was in flight when the owner paused must arrive before the first reset.
         lab.run(SimDuration::from_millis(10));
     }
     let start = lab.now;
-    // The first challenger begins at once; others, and the defender, follow when they notice.
+    // The first challenger starts immediately. The others and the defender follow when they notice.
     let mut begins: Vec<(SimTime, usize)> = vec![(start + phases[0], 0), (start, 1)];
     begins.extend((2..=challengers).map(|node| (start + phases[node], node)));
     begins.sort();
@@ -97,11 +99,12 @@ fn an_owner_paused_longer_than_the_window_loses_to_one_winner() {
     }
 }
 
-/// Pauses of any length: whoever wins, there is never a second winner whose reservation stands.
+/// For pauses of any length, there is never a second winner with a valid reservation.
 #[test]
 fn two_never_hold_the_quorum_whatever_the_pause() {
     for seed in seeds(400) {
-        // From no pause to one that is longer than a challenger waits, whatever the number of seeds.
+        // Covers everything from no pause to one longer than a challenger waits, for any number of
+        // seeds.
         let pause = SimDuration::from_millis(seed * 12_000 / seeds(400).end);
         for challengers in 1..=2 {
             let ended = play(seed, ClusterProfile::w2k(4), challengers, pause);
@@ -129,7 +132,8 @@ fn a_hasty_challenger_is_caught() {
     assert!(two.count() > all / 4, "a live owner loses its quorum");
 }
 
-/// Without minding other resets, a second challenger's reset at the wrong time robs an owner that lives.
+/// If challengers ignore each other's resets, a badly timed second reset takes the disk from a live
+/// owner.
 #[test]
 fn two_challengers_need_to_mind_each_others_resets() {
     let mut profile = ClusterProfile::w2k(1);
@@ -160,8 +164,8 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
     assert!(w2k >= SimDuration::from_secs(7) && w2k < SimDuration::from_secs(8), "{w2k}");
 }
 
-/// Q289863: on NT 4.0 the owner of the quorum takes the other's data disk while that still thinks it its own,
-/// and the other takes it back by force.
+/// On NT 4.0, the quorum owner takes the other node's data disk while that node still believes it
+/// owns the disk, and that node takes it back by force (Q289863).
 // cluster rule: quorum/two-writers
 #[test]
 fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
@@ -176,7 +180,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
         lab.act(1, |it, step| it.disks.take(DATA_DISK, false, true, step));
         lab.run(SimDuration::from_secs(20));
         assert!(lab.nodes[1].disks.is_mounted(DATA_DISK));
-        // The nodes do not hear each other any more; both arbitrate.
+        // The nodes can no longer reach each other, so both arbitrate.
         for node in 0..2 {
             let members = NodeSet::only(NodeId(node as u8 + 1));
             lab.act(node, |it, step| it.quorum.arbitrate((members, 0), &mut it.disks, step));
@@ -184,7 +188,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
         let decided = |n: &Notice| matches!(n, Notice::Arbitrated { won: true });
         assert!(lab.wait(0, SimDuration::from_secs(30), decided).is_some());
         lab.act(0, |it, step| it.disks.take(DATA_DISK, false, true, step));
-        // The loser halts when it has lost; until then it goes on.
+        // The loser keeps running until it learns that it has lost.
         let mut both_think = SimDuration::ZERO;
         for _ in 0..400 {
             let (before, lost) = (lab.now, |n: &Notice| matches!(n, Notice::Arbitrated { .. }));
@@ -203,7 +207,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
     assert_eq!(fight(ClusterProfile::w2k(1)), (SimDuration::ZERO, true));
 }
 
-/// Q248663: a node that boots with a dead interconnect takes the quorum from a running one.
+/// A node that boots with a dead interconnect takes the quorum from a running node (Q248663).
 // cluster rule: quorum/booting-node
 #[test]
 fn a_booting_node_takes_the_quorum_on_nt40_only() {
@@ -301,7 +305,7 @@ fn a_disk_of_a_live_owner_is_not_to_be_had() {
     assert!(lab.nodes[0].disks.is_mounted(DATA_DISK));
     let refused = Notice::DiskOnline { disk: DATA_DISK, ok: false };
     assert!(lab.nodes[1].notices.iter().any(|(_, n)| *n == refused));
-    // Given back in order, it is.
+    // After a graceful release, the disk can be taken.
     lab.act(0, |_, step| step.notice(Notice::GiveDisk { disk: DATA_DISK, orderly: true }));
     lab.run(SimDuration::from_secs(1));
     lab.act(1, |it, step| it.disks.take(DATA_DISK, false, true, step));

@@ -1,7 +1,8 @@
-//! Nodes on a bus with disks and files that can be torn, full or damaged; time goes by as the test says.
+//! Test harness for the quorum: nodes on a bus, with disks and files that can be torn, full or
+//! damaged. The test controls time.
 //!
-//! Only the disk driver and the quorum of each node are real. The test plays membership, failover and global
-//! updates.
+//! Only each node's disk driver and quorum component are real. The test stands in for membership,
+//! failover and global updates.
 
 use super::super::Quorum;
 use crate::disks::DiskDriver;
@@ -15,13 +16,13 @@ use winstorm_base::{SimDuration, SimTime, Stream};
 pub const QUORUM_DISK: DiskId = DiskId(0);
 pub const DATA_DISK: DiskId = DiskId(1);
 
-/// A cluster with these nodes, a quorum disk and a data disk.
+/// Returns the configuration of a cluster with a quorum disk and a data disk.
 pub fn config(nodes: u8, profile: ClusterProfile) -> ClusterConfig {
     let resources = vec![disk(QUORUM_DISK.0, 0), disk(DATA_DISK.0, 0)];
     ClusterConfig { resources, ..cluster(nodes, 0, 2, profile) }
 }
 
-/// A change of the database that can be told from others.
+/// Returns a database change that is unique to `number`.
 pub fn change(number: u32, size: usize) -> Vec<DbChange> {
     let name = format!("Value{}", number % 7);
     let data = DbData::Text(format!("{number}:{}", "x".repeat(size)));
@@ -36,7 +37,7 @@ pub enum Happening {
         disk: DiskId,
         command: ScsiCommand,
     },
-    /// Its end reaches the node.
+    /// A command's result reaches the node.
     Scsi {
         life: u32,
         ticket: Ticket,
@@ -54,7 +55,7 @@ pub enum Happening {
     Deadline,
 }
 
-/// A node: its quorum and disk driver, and what they told.
+/// A test node: its quorum component, its disk driver and the notices they raised.
 #[derive(Default)]
 pub struct Node {
     pub up: bool,
@@ -65,7 +66,7 @@ pub struct Node {
     pub database: Database,
     pub clusdb: Option<Vec<u8>>,
     pub formed: bool,
-    /// The epoch of the cluster it formed.
+    /// The epoch of the cluster that the node formed.
     pub epoch: u64,
     pub notices: Vec<(SimTime, Notice)>,
     armed: Option<SimTime>,
@@ -133,7 +134,7 @@ impl QuorumLab {
         lab
     }
 
-    /// The service of a node starts.
+    /// Starts the service on a node.
     pub fn boot(&mut self, node: usize, switches: StartSwitches) {
         let it = &mut self.around.nodes[node];
         it.up = true;
@@ -150,7 +151,7 @@ impl QuorumLab {
         self.log.retain(|(_, by, _)| usize::from(by.0) != node + 1);
     }
 
-    /// Power fails on a node: its reservations stand.
+    /// Cuts the power to a node. Its reservations remain.
     pub fn crash(&mut self, node: usize) {
         let it = &mut self.around.nodes[node];
         it.up = false;
@@ -158,7 +159,7 @@ impl QuorumLab {
         self.storage.node_gone(node);
     }
 
-    /// Power fails everywhere, the disks included: reservations are gone.
+    /// Cuts the power to all nodes and disks, which clears the reservations.
     pub fn blackout(&mut self) {
         (0..self.nodes.len()).for_each(|node| self.crash(node));
         self.storage.reserved.clear();
@@ -176,7 +177,7 @@ impl QuorumLab {
         self.nodes[node].paused_until.is_some_and(|until| until > self.now)
     }
 
-    /// Lets a node act.
+    /// Runs `act` on a node if it is up.
     pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut Turn<'_>)) {
         if !self.nodes[node].up {
             return;
@@ -237,7 +238,7 @@ impl QuorumLab {
         }
     }
 
-    /// Until a node has got such a notice; whether it came within `span`.
+    /// Runs until a node raises a matching notice, and returns `true` if it did so within `span`.
     pub fn wait(
         &mut self,
         node: usize,
@@ -256,7 +257,7 @@ impl QuorumLab {
         }
     }
 
-    /// Arbitrates as a node that forms, and forms. The error it cannot form with, if so.
+    /// Boots a node, arbitrates and forms a cluster. Returns the error code if forming fails.
     pub fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.boot(node, switches);
         let members = NodeSet::only(NodeId(node as u8 + 1));
@@ -276,12 +277,12 @@ impl QuorumLab {
         }
     }
 
-    /// Bus resets so far.
+    /// Returns the number of bus resets so far.
     pub fn resets(&self) -> usize {
         self.storage.reset_log.len()
     }
 
-    /// Numbers of the events a node has logged since it started.
+    /// Returns the IDs of the events that a node has logged since it started.
     pub fn events(&self, node: usize) -> Vec<u16> {
         self.logged(node as u8 + 1).iter().map(|(_, event)| event.id()).collect()
     }

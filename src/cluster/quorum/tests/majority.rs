@@ -1,4 +1,4 @@
-//! A majority node set: votes, and replicas of which any majority is enough.
+//! Tests of a majority node set: voting, and recovery from any majority of the replicas.
 
 use super::around::*;
 use super::power::{Cluster, SWITCHES};
@@ -29,15 +29,16 @@ fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
     four.lab.blackout();
     four.lab.storage.unreachable = vec![3];
     assert_eq!(four.form(0, SWITCHES), Ok(()), "three are");
-    // While that cluster runs nobody else can form one.
+    // No other node can form a cluster while that one runs.
     assert_eq!(four.lab.form(1, SWITCHES), Err(0));
     assert!(four.lab.nodes[0].up);
-    // Its coordinator gone, somebody can.
+    // Once its coordinator is gone, another node can.
     four.lab.crash(0);
     assert_eq!(four.lab.form(1, SWITCHES), Ok(()));
 }
 
-/// The folder of another host is enough to form, so that without it another node can: no regroup tells.
+/// Another host's folder is enough to form. If that folder is lost, another node can form, and no
+/// regroup detects it.
 #[test]
 fn who_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     let mut three = cluster(3, 1);
@@ -53,7 +54,7 @@ fn who_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     three.lab.run(SimDuration::from_secs(90));
     assert!(halted(&three));
 
-    // A change that cannot be written tells at once, before another node can have won.
+    // A failed write reveals the loss immediately, before another node can have won.
     let mut three = cluster(3, 2);
     three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
@@ -88,7 +89,8 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     assert!(won as u64 > seeds(200).end / 10, "{won}");
 }
 
-/// Three nodes; power fails at each write, a replica's own included. Afterwards any two hosts are enough.
+/// Cuts the power of three nodes at each write, including replica writes. Any two hosts must then
+/// suffice to recover.
 // cluster rule: quorum/replicas
 #[test]
 fn any_majority_of_replicas_tells_everything_that_was_logged() {
@@ -127,7 +129,7 @@ fn any_majority_of_replicas_tells_everything_that_was_logged() {
     }
 }
 
-/// The coordinator dies; the next one goes on with the replicas.
+/// When the coordinator dies, its successor continues with the replicas.
 #[test]
 fn another_coordinator_goes_on() {
     let mut three = cluster(3, 1);
@@ -148,7 +150,8 @@ fn another_coordinator_goes_on() {
     assert_eq!(three.state(0), Some(1), "the checkpoint of the new coordinator");
 }
 
-/// Another host is away each time: the newest of a majority is read, whatever the others kept.
+/// A different host is down in each round. The newest replica of a majority is read, whatever the
+/// others hold.
 // cluster rule: quorum/replicas
 #[test]
 fn hosts_come_and_go_and_the_newest_replica_is_read() {

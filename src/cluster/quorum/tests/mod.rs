@@ -1,4 +1,5 @@
-//! Tests of the quorum in a small lab: fake buses, and files that can be torn, full or damaged.
+//! Tests of the quorum on a small harness with fake buses and files that can be torn, full or
+//! damaged.
 
 mod arbitration;
 mod around;

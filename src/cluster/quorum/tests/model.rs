@@ -1,5 +1,5 @@
-//! Log, checkpoints and replay against a plain list of changes, under random histories; and bytes that
-//! nobody wrote.
+//! Model-based tests that compare the log, checkpoints and replay with a plain list of changes
+//! under random histories, and fuzz tests with arbitrary bytes.
 
 use super::power::{Cluster, SWITCHES};
 use crate::quorum::log;
@@ -11,8 +11,10 @@ use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
 use winstorm_base::{SimDuration, Streams, seeds};
 
-/// A history of a three-node cluster. After every power cut some node forms, and what it finds must be a
-/// state that was, and not older than the last that must survive. How many found a wrong one.
+/// Runs a random history of a three-node cluster.
+///
+/// After every power cut some node forms. It must recover a state that once existed and is no older
+/// than the last one that must survive.
 fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
     let mut chance = Streams::new(seed).stream("history");
     let mut cluster = Cluster::new(3, profile.clone(), Streams::new(seed).stream("lab"));
@@ -44,7 +46,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
     Ok(forms)
 }
 
-/// Something happens to the cluster; nothing if it is over.
+/// Applies a random event to the cluster. Returns `None` if the cluster has ended.
 fn live(cluster: &mut Cluster, chance: &mut winstorm_base::Stream) -> Option<()> {
     let up: Vec<usize> = cluster.up();
     let other = up.iter().copied().find(|node| *node != cluster.owner());
@@ -127,14 +129,14 @@ proptest! {
         }
         let whole = log::read(&bytes).expect("it was just written");
         prop_assert_eq!(&whole.records, &records);
-        // Cut anywhere behind the first record: the records that are whole are there.
+        // Truncating anywhere after the first record preserves all complete records.
         let at = ends[1] + cut.index(bytes.len() - ends[1] + 1);
         let torn = log::read(&bytes[..at]).expect("a torn end is no damage");
         let left = ends.iter().filter(|end| **end <= at).count() - 1;
         prop_assert_eq!(&torn.records[..], &records[..left]);
         prop_assert_eq!(torn.torn, !ends.contains(&at));
-        // A spoilt byte never changes a record: it is damage, and can be taken for a torn end only in the
-        // length of the last record.
+        // A corrupted byte never changes a record. It is reported as damage, and can pass for a
+        // torn end only in the length field of the last record.
         let mut spoilt = bytes.clone();
         let place = flip.0.index(spoilt.len());
         spoilt[place] ^= flip.1 | 1;
@@ -181,7 +183,7 @@ proptest! {
     }
 }
 
-/// Files of the quorum: served by the owner, asked again of the next when the quorum moves.
+/// The owner serves quorum files, and requests are resent to the next owner when the quorum moves.
 #[test]
 fn files_are_reached_from_every_node_wherever_the_quorum_is() {
     let mut cluster = Cluster::new(3, ClusterProfile::w2k(4), Streams::new(1).stream("files"));
@@ -211,18 +213,18 @@ fn files_are_reached_from_every_node_wherever_the_quorum_is() {
         let ticket = ask(&mut cluster, node, 2, QuorumFileOperation::Read);
         assert_eq!(done(&mut cluster, node, ticket), content, "node {node}");
     }
-    // The owner dies with the request on its way; the next one answers.
+    // The owner dies with the request in flight, and the next owner answers.
     let ticket = ask(&mut cluster, 2, 3, QuorumFileOperation::Read);
     assert!(cluster.lose_owner(false));
     assert_eq!(cluster.owner(), 1);
     assert_eq!(done(&mut cluster, 2, ticket), content);
-    // Asked while nobody holds the quorum.
+    // The request is made while no node owns the quorum.
     let ticket = ask(&mut cluster, 1, 4, QuorumFileOperation::DeleteTree);
     assert!(cluster.move_to(2));
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Done));
     let ticket = ask(&mut cluster, 1, 5, QuorumFileOperation::Read);
     assert_eq!(done(&mut cluster, 1, ticket), Some(QuorumFileResult::Missing));
-    // Nobody holds it for too long.
+    // The quorum stays without an owner until the request times out.
     let all: NodeSet = [NodeId(2), NodeId(3)].into_iter().collect();
     cluster.lab.act(1, |it, step| it.quorum.members_changed((all, 1), &it.database, step));
     cluster.lab.act(1, |it, step| it.quorum.set_owner(None, step));

@@ -1,4 +1,4 @@
-//! Power cuts at every write, damage of every kind, and what the node that forms makes of it.
+//! Tests of recovery by the forming node after power cuts at every write and damage of every kind.
 
 use super::around::*;
 use crate::quorum::{journal, log};
@@ -19,21 +19,21 @@ pub const SWITCHES: StartSwitches = StartSwitches {
     account: 0,
 };
 
-/// A cluster of nodes with equal databases, and the list of changes it is to be compared with.
+/// A cluster of nodes with identical databases, and the model that it is compared with.
 pub struct Cluster {
     pub lab: QuorumLab,
     members: NodeSet,
     owner: usize,
-    /// Digests of the database after so many changes.
+    /// The digest of the database, indexed by the number of changes applied.
     states: Vec<u64>,
     changes: u32,
-    /// So many changes must survive whatever happens.
+    /// The number of changes that must survive any failure.
     pub must: usize,
-    /// Digests of states that were logged and never applied, and after how many changes.
+    /// States that were logged but never applied: the digest and the number of changes before it.
     doubt: Vec<(u64, usize)>,
-    /// The numbers of updates go on even where no change of the database is among them.
+    /// The update sequence number, which also advances for updates that do not change the database.
     sequence: u64,
-    /// The epoch of the members.
+    /// The membership epoch.
     epoch: u64,
 }
 
@@ -42,7 +42,7 @@ fn members(cluster: &Cluster) -> Vec<usize> {
 }
 
 impl Cluster {
-    /// Formed by node 0, alone.
+    /// Returns a cluster that node 0 has formed alone.
     fn formed(nodes: u8, profile: ClusterProfile, seed: u64) -> Option<Cluster> {
         let chance = Streams::new(seed).stream("power");
         let mut cluster = Cluster::new(nodes, profile, chance);
@@ -66,7 +66,7 @@ impl Cluster {
         }
     }
 
-    /// A node forms; what it has must be one of the states that are allowed.
+    /// Makes a node form the cluster. The database it recovers must be one of the allowed states.
     pub fn form(&mut self, node: usize, switches: StartSwitches) -> Result<(), u32> {
         self.lab.form(node, switches)?;
         self.members = NodeSet::only(NodeId(node as u8 + 1));
@@ -76,7 +76,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Which of the states the database of a node is in, the latest if it is several.
+    /// Returns the index of the latest model state that matches a node's database.
     pub fn state(&self, node: usize) -> Option<usize> {
         let digest = self.lab.nodes[node].database.digest();
         let doubtful = self.doubt.iter().find(|(doubt, _)| *doubt == digest).map(|(_, at)| *at);
@@ -94,21 +94,21 @@ impl Cluster {
         self.change_members(all)
     }
 
-    /// The node that holds the quorum.
+    /// Returns the node that owns the quorum.
     pub fn owner(&self) -> usize {
         self.owner
     }
 
-    /// Members.
+    /// Returns the current members.
     pub fn up(&self) -> Vec<usize> {
         members(self)
     }
 
-    /// The former found this state: what came after it never was.
+    /// Continues from the state that the forming node recovered, discarding all later states.
     pub fn goes_on_from(&mut self, state: usize) {
         let former = self.lab.nodes[self.owner].database.digest();
         if self.states[state] != former {
-            // A change in doubt was found.
+            // An in-doubt change was recovered.
             self.states.insert(state + 1, former);
             self.states.truncate(state + 2);
         } else {
@@ -133,7 +133,7 @@ impl Cluster {
         self.alive()
     }
 
-    /// A node that is not the owner crashes.
+    /// Crashes a node that is not the owner.
     pub fn lose(&mut self, node: usize) -> bool {
         self.lab.crash(node);
         let mut left = self.members;
@@ -141,7 +141,8 @@ impl Cluster {
         self.change_members(left)
     }
 
-    /// The owner crashes, maybe after it has logged a change that nobody else has; another node takes over.
+    /// Crashes the owner and lets another node take over. If `logged` is set, the owner first logs
+    /// a change that no other node has.
     pub fn lose_owner(&mut self, logged: bool) -> bool {
         if logged {
             let (owner, number) = (self.owner, self.changes + 1000);
@@ -160,7 +161,7 @@ impl Cluster {
         self.take_over(left)
     }
 
-    /// The first of these nodes wins the quorum, and goes on with the others.
+    /// Lets the first node in `left` win the quorum and continue with the rest.
     fn take_over(&mut self, left: NodeSet) -> bool {
         let Some(next) = left.lowest() else { return false };
         let next = usize::from(next.0) - 1;
@@ -175,7 +176,7 @@ impl Cluster {
         self.change_members(left)
     }
 
-    /// The quorum moves in order.
+    /// Moves the quorum gracefully to `node`.
     pub fn move_to(&mut self, node: usize) -> bool {
         let owner = self.owner;
         if owner == node {
@@ -199,7 +200,7 @@ impl Cluster {
         members(self).iter().all(|node| self.lab.nodes[*node].up)
     }
 
-    /// A change of the database. It is logged first, then applied by every member.
+    /// Commits a database change, which is logged first and then applied by every member.
     pub fn commit(&mut self, size: usize) -> Result<(), u32> {
         self.changes += 1;
         self.commit_these(&change(self.changes, size))
@@ -218,7 +219,7 @@ impl Cluster {
             Some(Notice::Logged { result: Ok(()), .. }) => {}
             Some(Notice::Logged { result: Err(error), .. }) => return Err(error.0),
             _ => {
-                // In doubt: it may be found again.
+                // The change is in doubt: it may still be recovered.
                 self.states.push(next.digest());
                 return Err(0);
             }
@@ -237,7 +238,7 @@ impl Cluster {
     }
 }
 
-/// A story in which the quorum does all it can do: it ends early if power fails.
+/// Runs a workload that exercises every quorum operation. Ends early if power fails.
 fn story(cluster: &mut Cluster) -> Option<()> {
     for _ in 0..3 {
         cluster.commit(20).ok()?;
@@ -247,7 +248,7 @@ fn story(cluster: &mut Cluster) -> Option<()> {
     }
     cluster.commit(20).ok()?;
     cluster.lose(2).then_some(())?;
-    // Full logs: a few hundred bytes fit.
+    // Fill the log, which holds only a few hundred bytes.
     for _ in 0..8 {
         cluster.commit(100).ok()?;
     }
@@ -301,7 +302,7 @@ fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) 
 fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
     let (w2k, w2k3) = (ClusterProfile::w2k(4), ClusterProfile::w2k3(0));
     let all = [(&w2k, 0), (&w2k, 2), (&w2k3, 1), (&w2k3, 0), (&w2k3, 2), (&w2k, 1)];
-    // Half of them where there is no time for all.
+    // Debug builds are too slow for all cases, so they run half.
     let mine = if cfg!(debug_assertions) { &all[..3] } else { &all[..] };
     for &(profile, former) in mine {
         let writes = cut_everywhere(&small_log(profile.clone()), |cluster, when| {
@@ -310,7 +311,7 @@ fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
             let state = cluster.state(former);
             let state = state.unwrap_or_else(|| panic!("a state that never was: {when}"));
             assert!(state >= must, "state {state} of {must}: {when}");
-            // And once more: what was found is there to stay.
+            // Cut the power again: the recovered state must be durable.
             cluster.lab.blackout();
             assert_eq!(cluster.form((former + 1) % 3, SWITCHES), Ok(()), "{when}");
             assert_eq!(cluster.state((former + 1) % 3), Some(state), "{when}");
@@ -319,8 +320,9 @@ fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
     }
 }
 
-/// NT 4.0 writes its files in place: a cut can spoil them, and then the node's own copy is used without a
-/// word, which is older if the node was away; or before SP5, a torn checkpoint is loaded as it is.
+/// NT 4.0 writes its files in place, so a power cut can corrupt them. The node then silently uses
+/// its local copy, which is stale if the node was down. Before SP5, a torn checkpoint is loaded as
+/// it is.
 #[test]
 fn a_power_cut_on_nt40_loses_what_the_articles_say() {
     let mut lost = [[0; 2]; 2];
@@ -329,7 +331,7 @@ fn a_power_cut_on_nt40_loses_what_the_articles_say() {
         profile.full_log_drops_change = false;
         let [older, mixed] = [const { Cell::new(0) }; 2];
         let count = |of: &Cell<u32>| of.set(of.get() + 1);
-        // Node 0 has every change itself; node 2 was away for some.
+        // Node 0 has every change locally; node 2 was down for some.
         for former in [0, 2] {
             cut_everywhere(&profile, |cluster, when| {
                 let must = cluster.must;
@@ -370,7 +372,7 @@ fn chk(cluster: &Cluster) -> String {
 // cluster rule: log/damaged
 #[test]
 fn a_missing_or_damaged_log_has_the_documented_end() {
-    /// Version, whether the log is there, how the start ends, events.
+    /// The version, whether the log exists, the result of the start, and the expected event IDs.
     type Case = (ClusterProfile, bool, Result<(), u32>, &'static [u16]);
     let cases: [Case; 7] = [
         (ClusterProfile::nt40(3), false, Ok(()), &[]),
@@ -391,7 +393,7 @@ fn a_missing_or_damaged_log_has_the_documented_end() {
             let mut events = events.to_vec();
             match damage {
                 0 => drop(cluster.lab.storage.files.remove(&journal::LOG.to_ascii_lowercase())),
-                // In the middle, and at the very beginning.
+                // Corrupt the middle, or the very beginning.
                 1 => log[60] ^= 0x10,
                 _ => log[2] ^= 0x10,
             }
@@ -441,7 +443,7 @@ fn a_missing_or_damaged_checkpoint_has_the_documented_end() {
     }
 }
 
-/// KB 257905: a checkpoint of another time than the log's, restored from a backup, is none.
+/// A checkpoint restored from a backup that does not match the log is rejected (KB 257905).
 // cluster rule: log/checksum
 #[test]
 fn a_checkpoint_of_another_time_is_found_out() {
@@ -460,7 +462,8 @@ fn a_checkpoint_of_another_time_is_found_out() {
     assert_eq!(form(ClusterProfile::nt40(4)), Ok(()), "nobody looks before SP5");
 }
 
-/// Q216064: before the checksum a damaged checkpoint destroys the node's own copy, then the other node's.
+/// Without the checksum, a damaged checkpoint destroys the node's local copy and then the other
+/// node's (Q216064).
 // cluster rule: log/checksum
 #[test]
 fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
@@ -475,7 +478,7 @@ fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
         assert!(Database::load(own).is_err());
         cluster.lab.blackout();
     }
-    // Cut in the middle it loads, with half of what was in it.
+    // A checkpoint truncated in the middle loads with half of its contents.
     let mut cluster = ten_changes(ClusterProfile::nt40(4));
     let name = chk(&cluster);
     let half = cluster.lab.storage.files[&name].len() / 2;
@@ -484,7 +487,8 @@ fn a_damaged_checkpoint_before_sp5_is_loaded_blindly() {
     assert_eq!(cluster.state(0), None);
 }
 
-/// Q216064: changes made while every node was up are gone when all die, up to the last checkpoint.
+/// When all nodes die, changes made since the last checkpoint while every node was up are lost
+/// (Q216064).
 // cluster rule: log/all-up, log/timer
 #[test]
 fn the_log_wins_over_a_newer_copy() {
@@ -516,7 +520,7 @@ fn a_tombstone_makes_the_log_invalid() {
     assert_eq!(cluster.state(1), Some(0));
 }
 
-/// KB 258078: what goes around the log loses it: partition in time.
+/// Changes made while bypassing the log are lost: a partition in time (KB 258078).
 // cluster rule: log/switches
 #[test]
 fn start_switches_go_around_the_log() {
@@ -532,7 +536,7 @@ fn start_switches_go_around_the_log() {
     }
 }
 
-/// Q225081, Q257897: with a small log and many changes, some are gone after a failover.
+/// With a small log and many changes, some changes are lost after a failover (Q225081, Q257897).
 // cluster rule: log/small
 #[test]
 fn a_full_log_drops_changes_where_the_article_says_so() {
@@ -566,7 +570,7 @@ fn a_full_disk_refuses_changes_and_stops_the_next_start() {
     for id in [1000, 1016, 1021, 1022, 1080] {
         assert!(events.contains(&id), "{events:?}");
     }
-    // Somebody makes room.
+    // Free some space.
     cluster.lab.blackout();
     cluster.lab.storage.capacity = None;
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
@@ -637,8 +641,8 @@ fn checkpoints_are_numbered_in_hexadecimal_and_one_is_kept() {
     assert_eq!(log::checkpoint_number(r"MSCS\chkBC1.tmp"), Some(0xBC1));
 }
 
-/// Logged, or passed because every node was up, but not yet applied when a node goes down: the checkpoint
-/// does not hold the change, so the new log must.
+/// A change that is logged or skipped but not yet applied when a node goes down is missing from the
+/// checkpoint, so the new log must hold it.
 #[test]
 fn a_change_on_its_way_survives_a_checkpoint() {
     for all_up in [true, false] {
@@ -649,7 +653,7 @@ fn a_change_on_its_way_survives_a_checkpoint() {
         cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
         let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
         assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
-        // A checkpoint comes in between: a node goes down, or the time has come.
+        // Trigger a checkpoint in between, by a node failure or by the timer.
         if all_up {
             assert!(cluster.lose(2));
         } else {
@@ -664,14 +668,15 @@ fn a_change_on_its_way_survives_a_checkpoint() {
     }
 }
 
-/// A checkpoint that was begun when a change was logged and not applied yet lacks it: the new log has it.
+/// A checkpoint that starts while a change is logged but not yet applied lacks that change, so the
+/// new log must hold it.
 #[test]
 fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
     assert!(cluster.join(1));
     let (sequence, changes) = (cluster.sequence + 1, change(1, 20));
     cluster.lab.act(0, |it, step| it.quorum.log(sequence, &changes, &it.database, step));
-    // The service stops: its last checkpoint is the next thing to do.
+    // Stopping the service makes its final checkpoint the next job.
     cluster.lab.act(0, |it, step| it.quorum.close(&it.database, step));
     let logged = |n: &Notice| *n == Notice::Logged { sequence, result: Ok(()) };
     assert!(cluster.lab.wait(0, SimDuration::from_secs(1), logged).is_some());
@@ -687,18 +692,20 @@ fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
     assert_eq!(cluster.state(2), Some(1));
 }
 
-/// What the others did while a node slept that they have put out of the membership.
+/// The progress that the other nodes made after removing a paused node from the membership.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Slept {
-    /// They changed one thing.
+    /// The others made one change.
     Change,
-    /// They confirmed what was in the log already when they put it out.
+    /// The others confirmed a change that was already in the log when they removed the node.
     Confirmation,
-    /// They formed anew with less than it has, because changes were not logged, and went on from there.
+    /// The others formed again with fewer changes than the paused node has, because changes were
+    /// not logged, and continued from there.
     LessThanItHas,
 }
 
-/// Then they died. It stops: to go on would lose what they have confirmed.
+/// A node that resumes after the others made progress and died must halt, because continuing would
+/// lose their confirmed changes.
 #[test]
 fn who_slept_through_a_change_of_the_others_does_not_go_on_without_it() {
     for slept in [Slept::Change, Slept::Confirmation, Slept::LessThanItHas] {
@@ -719,7 +726,7 @@ fn who_slept_through_a_change_of_the_others_does_not_go_on_without_it() {
             Slept::LessThanItHas => cluster.lab.nodes[1].database.sequence += 10,
         }
         [0, 2].into_iter().for_each(|node| cluster.lab.crash(node));
-        // Its own next regroup has the number of theirs.
+        // The node's next regroup has the same epoch as that of the others.
         (cluster.members, cluster.epoch) = (sleeper, epoch + 1);
         cluster.sequence = cluster.lab.nodes[1].database.sequence;
         let goes_on = cluster.take_over(sleeper);
@@ -729,7 +736,8 @@ fn who_slept_through_a_change_of_the_others_does_not_go_on_without_it() {
     }
 }
 
-/// The same record in its own membership was on its way, and is nobody's: the survivor goes on.
+/// A record from the survivor's own epoch was merely in flight and never confirmed, so the survivor
+/// continues.
 #[test]
 fn a_change_that_a_dead_owner_was_making_stops_nobody() {
     let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
@@ -737,7 +745,8 @@ fn a_change_that_a_dead_owner_was_making_stops_nobody() {
     cluster.commit(20).expect("there is room");
     assert!(cluster.lose_owner(true) && cluster.alive());
     cluster.commit(20).expect("there is room");
-    // The owner gives the disk back and takes it again, with a change in the log that nobody has applied.
+    // The owner releases the disk and takes it again, with a change in the log that no node has
+    // applied.
     let (owner, sequence) = (cluster.owner, cluster.sequence + 1);
     cluster.lab.act(owner, |it, step| {
         it.quorum.log(sequence, &change(1000, 30), &it.database, step);
@@ -752,7 +761,7 @@ fn a_change_that_a_dead_owner_was_making_stops_nobody() {
     assert!(cluster.alive());
 }
 
-/// A key was taken off its list, and the owner of the quorum died before it had deleted the file.
+/// A key was removed from the checkpoint list, and the quorum owner died before deleting its file.
 #[test]
 fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
     for forms in [true, false] {
@@ -779,7 +788,8 @@ fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
     }
 }
 
-/// While the quorum is given back nothing is logged: the next owner has the change. The last node has nobody.
+/// Nothing is logged while the quorum is being released, because the next owner has the change. The
+/// last node has no successor, so it must refuse the change.
 #[test]
 fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
     for (alone, stops, result) in [
@@ -802,7 +812,8 @@ fn the_last_node_takes_no_change_while_it_gives_the_quorum_back() {
     }
 }
 
-/// The owner dies alone, in the middle of an append; or with a change logged that nobody else has.
+/// Only the owner dies, either in the middle of an append or after logging a change that no other
+/// node has.
 // cluster rule: log/same-number
 #[test]
 fn what_a_dead_owner_left_half_done_is_undone() {
@@ -813,7 +824,7 @@ fn what_a_dead_owner_left_half_done_is_undone() {
         assert!(cluster.lose_owner(!torn) && cluster.owner == 1);
         assert_eq!(cluster.state(1), Some(1));
         if torn {
-            // Again, with bytes of a record that was not finished.
+            // Repeat with the bytes of an unfinished record.
             assert!(cluster.join(2));
             let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
             log.expect("there is a log").extend_from_slice(&[0x5C, 0xA5, 1, 200, 0, 0, 0, 9]);

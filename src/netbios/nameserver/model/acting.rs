@@ -1,4 +1,4 @@
-//! What the machines behind port 137 do, done in the simulation.
+//! Carries out the effects of the NetBT client and the WINS server in the simulation.
 
 use super::ports;
 use super::wins::WinsPart;
@@ -13,35 +13,36 @@ use winstorm_sim::net::{InterfaceId, PacketHeader};
 use winstorm_sim::{Adapter, Desk, HostNotice, LogEntry, NameIs, What};
 use winstorm_wire::name_service::PORT;
 
-/// A host at work, at one of its addresses.
+/// The `Effects` implementation for one address of a simulated host.
 pub(super) struct Acting<'a, 'd> {
     pub(super) desk: &'a mut Desk<'d>,
-    /// The number and the interface of a further address.
+    /// The number and interface of an additional address, or `None` for the host's own.
     pub(super) further: Option<(u16, InterfaceId)>,
-    /// If the WINS server stands here.
+    /// The WINS service, if it runs at this address.
     pub(super) wins: Option<&'a mut WinsPart>,
     pub(super) after: After,
 }
 
-/// What has to follow once the machines are done.
+/// The actions to perform after the state machines have returned.
 #[derive(Default)]
 pub(super) struct After {
-    /// What came at once of what the server asked for.
+    /// The immediate results of the server's requests, to be passed back to it.
     pub(super) inputs: Vec<WinsInput<'static>>,
-    /// The server has failed.
+    /// Whether the server has crashed.
     pub(super) failed: bool,
-    /// NetBT has released its names.
+    /// Whether NetBT has finished releasing its names.
     pub(super) stopped: bool,
 }
 
 impl Acting<'_, '_> {
-    /// Where a datagram leaves from: a further address has one way, among the host's own there is a choice.
+    /// Returns the adapter to send from. An additional address has only one; otherwise `choose`
+    /// selects one of the host's own.
     #[inline]
     fn way(&self, choose: impl FnOnce(&Desk<'_>) -> Adapter) -> Adapter {
         self.further.map_or_else(|| choose(self.desk), |(_, at)| self.desk.place_of(at))
     }
 
-    /// The adapter with this address.
+    /// Returns the adapter that has the address `from`.
     fn way_from(&self, from: Ipv4Addr) -> Adapter {
         self.way(|desk| desk.adapters().find(|(.., own)| *own == from).unwrap_or(desk.adapter()))
     }
@@ -124,7 +125,8 @@ impl Effects for Acting<'_, '_> {
     }
 
     fn multicast(&mut self, to: SocketAddrV4, ttl: u8, bytes: &[u8]) {
-        // Routers here know no multicast groups: it stays in its subnet, as a broadcast.
+        // Simulated routers do not support multicast, so the packet is broadcast on the local
+        // subnet.
         let way = self.way(|desk| desk.adapter());
         let everybody = SocketAddrV4::new(self.desk.broadcast_of(way.1), to.port());
         let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), everybody);
@@ -168,7 +170,7 @@ impl Effects for Acting<'_, '_> {
         let Some(wins) = &mut self.wins else { return };
         let Some(tcp) = wins.tcp_number(stream) else { return };
         if !self.desk.stream_send(tcp, bytes) {
-            // The peer has gone, or takes nothing any more: the stream is of no use.
+            // The peer has gone or accepts no more data, so treat the stream as closed.
             wins.outgoing.remove(&stream);
             self.after.inputs.push(WinsInput::StreamClosed { stream });
         }
@@ -184,7 +186,7 @@ impl Effects for Acting<'_, '_> {
 
     fn backup(&mut self, reason: BackupReason) {
         if reason != BackupReason::AtStop {
-            // Copying the files takes no time here.
+            // Backups take no simulated time.
             self.after.inputs.push(WinsInput::BackupDone { ok: true });
         }
     }

@@ -1,4 +1,5 @@
-//! What programs, users and administrators ask of a simulated host's names, and what those who watch see.
+//! The operations that programs, users and administrators perform on a simulated host's NetBT and
+//! WINS, and accessors for observers.
 
 use super::{At, Names, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
@@ -14,7 +15,7 @@ use winstorm_sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, 
 use winstorm_wire::name_calls::LookupWay;
 use winstorm_wire::{ScopeId, Suffix};
 
-/// Installs NetBT and WINS on a host, as far as it has them. `path` begins its chance.
+/// Installs NetBT, WINS or both on a host. `path` is the prefix of the host's RNG stream names.
 pub fn install_names(
     world: &mut World,
     id: HostId,
@@ -31,7 +32,8 @@ pub fn install_names(
     world.add_service(id, Box::new(Names { install, wins, ..Names::default() }));
 }
 
-/// Installs the server of a cluster on a node, where it starts as a resource. Before the first boot.
+/// Installs a cluster's WINS server on a node, where it starts as a resource. Must be called before
+/// the first boot.
 pub fn install_clustered_wins(
     world: &mut World,
     id: HostId,
@@ -49,16 +51,16 @@ pub fn install_clustered_wins(
 /// What a host is to those who watch names.
 /// Extends [`Host`] with the accessors of this protocol.
 pub trait NetbiosHostExt {
-    /// Its NetBT client, while it runs.
+    /// Returns the host's NetBT client if it is running.
     fn nbt(&self) -> Option<&NbtClient>;
 
-    /// The scope of its names now.
+    /// Returns the host's current NetBIOS scope.
     fn netbios_scope(&self) -> ScopeId;
 
-    /// Whether it is the primary controller of its domain, or was when it last ran.
+    /// Returns whether the host is the primary controller of its domain, or was when it last ran.
     fn is_primary_controller(&self) -> bool;
 
-    /// Its WINS server, while it runs.
+    /// Returns the host's WINS server if it is running.
     fn wins(&self) -> Option<&WinsServer>;
 }
 
@@ -84,33 +86,35 @@ impl NetbiosHostExt for Host {
 /// What people do with names. Nothing comes of it at a host that is not on.
 /// Extends [`World`] with the accessors of this protocol.
 pub trait NetbiosWorldExt {
-    /// A program, service or user on a host asks something of its NetBT.
+    /// Passes an input from a program, service or user to a host's NetBT client.
     fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);
 
-    /// An administrator types other WINS servers in; with none, those of a lease count.
+    /// Sets a host's WINS servers manually. If `servers` is empty, the servers from the lease
+    /// apply.
     fn set_wins_servers(&mut self, id: HostId, servers: &Arc<[Ipv4Addr]>, sched: &mut Kernel);
 
-    /// An administrator switches NetBIOS over TCP/IP off, for good.
+    /// Switches NetBIOS over TCP/IP off permanently.
     fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel);
 
-    /// An administrator makes a domain controller the primary one, or a backup: the 1B name goes with the
-    /// role.
+    /// Makes a domain controller the primary or a backup, and claims or releases the `<1B>` name
+    /// accordingly.
     fn set_primary_controller(&mut self, id: HostId, primary: bool, sched: &mut Kernel);
 
-    /// An administrator does something at a WINS server. Nothing if the service does not run.
+    /// Performs an administrator's action on a WINS server. The server ignores it if the service is
+    /// not running.
     fn operate(&mut self, id: HostId, action: OperatorAction, sched: &mut Kernel);
 
-    /// An administrator stops the WINS service; the host stays on. Nothing if it does not run.
+    /// Stops the WINS service if it is running. The host stays on.
     fn stop_service(&mut self, id: HostId, sched: &mut Kernel);
 
-    /// An administrator starts the WINS service. Nothing if it runs.
+    /// Starts the WINS service unless it is already running.
     fn start_service(&mut self, id: HostId, sched: &mut Kernel);
 }
 
 impl NetbiosWorldExt for World {
     fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
         at_names(self, id, sched, |names, desk| match input {
-            // Without an address there is no NetBT, and whoever looks for a name finds nobody.
+            // A host without an address has no NetBT, so every lookup fails.
             NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
                 let (started, addresses) = (desk.time(), (0, 0));
                 desk.tell_news(NbtNews::Resolved {
@@ -129,7 +133,8 @@ impl NetbiosWorldExt for World {
             let Some(install) = &mut names.install else { return };
             (install.servers, install.plain.1) = (servers.clone(), servers.clone());
             if install.plain.0.node_type.is_none() && !install.config.keeps_node_type {
-                // It was H or B only because it had servers, or none.
+                // The node type was H or B only by default, so derive it again from the new
+                // servers.
                 Arc::make_mut(&mut install.config).node_type = None;
                 let config = install.config.clone();
                 names.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
@@ -163,8 +168,8 @@ impl NetbiosWorldExt for World {
     }
 
     fn operate(&mut self, id: HostId, action: OperatorAction, sched: &mut Kernel) {
-        // Partners are configuration: they outlive the service, in the registry, from which a cluster's
-        // checkpoints take them to the other nodes.
+        // Partners are configuration. They are stored in the registry, so that they outlive the
+        // service and a cluster's checkpoints carry them to the other nodes.
         if let OperatorAction::SetPartners(partners) = &action {
             let settings = self.with(id, sched, |names: &mut Names, _| {
                 let config = &mut names.wins.as_mut()?.install.config;
@@ -175,7 +180,7 @@ impl NetbiosWorldExt for World {
                 let change = |registry: &mut Registry| {
                     let mut settings = WinsSettings::read(registry).is;
                     (settings.pull_from, settings.push_to) = (now.pull_from, now.push_to);
-                    // A registry without room keeps the old ones.
+                    // If the registry is full, it keeps the old partners.
                     let _ = settings.write(registry);
                 };
                 self.edit_registry(id, change, sched);

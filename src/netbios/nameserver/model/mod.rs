@@ -1,8 +1,8 @@
-//! Port 137 of a simulated host: [`NameHost`] with a simulated processor, disk and network.
+//! Port 137 of a simulated host: a [`NameHost`] with a simulated processor, disk and network.
 //!
-//! A host has one for its own addresses, and one for each further address that a cluster brings: as on
-//! Windows, each such address has a NetBT of its own. Its WINS server, if it has one, stands beside the first
-//! of them, or at the address of the cluster that it belongs to.
+//! A host has one instance for its own addresses and one for each additional cluster address,
+//! because on Windows each such address has its own NetBT. The WINS server, if any, runs with the
+//! first instance, or with the one at the address of its cluster.
 
 mod acting;
 pub mod asked;
@@ -37,13 +37,14 @@ use winstorm_sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
 
-/// NetBT, and WINS where it is installed, on a simulated host.
+/// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
 pub struct Names {
     install: Option<Box<NbtInstall>>,
-    /// What the registry said of NetBT when the host was set up.
+    /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
-    /// What the network says of its name servers, node type and scope, for a host that is told nothing else.
+    /// The name servers, node type and scope supplied by the network. They apply where the host has
+    /// no settings of its own.
     learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
     switch: switching::NetbiosSwitch,
     own: NameHost,
@@ -51,11 +52,12 @@ pub struct Names {
     wins: Option<Box<WinsPart>>,
 }
 
-/// Configurations that differ from those installed in what a lease says, shared by all who have them.
+/// A cache of `(installed, derived)` configurations, so that hosts with the same lease options
+/// share one derived configuration.
 #[derive(Default)]
 struct Learnt(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
 
-/// A further address of the host.
+/// An additional address of the host, with its own NetBT.
 #[derive(Debug)]
 struct Further {
     number: u16,
@@ -63,7 +65,7 @@ struct Further {
     host: NameHost,
 }
 
-/// Which of a host's addresses: its own, or a further one by its place.
+/// Selects the host's own address, or an additional address by its index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum At {
     Own,
@@ -71,28 +73,28 @@ enum At {
 }
 
 impl Names {
-    /// The host's own NetBT, while the host runs.
+    /// Returns the host's own NetBT client while the host is running.
     pub fn netbt(&self) -> Option<&NbtClient> {
         self.own.netbt()
     }
 
-    /// The WINS server, while it runs.
+    /// Returns the WINS server if it is running.
     #[inline]
     pub fn wins(&self) -> Option<&WinsServer> {
         self.beside_wins().wins()
     }
 
-    /// Why WINS is not running, if its host is up and it is not.
+    /// Returns the reason why WINS is stopped, if its host is up and the service is not.
     pub fn wins_stopped(&self) -> Option<&ServiceStop> {
         self.wins.as_ref().and_then(|part| part.stopped.as_ref())
     }
 
-    /// Whether its WINS server is a cluster's.
+    /// Returns whether the WINS server belongs to a cluster.
     pub fn is_clustered(&self) -> bool {
         self.wins.as_ref().is_some_and(|part| part.install.clustered)
     }
 
-    /// The machines beside which the WINS server stands.
+    /// Returns the `NameHost` in which the WINS server runs.
     #[inline]
     fn beside_wins(&self) -> &NameHost {
         match self.seat() {
@@ -108,7 +110,7 @@ impl Names {
         }
     }
 
-    /// Where the WINS server stands.
+    /// Returns the address at which the WINS server runs.
     #[inline]
     fn seat(&self) -> At {
         let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
@@ -116,7 +118,7 @@ impl Names {
         seat.map_or(At::Own, At::Further)
     }
 
-    /// Lets the machines at one of the addresses act, and does what has to follow.
+    /// Runs `input` on the state machines at one address, then performs the follow-up actions.
     fn act(
         &mut self,
         at: At,
@@ -161,7 +163,7 @@ impl Names {
         self.act(self.seat(), desk, |host, now, fx| host.tell_wins(input, now, fx));
     }
 
-    /// NetBT learns that its host has another address; one that stands still learns it when it goes on.
+    /// Notifies NetBT if the host's address has changed. A paused host is notified when it resumes.
     fn learn_address(&mut self, desk: &mut Desk<'_>) {
         let address = desk.adapter().2;
         let knows = self.own.netbt().is_none_or(|netbt| netbt.address() == address);
@@ -172,13 +174,14 @@ impl Names {
         }
     }
 
-    /// The name servers: those that were set, or else those that the network names.
+    /// Returns the configured name servers or, if there are none, those supplied by the network.
     fn servers(&self, set: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
         let learnt = self.learnt.as_ref().filter(|_| set.is_empty());
         learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
     }
 
-    /// How names are resolved: as was set, or else as the network says.
+    /// Returns `set` with the node type and scope supplied by the network, except where the host
+    /// has its own.
     fn config(&self, set: Arc<NbtConfig>, desk: &mut Desk<'_>) -> Arc<NbtConfig> {
         let Some((_, node_type, scope)) = self.learnt.as_deref() else { return set };
         let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
@@ -199,7 +202,7 @@ impl Names {
         made
     }
 
-    /// NetBT takes the servers, node type and scope that hold now.
+    /// Passes the currently effective servers, node type and scope to NetBT.
     fn take_settings(&mut self, desk: &mut Desk<'_>) {
         let (Some(install), Some(netbt)) =
             (&self.install, self.netbt().filter(|_| !self.switch.is_leaving))
@@ -220,15 +223,18 @@ impl Names {
         }
     }
 
-    /// A proxy agent hears all broadcasts of a subnet, or does not any more.
+    /// Starts or stops receiving all broadcasts on a subnet, if the host is a proxy agent.
     fn overhear(&self, on: SubnetId, wants: bool, desk: &mut Desk<'_>) {
         if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
             desk.overhear(on, PORT, wants);
         }
     }
 
-    /// Whether this is a query that the host's own server would answer if it ran. NetBT says nothing then,
-    /// unless the name is its own: a stopped service costs its clients their whole time-out.
+    /// Returns whether `bytes` is a query that the host's WINS server would answer if it were
+    /// running.
+    ///
+    /// NetBT ignores such a query unless the name is its own, so a stopped service costs clients
+    /// their full timeout.
     fn is_for_stopped_server(&self, bytes: &[u8]) -> bool {
         let is_stopped = self.wins.is_some() && !self.is_clustered() && self.wins().is_none();
         let is_own = |name| self.netbt().is_some_and(|netbt| netbt.holds_on(&name, None));
@@ -239,13 +245,13 @@ impl Names {
             })
     }
 
-    /// The place of a further address.
+    /// Returns the index of the additional address with this number.
     fn place_of(&self, number: u16) -> Option<usize> {
         self.further.iter().position(|further| further.number == number)
     }
 }
 
-/// The names that are held at an address are listened for, or are not any more.
+/// Starts or stops listening for all names held at an address.
 fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut Desk<'_>) {
     for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
         ports::listen(desk, on, &own.name, own.kind, listens);
@@ -353,7 +359,7 @@ impl Service for Names {
     fn set_up(&mut self, desk: &mut Desk<'_>) {
         self.keys = desk.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
         if let Some(part) = &self.wins {
-            // A new registry has room for it.
+            // A new registry always has room for these values.
             desk.set_up_registry(|registry| {
                 let _ = super::wins_keys::complete(registry, &part.install.config);
             });
@@ -364,7 +370,8 @@ impl Service for Names {
         self.switch.has_left = self.is_switched_off();
         if let Some(install) = self.install.as_ref().filter(|_| !self.switch.has_left) {
             let addresses: Vec<Ipv4Addr> = desk.adapters().map(|(.., address)| address).collect();
-            // Transaction ids start anywhere: two boots of a host must not repeat each other's.
+            // Vary the first transaction ID so that two boots of a host do not repeat each other's
+            // IDs.
             let ids = (desk.host().0 as u16)
                 .wrapping_mul(0x9E37)
                 .wrapping_add((desk.boots() as u16).wrapping_mul(0x3D4D));
@@ -396,7 +403,7 @@ impl Service for Names {
         self.close_ears(desk);
         (self.switch.is_leaving, self.switch.has_left) = (false, false);
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
-            // Closing the database would write to it, which a dead machine does not.
+            // Closing the database would write to it, which a dead host cannot do.
             place.lease.give_up();
         }
         self.wins_gone(desk);
@@ -434,7 +441,7 @@ impl Service for Names {
     fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
         match *notice {
             HostNotice::AddressUp { number, interface, has_names } => {
-                // No two clients of a host begin with the same transaction ids.
+                // Give each client of a host a different first transaction ID.
                 let ids =
                     (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
                 let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
@@ -445,7 +452,7 @@ impl Service for Names {
             }
             HostNotice::AddressDown { number, .. } => {
                 let Some(place) = self.place_of(number) else { return };
-                // Names that are still there are not released.
+                // Any remaining names are dropped without being released.
                 let gone = self.further.remove(place);
                 listen(&gone.host, desk.place_of(gone.interface).1, false, desk);
             }

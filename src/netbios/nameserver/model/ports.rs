@@ -1,4 +1,4 @@
-//! Whom a broadcast to the ports of names concerns: those who hold its name.
+//! Routes broadcasts on the name service ports to the hosts that hold the name in question.
 
 use crate::nbt::NameUse;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
@@ -7,16 +7,16 @@ use winstorm_sim::{Addressees, Desk, Ear, World};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_service::{PORT, peek_is_of_member, peek_name};
 
-/// What all WINS servers listen for on the port of their announcements.
+/// The key under which all WINS servers subscribe to the announcement port.
 const SERVERS: [u8; 16] = [0; 16];
 
-/// Tells a world how the ports of names are read.
+/// Registers the broadcast routing of the name service ports with `world`.
 pub fn open_ports(world: &mut World) {
     world.open_port(PORT, about);
     world.open_port(DISCOVERY_PORT, |_| Addressees::All(SERVERS));
 }
 
-/// A host listens for a name on a subnet, or does not any more.
+/// Starts or stops a host's subscription to broadcasts about `name` on a subnet.
 pub(super) fn listen(
     desk: &mut Desk<'_>,
     on: SubnetId,
@@ -32,15 +32,15 @@ pub(super) fn listen(
     desk.listen(on, PORT, *name.as_bytes(), ear);
 }
 
-/// A WINS server of the host hears announcements, or does not any more.
+/// Starts or stops the subscription of the host's WINS server to announcements.
 pub(super) fn listen_for_servers(desk: &mut Desk<'_>, on: SubnetId, listens: bool) {
     desk.listen(on, DISCOVERY_PORT, SERVERS, if listens { Ear::Alone } else { Ear::Deaf });
 }
 
-/// A message of the name service is about a name.
+/// Returns the recipients of a name service broadcast, based on the name that it refers to.
 fn about(payload: &[u8]) -> Addressees {
     match peek_name(payload) {
-        // Members let others come and go (RFC 1002 5.1.1.5).
+        // Group members ignore other members joining and leaving (RFC 1002 5.1.1.5).
         Some(name) if peek_is_of_member(payload) => Addressees::Alone(*name.as_bytes()),
         Some(name) => Addressees::All(*name.as_bytes()),
         None => Addressees::Nobody,

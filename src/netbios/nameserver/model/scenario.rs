@@ -1,5 +1,7 @@
-//! Port 137 in scenarios: NetBT and WINS are one service of a host, so they are read, explained and installed
-//! together. What each of them is told stands in its own folder.
+//! The scenario plugin for port 137.
+//!
+//! NetBT and WINS form one service of a host, so they are read, explained and installed together.
+//! The scenario keys of each are defined with that protocol.
 
 use super::{install_names, open_ports};
 use crate::nameserver::NbtInstall;
@@ -30,7 +32,7 @@ use winstorm_scenario::{
 };
 use winstorm_wire::NameError;
 
-/// What the two bring together.
+/// The plugin for the parts that NetBT and WINS share.
 pub static NAMES: Protocol = Protocol {
     other_words: &[
         (
@@ -122,7 +124,7 @@ static KEYS: &[Brought] = &[
     },
 ];
 
-/// What all hosts with a server of their own are called.
+/// The selector names for all hosts that run their own WINS server.
 const SERVERS: [&str; 2] = ["wins-servers", "wins servers"];
 
 struct NameSetup;
@@ -190,7 +192,7 @@ impl Setup for NameSetup {
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {
         let mut idle = Vec::new();
-        // In a cluster, checkpoints carry the values from node to node.
+        // A cluster node is exempt, because checkpoints carry the values from node to node.
         if plan.own_wins(host).is_none() && plan.failover_set_of(host).is_none() {
             idle.push((wins::SERVICE, "the host runs no WINS; add `wins = true`"));
         }
@@ -212,7 +214,7 @@ impl Setup for NameSetup {
     fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
         let servers = plan.wins_servers().count();
         let heals = faults.iter().any(|fault| fault.length().is_some());
-        // Who is meant by words about a moment may be a server.
+        // A dynamic target may turn out to be a server.
         let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
         let hits_server = hit.any(|&host| plan.server_on(host).is_some());
         let (there, why) = match needs {
@@ -272,7 +274,7 @@ impl Setup for NameSetup {
     }
 }
 
-/// The clients of a group, which have one copy of all but who they are.
+/// Returns a constructor for the clients of a group, which share everything except their identity.
 fn shared_client(nbt: &NbtPlan) -> impl Fn(Identity) -> NbtInstall {
     let plain = (Arc::new(nbt.plain_config()), Arc::<[_]>::from(&nbt.plain.servers[..]));
     let set_up = (Arc::new(nbt.config()), Arc::<[_]>::from(&nbt.server_addresses[..]));

@@ -1,32 +1,34 @@
-//! The database of a simulated WINS server, in one of two ways.
+//! The database of a simulated WINS server, in one of two representations.
 //!
-//! Which one follows from how the server is installed, never from what happens to it: a run with a fault and
-//! one without can be compared.
+//! The representation depends only on how the server is installed, never on what happens during the
+//! run, so that runs with and without a fault are comparable.
 
 use super::table_store::TableStore;
 use crate::wins::{LoadedStore, NameTable, StoreError, StoreOp, WinsOutput, WinsStore};
 use winstorm_base::Outbox;
 use winstorm_sim::disk::DiskFile;
 
-/// A server's database, open or not.
+/// A server's database, which may be open or closed.
 #[derive(Debug)]
 pub enum SimulatedStore {
-    /// Its name table and an undo log.
+    /// The name table with an undo log.
     Table(Box<TableStore>),
-    /// The `redb` file of `serve`, while it is open: for bytes that another host reads, or a fault damages.
+    /// The `redb` file that `serve` uses, or `None` while it is closed. Used when another host
+    /// reads the bytes or a fault corrupts them.
     File(Option<Box<WinsStore>>),
 }
 
 impl SimulatedStore {
-    /// One that was never opened.
+    /// Creates a store that has never been opened.
     pub fn new(has_file: bool) -> SimulatedStore {
         if has_file { SimulatedStore::File(None) } else { SimulatedStore::Table(Box::default()) }
     }
 
-    /// Opens it and reads what the disk has kept.
+    /// Opens the store and loads the data that survived on the disk.
     ///
     /// # Errors
-    /// The disk is full or failed, or the file damaged.
+    ///
+    /// Returns an error if the disk is full or has failed, or if the file is damaged.
     pub fn open(&mut self, file: DiskFile) -> Result<LoadedStore, StoreError> {
         match self {
             SimulatedStore::Table(table) => table.open(file),
@@ -37,7 +39,7 @@ impl SimulatedStore {
         }
     }
 
-    /// Gathers one change for the next commit; its bytes are in `out`.
+    /// Adds a change to the next commit. The change's bytes are in `out`.
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         match self {
             SimulatedStore::Table(table) => table.apply(op),
@@ -45,17 +47,18 @@ impl SimulatedStore {
         }
     }
 
-    /// Takes a [`WinsOutput::Undo`], of which a file has no need.
+    /// Records a [`WinsOutput::Undo`]. A file-backed store ignores it.
     pub fn note_undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         if let SimulatedStore::Table(table) = self {
             table.note_undo(op, out);
         }
     }
 
-    /// Sends what was gathered to the disk.
+    /// Writes the accumulated changes to the disk.
     ///
     /// # Errors
-    /// The disk is full or failed.
+    ///
+    /// Returns an error if the disk is full or has failed.
     pub fn commit(&mut self) -> Result<(), StoreError> {
         match self {
             SimulatedStore::Table(table) => table.commit(),
@@ -63,14 +66,15 @@ impl SimulatedStore {
         }
     }
 
-    /// The disk has finished every commit so far.
+    /// Records that the disk has completed every commit so far.
     pub fn durable(&mut self) {
         if let SimulatedStore::Table(table) = self {
             table.durable();
         }
     }
 
-    /// The server is gone, and has left these names. What was not committed is lost.
+    /// Closes the store after the server has ended, taking its final name table. Uncommitted
+    /// changes are lost.
     pub fn close(&mut self, names: NameTable) {
         match self {
             SimulatedStore::Table(table) => table.close(names),

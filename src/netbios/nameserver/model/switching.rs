@@ -1,4 +1,5 @@
-//! NetBIOS over TCP/IP is switched off and on while the host runs: by hand, or by its lease (KB313314).
+//! Switches NetBIOS over TCP/IP off and on while the host is running, either manually or through
+//! its DHCP lease (KB313314).
 
 use super::{At, Names, listen};
 use crate::nameserver::NameHost;
@@ -7,24 +8,24 @@ use crate::nbt::{NameState, NbtInput};
 use winstorm_sim::{Desk, HostNotice, Life, Service};
 use winstorm_wire::name_calls::{LookupWay, NameCall, NameReply};
 
-/// Who has switched it off.
+/// The reasons why NetBIOS is switched off, and the progress of switching it off.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct NetbiosSwitch {
     pub by_hand: bool,
     pub by_lease: bool,
-    /// NetBT is releasing its names for that.
+    /// Whether NetBT is releasing its names because it was switched off.
     pub is_leaving: bool,
-    /// It has, or never started.
+    /// Whether NetBT has finished releasing its names, or never started.
     pub has_left: bool,
 }
 
 impl Names {
-    /// A WINS server keeps its NetBT.
+    /// Returns whether NetBIOS is switched off. It is never off on a host with a WINS server.
     pub(super) fn is_switched_off(&self) -> bool {
         (self.switch.by_hand || self.switch.by_lease) && self.wins.is_none()
     }
 
-    /// Makes NetBT do what the switch says.
+    /// Starts or stops NetBT to match the switch.
     pub(super) fn follow_switch(&mut self, desk: &mut Desk<'_>) {
         match (self.is_switched_off(), self.netbt()) {
             _ if self.switch.is_leaving || desk.life() != Life::On => {}
@@ -45,14 +46,14 @@ impl Names {
         }
     }
 
-    /// NetBT has released its names while the host goes on.
+    /// Discards the NetBT client once it has released its names on a host that keeps running.
     pub(super) fn has_left(&mut self, desk: &mut Desk<'_>) {
         (self.own, self.switch.is_leaving, self.switch.has_left) =
             (NameHost::default(), false, true);
         self.follow_switch(desk);
     }
 
-    /// No broadcast wakes the host's own NetBT any more.
+    /// Cancels all broadcast subscriptions of the host's own NetBT.
     pub(super) fn close_ears(&self, desk: &mut Desk<'_>) {
         for (_, on, _) in Vec::from_iter(desk.adapters()) {
             listen(&self.own, on, false, desk);
@@ -60,7 +61,7 @@ impl Names {
         }
     }
 
-    /// Another service asks something of a NetBT that may not be there.
+    /// Handles a call from another service, even if NetBT is not running.
     pub(super) fn called(&mut self, call: NameCall, desk: &mut Desk<'_>) {
         match call {
             NameCall::LookUp { request, .. } if self.netbt().is_none() => {

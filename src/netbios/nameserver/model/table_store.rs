@@ -1,12 +1,12 @@
-//! The database of a simulated server whose bytes nobody reads: its name table, and how to take back what is
-//! not durable yet.
+//! A lightweight database for a simulated server whose file is never read as bytes: the name table,
+//! and an undo log of the changes that are not yet durable.
 //!
-//! The disk is as busy, and as full, as `redb` would make it ([`FileShape`]). But all that a commit writes is
-//! its number, into the last pages it sends. What a crash leaves of those says at the next start which
-//! commits count; the others are undone, the newest first.
+//! The store causes the same disk load and usage as `redb` would ([`FileShape`]), but a commit
+//! writes only its number, into the last pages that it sends. After a crash, those pages determine
+//! which commits survived; the others are undone, newest first.
 //!
-//! Promised, as of [`WinsStore`](crate::wins::WinsStore): a commit counts whole or not at all, and one that
-//! the disk has finished counts.
+//! As with [`WinsStore`](crate::wins::WinsStore), a commit is atomic, and it survives once the disk
+//! has completed it.
 
 use crate::wins::{
     LoadedStore, NameRecord, NameTable, Owner, StoreError, StoreOp, VersionId, WinsOutput,
@@ -16,36 +16,41 @@ use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::Outbox;
 use winstorm_sim::disk::{DiskFile, PAGE_BYTES};
 
-/// Places in the file that bear the number of the last commit. All must have it, as `redb` needs every page
-/// that its checksums cover: so a commit that a crash interrupts seldom counts by luck.
+/// Number of places in the file that hold the number of the last commit.
+///
+/// All of them must have it, just as `redb` needs every page that its checksums cover, so a commit
+/// interrupted by a crash rarely survives by accident.
 const MARKS: u64 = 4;
-/// Names remembered, to tell a record that changes again and again from many that change once.
+/// Number of recently rewritten names that are remembered, to distinguish one record that changes
+/// repeatedly from many that change once.
 const REWRITTEN_MAX: usize = 16;
 
-/// What outlives the service.
+/// The state of the database that outlives the service.
 #[derive(Debug, Default)]
 pub struct TableStore {
-    /// The table of a server that does not run.
+    /// The name table while the server is not running.
     resting: NameTable,
     maxima: BTreeMap<Owner, VersionId>,
     reserve: VersionId,
     records: u64,
-    /// What takes back the changes since the last commit, the oldest first, and how many of them are records.
+    /// The operations that undo the changes since the last commit, oldest first.
     undo: Outbox<StoreOp>,
+    /// Number of records changed since the last commit.
     changed: u64,
-    /// The last names among them whose records were there before.
+    /// The names of the existing records that were most recently rewritten since the last commit.
     rewritten: VecDeque<[u8; 16]>,
-    /// The same for the last commits, as far as they are not known to be durable.
+    /// The undo operations of each commit that is not yet known to be durable.
     in_flight: Vec<Outbox<StoreOp>>,
     commits: u64,
     file: Option<DiskFile>,
 }
 
 impl TableStore {
-    /// Opens the database and reads it; an empty file is an empty database.
+    /// Opens and loads the database. An empty file is an empty database.
     ///
     /// # Errors
-    /// The disk is full or failed.
+    ///
+    /// Returns an error if the disk is full or has failed.
     pub fn open(&mut self, file: DiskFile) -> Result<LoadedStore, StoreError> {
         let mut counted = 0;
         if file.len()? == 0 {
@@ -96,7 +101,8 @@ impl TableStore {
         }
     }
 
-    /// Does what an operation does beside the table, and returns the one that takes that back.
+    /// Applies an operation on the owner maxima or the version reserve and returns its inverse.
+    /// Returns `None` for an operation on a record.
     fn set_number(&mut self, op: &StoreOp) -> Option<StoreOp> {
         let (owner, old) = match *op {
             StoreOp::Put { .. } | StoreOp::Delete { .. } => return None,
@@ -113,14 +119,14 @@ impl TableStore {
         }))
     }
 
-    /// Takes a [`WinsOutput::Store`].
+    /// Records a [`WinsOutput::Store`].
     pub fn apply(&mut self, op: &StoreOp) {
         self.records -= u64::from(matches!(op, StoreOp::Delete { .. }));
         let undo = self.set_number(op);
         self.undo.items.extend(undo);
     }
 
-    /// Takes a [`WinsOutput::Undo`]; its bytes are in `out`.
+    /// Records a [`WinsOutput::Undo`], whose bytes are in `out`.
     pub fn note_undo(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         match *op {
             StoreOp::Delete { .. } => {
@@ -128,7 +134,8 @@ impl TableStore {
                 self.changed += 1;
             }
             StoreOp::Put { record } => {
-                // Every member that comes writes the record of its group anew, on the same page each time.
+                // Each new member rewrites its group's record, which is on the same page every
+                // time.
                 let name = out.bytes(record).first_chunk().copied().unwrap_or_default();
                 if !self.rewritten.contains(&name) {
                     self.changed += 1;
@@ -142,10 +149,11 @@ impl TableStore {
         self.undo.push(op);
     }
 
-    /// Sends everything since the last commit to the disk, if there is anything.
+    /// Writes all changes since the last commit to the disk, if there are any.
     ///
     /// # Errors
-    /// The disk is full or failed; the commit does not count.
+    ///
+    /// Returns an error if the disk is full or has failed, in which case the commit has no effect.
     pub fn commit(&mut self) -> Result<(), StoreError> {
         let Some(file) = self.file.as_ref().filter(|_| !self.undo.items.is_empty()) else {
             return Ok(());
@@ -159,7 +167,7 @@ impl TableStore {
         let mut page = [0; PAGE_BYTES];
         page[..8].copy_from_slice(&(self.commits + 1).to_be_bytes());
         (1..MARKS).try_for_each(|mark| file.write(mark * PAGE_BYTES as u64, &page))?;
-        // The header is no whole page.
+        // The header is smaller than a page.
         file.write(0, &page[..8])?;
         (self.commits, self.changed) = (self.commits + 1, 0);
         self.rewritten.clear();
@@ -167,33 +175,35 @@ impl TableStore {
         Ok(file.sync_data()?)
     }
 
-    /// The disk has finished every commit so far.
+    /// Records that the disk has completed every commit so far.
     pub fn durable(&mut self) {
         self.in_flight.clear();
     }
 
-    /// The server is gone, and has left this table.
+    /// Closes the database after the server has ended, taking its final name table.
     pub fn close(&mut self, table: NameTable) {
         self.resting = table;
-        // Unless its machine is dead, `redb` gives room back, which its next commit often needs again.
+        // Unless its host has died, `redb` shrinks the file on close, and its next commit often
+        // grows it again.
         if let Some(file) = self.file.take() {
             let _ = file.len().and_then(|len| file.set_len(len - PAGE_BYTES as u64));
         }
     }
 }
 
-/// The `redb` file of so many records, as measured with names in no order; `tests/suite/stores.rs` holds it
-/// against the real one.
+/// A model of the `redb` file for the given number of records, measured with names in random order.
+/// A test compares the model with the real file.
 #[derive(Copy, Clone)]
 struct FileShape(u64);
 
 impl FileShape {
-    /// Records in a leaf, and children of any other page.
+    /// Number of records in a leaf page.
     const LEAF: u64 = 15;
+    /// Number of children of a branch page.
     const BRANCH: u64 = 64;
-    /// Pages of every commit: the tables of tables, and of pages that are free.
+    /// Number of pages that every commit writes: the table of tables and the table of free pages.
     const PAGES_ALWAYS: u64 = 4;
-    /// A tree of so many leaves stays in the cache.
+    /// The largest number of leaves for which the tree stays in the cache.
     const LEAVES_CACHED: u64 = 8;
     const SYNCS_AT_START: u32 = 5;
     const BYTES_AT_CREATION: u64 = 1032 << 10;
@@ -202,22 +212,23 @@ impl FileShape {
         self.0.div_ceil(FileShape::LEAF).max(1)
     }
 
-    /// The file doubles when it is full.
+    /// Returns the file size in bytes. The file doubles whenever it is full.
     fn bytes(self) -> u64 {
         const SMALLEST: u64 = 300 << 10;
         SMALLEST * (self.0 * 200).div_ceil(SMALLEST).next_power_of_two()
     }
 
-    /// Every page is checked.
+    /// Returns the number of pages read at startup, when every page is checked.
     fn read_at_start(self) -> u64 {
         10 + self.leaves() * 11 / 10
     }
 
-    /// Pages read and written when so many records change.
+    /// Returns the number of pages `(read, written)` when `changed` records change.
     fn moved_by(self, changed: u64) -> (u64, u64) {
-        // The three names of a machine stand together, but mostly a page beside them is written too.
+        // A host's three names are adjacent, but a neighbouring page is usually written too.
         let k = u128::from((changed.saturating_sub(1) * 4 / 5).max(1));
-        // Of n pages, k blind shots hit n (1 - exp(-k / n)); this is that without floats, within 9 %.
+        // k random writes hit n (1 - exp(-k / n)) of n pages. This integer approximation is within
+        // 9 %.
         let hit = |n: u128| (n * k * (2 * n + k)).div_ceil(2 * n * n + 2 * n * k + k * k) as u64;
         let above = |&n: &u64| (n > 1).then(|| n.div_ceil(FileShape::BRANCH));
         let levels = std::iter::successors(Some(self.leaves()), above);

@@ -1,8 +1,10 @@
-//! The WINS service of a simulated host: its database on the disk, its adapters, and how it begins and ends.
+//! The WINS service of a simulated host: its database on the disk, its adapters, and its startup
+//! and shutdown.
 //!
-//! A server hears on every adapter that NetBT is bound to and answers from the address that was asked. Until
-//! NT 3.51 SP4 it heard on the first alone (Q121003), and SP4 answered from the first whatever was asked,
-//! which clients do not take for an answer (Q152705). A clustered server has one address, which moves.
+//! A server listens on every adapter to which NetBT is bound, and responds from the address that
+//! received the request. Before NT 3.51 SP4 it listened only on the first adapter (Q121003). SP4
+//! always responded from the first adapter, and clients discard such responses to requests sent
+//! elsewhere (Q152705). A clustered server has a single address, which moves between nodes.
 
 use super::store::SimulatedStore;
 use super::{At, Names, ports};
@@ -22,43 +24,46 @@ use winstorm_sim::net::TcpStreamId;
 use winstorm_sim::{Adapter, Death, Desk, HostNotice, LogEntry, ServicePlace, What};
 use winstorm_wire::NetbiosName;
 
-/// The database's file on the host's disk, named as Windows names it.
+/// The path of the database on the host's disk, with the same file name as on Windows.
 pub const DATABASE_FILE: &str = "wins/wins.mdb";
 
-/// Why the WINS service is not running on a host that is up.
+/// The reason why the WINS service is not running on a host that is up.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ServiceStop {
     /// The database could not be opened or written.
     Database(String),
-    /// The service failed by itself (Q155701).
+    /// The service crashed (Q155701).
     Fault,
 }
 
-/// What belongs to the WINS service and outlives its process, or lies outside of it.
+/// The state of the WINS service that outlives its process or lies outside it.
 #[derive(Debug)]
 pub(super) struct WinsPart {
     pub(super) install: WinsInstall,
-    /// Its chance begins so.
+    /// The prefix of the service's RNG stream names.
     path: String,
     pub(super) store: SimulatedStore,
     pub(super) stopped: Option<ServiceStop>,
-    /// Where it runs, if it is a cluster's and this is its owner.
+    /// The service's cluster resources, if it is clustered and this node owns it.
     pub(super) place: Option<ServicePlace>,
-    /// When the disk is done with the commit under way, when the next one begins, and when a service that
-    /// starts late starts.
+    /// When the disk completes the commit in progress.
     written_at: SimTime,
+    /// When the next lazy commit starts.
     commit_at: SimTime,
+    /// When a service with a start delay starts.
     start_at: SimTime,
-    /// Outgoing streams by the server's number; accepted ones share theirs with the stack.
+    /// The outgoing streams, by the server's stream ID. Accepted streams use the same ID as the TCP
+    /// stack.
     pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
-    /// Clients that last asked another adapter than the first, with its address.
+    /// The clients whose last request went to an adapter other than the first, with that adapter's
+    /// address.
     asked_beside: BTreeMap<SocketAddrV4, Ipv4Addr>,
     pub(super) prints: PrintFollower,
-    /// Names whose records may have changed, and whether the change was that one came.
+    /// The names whose records may have changed, each with whether the record is new.
     touched: Vec<(NetbiosName, bool)>,
-    /// Whether the last thing observed was a record's change of state.
+    /// Whether the last observation was a record's change of state.
     has_turned: bool,
-    /// Of the server that runs, or ran last.
+    /// The profile of the running server, or of the one that ran last.
     profile: WinsProfile,
 }
 
@@ -86,12 +91,14 @@ impl WinsPart {
         self.written_at.min(self.commit_at).min(self.start_at)
     }
 
-    /// Whether a server that runs beside the host's own NetBT hears what comes to this address of the host.
+    /// Returns whether the server receives packets sent to the host's address `at`. `first` is the
+    /// address of the first adapter.
     pub(super) fn hears(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
         self.place.is_some() || at == first || !self.profile.serves_first_adapter
     }
 
-    /// Remembers which adapter a client asks, if it is not the first: there it waits for the answer.
+    /// Remembers which adapter a client sent its request to, if not the first, because the client
+    /// expects the response from there.
     pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
         if to != first && self.place.is_none() {
             self.asked_beside.insert(from, to);
@@ -100,14 +107,14 @@ impl WinsPart {
         }
     }
 
-    /// Where an answer leaves from.
+    /// Returns the adapter from which a response to `to` is sent.
     pub(super) fn way_to(&self, to: SocketAddrV4, desk: &Desk<'_>) -> Adapter {
         let asked = self.asked_beside.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
         let asked = asked.and_then(|&asked| desk.adapters().find(|(.., own)| *own == asked));
         asked.unwrap_or_else(|| desk.adapter())
     }
 
-    /// The address from which the service opens a stream to a partner.
+    /// Returns the local address from which the service connects to `partner`.
     pub(super) fn pulls_from(&self, partner: Ipv4Addr, desk: &Desk<'_>) -> Ipv4Addr {
         match self.profile.pulls_by_route {
             true => desk.way_to(partner).2,
@@ -115,7 +122,8 @@ impl WinsPart {
         }
     }
 
-    /// The server's number of a stream of the stack. What has ended is forgotten.
+    /// Maps a TCP stream ID to the server's stream ID, and forgets the mapping if the stream has
+    /// ended.
     pub(super) fn number_of(&mut self, stream: TcpStreamId, has_ended: bool) -> StreamId {
         let outgoing = self.outgoing.iter().find(|&(_, &tcp)| tcp == stream).map(|(&n, _)| n);
         if let Some(number) = outgoing.filter(|_| has_ended) {
@@ -124,7 +132,7 @@ impl WinsPart {
         outgoing.unwrap_or(StreamId(stream.0))
     }
 
-    /// The stack's number of a stream of the server.
+    /// Maps the server's stream ID to the TCP stream ID.
     pub(super) fn tcp_number(&self, stream: StreamId) -> Option<TcpStreamId> {
         match stream.is_outgoing() {
             true => self.outgoing.get(&stream).copied(),
@@ -137,7 +145,7 @@ impl WinsPart {
         let has_turned = std::mem::replace(&mut self.has_turned, turns);
         let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
         match *observation {
-            // Both are said of one change.
+            // Both observations describe the same change.
             Observation::ReplicaApplied { name, .. } if has_turned && is_last(name) => {}
             Observation::State { name, .. }
             | Observation::MembersChanged { name }
@@ -160,17 +168,19 @@ impl WinsPart {
         }
     }
 
-    /// Where its database is.
+    /// Returns the drive that holds the database.
     fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> Option<Drive<'a>> {
         desk.drive(self.place.as_ref(), DATABASE_FILE)
     }
 
-    /// Hands what was written to the device: when it will be done, if there was anything.
+    /// Submits pending writes to the device. Returns their completion time, or `None` if there were
+    /// none.
     fn submit(&self, desk: &Desk<'_>) -> Option<SimTime> {
         self.drive(desk)?.submit(desk.time())
     }
 
-    /// How the service is configured now: as installed, except for what the registry says since.
+    /// Returns the service's current configuration: the installed one with any later registry
+    /// changes applied.
     fn config(&self, address: Ipv4Addr, desk: &Desk<'_>) -> WinsConfig {
         let mut config = self.install.config.clone();
         config.address = address;
@@ -179,7 +189,7 @@ impl WinsPart {
             let installed = std::mem::replace(&mut config.profile, plain);
             wins_keys::take_over(&mut config, &WinsSettings::read(registry).is);
             if installed.validate().is_ok() && config.profile.validate().is_err() {
-                // Somebody wrote what the service does not take: it stays with what it had.
+                // The registry has values that the service rejects, so keep the installed profile.
                 config.profile = installed;
             }
         }
@@ -187,9 +197,9 @@ impl WinsPart {
     }
 }
 
-/// Database.
+/// Database handling.
 impl Names {
-    /// The server has acted: tells which records it has touched, and commits what it stored.
+    /// Reports the records that the server has just changed, and schedules a commit.
     pub(super) fn after_wins(&mut self, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
         if let Some(difference) = part.prints.take_difference() {
@@ -201,8 +211,10 @@ impl Names {
         self.commit_soon(desk);
     }
 
-    /// Something was handed to the store: commit at once (strict, and the first reserve of version ids,
-    /// without which nothing can be registered) or together with what follows (lazy).
+    /// Commits pending changes now or after the lazy commit interval.
+    ///
+    /// The commit is immediate in strict mode, and when no version IDs are available, because
+    /// nothing can be registered until the reserve is durable.
     fn commit_soon(&mut self, desk: &mut Desk<'_>) {
         let host = self.beside_wins();
         let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
@@ -234,7 +246,7 @@ impl Names {
             part.written_at = SimTime::MAX;
             part.store.durable();
             if let Some(drive) = part.drive(desk) {
-                // What a fault could no longer touch is forgotten.
+                // Drop the history of writes that a fault can no longer affect.
                 drive.settle(desk.time());
             }
             desk.tell_news(WinsNews::Committed);
@@ -255,7 +267,7 @@ impl Names {
         }
     }
 
-    /// A database that cannot be written stops the service (Q134958); the host stays up.
+    /// Stops the service because its database cannot be written (Q134958). The host stays up.
     fn wins_failed(&mut self, why: &str, desk: &mut Desk<'_>) {
         if let Some(part) = &self.wins {
             part.log(WinsEvent::DatabaseError, About::SERVER, desk);
@@ -264,9 +276,9 @@ impl Names {
     }
 }
 
-/// Life and death.
+/// Startup and shutdown.
 impl Names {
-    /// Starts the service: at once, or later as installed.
+    /// Starts the service immediately or after its configured delay.
     pub(super) fn start_wins_in_time(&mut self, desk: &mut Desk<'_>) {
         match &mut self.wins {
             Some(part) if !part.install.starts_after.is_zero() => {
@@ -276,7 +288,7 @@ impl Names {
         }
     }
 
-    /// Starts the service, unless it runs or has no place to run at.
+    /// Starts the service, unless it is already running or is clustered and not owned by this node.
     pub(super) fn start_wins(&mut self, desk: &mut Desk<'_>) {
         let (seat, runs) = (self.seat(), self.wins().is_some());
         let Some(part) = &mut self.wins else { return };
@@ -297,8 +309,8 @@ impl Names {
                 return;
             }
         };
-        // What opening wrote (a new file, a repair) goes into the disk's queue before everything the service
-        // will write.
+        // Queue the writes made while opening (a new file, a repair) before any that the service
+        // makes.
         part.submit(desk);
         let is_new = loaded.records.is_empty();
         let config = part.config(address, desk);
@@ -306,7 +318,8 @@ impl Names {
         let chance = desk.streams().stream(&format!("{}/{}", part.path, desk.boots()));
         let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, chance);
-        // A record that only one server has is smaller without a pointer to it.
+        // Sharing only pays off with partners: a record that only one server has is smaller without
+        // the pointer.
         if has_partners {
             wins.share_records(desk.shared::<RecordPool>());
         }
@@ -321,7 +334,7 @@ impl Names {
         first.into_iter().for_each(|action| self.tell_wins(WinsInput::Operator(action), desk));
     }
 
-    /// The service stops in order: what it holds in memory reaches the disk.
+    /// Stops the service gracefully, writing its uncommitted changes to the disk.
     pub(super) fn stop_wins(&mut self, desk: &mut Desk<'_>) {
         if self.wins().is_none() {
             return;
@@ -338,7 +351,7 @@ impl Names {
         }
     }
 
-    /// The service has ended by itself; the host stays up.
+    /// Handles an unexpected exit of the service. The host stays up.
     pub(super) fn wins_fell(&mut self, why: ServiceStop, desk: &mut Desk<'_>) {
         self.wins_gone(desk);
         let Some(part) = &mut self.wins else { return };
@@ -348,7 +361,7 @@ impl Names {
         }
     }
 
-    /// Forgets everything the service held in memory.
+    /// Discards everything that the service held in memory.
     pub(super) fn wins_gone(&mut self, desk: &mut Desk<'_>) {
         let server = self.beside_wins_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
@@ -365,7 +378,7 @@ impl Names {
         }
     }
 
-    /// A cluster runs its server here.
+    /// Starts a cluster's server on this node.
     pub(super) fn run_wins(&mut self, place: ServicePlace, desk: &mut Desk<'_>) {
         let Some(part) = &mut self.wins else { return };
         part.place = Some(place);
@@ -376,13 +389,13 @@ impl Names {
         });
     }
 
-    /// A cluster's server stops here: in order, or at once.
+    /// Stops a cluster's server on this node, gracefully or abruptly.
     pub(super) fn halt_wins(&mut self, how: Death, desk: &mut Desk<'_>) {
         if how == Death::ShutDown {
             self.stop_wins(desk);
             desk.notify(HostNotice::Fell(WINS.into()));
         } else if self.wins().is_some() {
-            // Nothing more reaches its database.
+            // Close the drive so that no further write reaches the database.
             if let Some(part) = &self.wins {
                 part.drive(desk).into_iter().for_each(Drive::close);
             }

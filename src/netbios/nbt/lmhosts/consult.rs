@@ -1,8 +1,8 @@
-//! When a client reads its file.
+//! The steps by which a client consults its LMHOSTS file.
 //!
-//! No files travel here: a node status request for the server's name stands for the session in which an
-//! included file is fetched. Each time a server has answered or stayed silent, reading begins again with that
-//! knowledge.
+//! No files are transferred: a node status request for the server's name stands in for the session
+//! that would fetch an included file. Each time a server responds or times out, the search restarts
+//! with that result.
 
 use super::table::{FileServer, Lmhosts};
 use crate::nbt::cache::CacheEntry;
@@ -18,7 +18,7 @@ impl NbtClient {
         self.config.lmhosts.as_deref().filter(|_| self.config.profile.uses_lmhosts)
     }
 
-    /// What the lines with `#PRE` say of a name.
+    /// Returns the entry that the `#PRE` lines give for `name`.
     pub(in crate::nbt) fn preloaded(&self, name: NetbiosName) -> Option<CacheEntry> {
         let was_read = |server| {
             Some(
@@ -30,7 +30,8 @@ impl NbtClient {
         self.lmhosts()?.preloaded(name, &self.config.profile, &was_read)
     }
 
-    /// Finds out which files of servers the lines with `#PRE` are taken from; these have been tried.
+    /// Determines which remote files contribute `#PRE` lines, by trying the next server that is not
+    /// yet in `tried`.
     pub(in crate::nbt) fn preload(&mut self, tried: Vec<(FileServer, bool)>, now: SimTime) {
         let Some(file) = self.lmhosts() else { return };
         let reading = FileReading { query: None, tried };
@@ -43,7 +44,8 @@ impl NbtClient {
         }
     }
 
-    /// Turns to the file with a query that the network could not answer; false if there is none.
+    /// Continues in LMHOSTS a query that the network could not answer. Returns `false` if the
+    /// client uses no LMHOSTS file.
     pub(in crate::nbt) fn consult_file(
         &mut self,
         index: usize,
@@ -56,13 +58,13 @@ impl NbtClient {
         let id = self.new_id();
         let query = &mut self.queries[index];
         (query.phase, query.id) = (QueryPhase::File, id);
-        // The timer is looked at once a period, so that up to two pass (Q314053).
+        // Windows checks the timer once per period, so up to two periods pass (Q314053).
         query.timer = now + self.config.profile.lmhosts_timeout * 2;
         self.read_on(FileReading { query: Some(id), tried: Vec::new() }, now, out);
         true
     }
 
-    /// Reads as far as the servers tried so far allow.
+    /// Continues searching LMHOSTS until there is a result or an untried server is reached.
     pub(in crate::nbt) fn read_on(
         &mut self,
         reading: FileReading,

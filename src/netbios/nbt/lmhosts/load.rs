@@ -1,4 +1,4 @@
-//! From the text of a file and of those that it includes to a table.
+//! Builds an LMHOSTS table from the text of a file and of the files that it includes.
 
 use super::run::MappingRun;
 use super::table::{FileServer, Lmhosts, LmhostsPart};
@@ -7,33 +7,36 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Files that are opened for one table, each attempt counted. Chosen: sites have a handful.
+/// Maximum number of attempts to open a file for one table. Chosen: real sites have only a handful
+/// of files.
 const FILES_MAX: usize = 64;
 
-/// A file as it was read.
+/// The name and contents of an LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsFile {
-    /// What it is called, the same by whichever path it is included.
+    /// The file's name, which must not depend on the path by which it is included.
     pub name: String,
-    /// What is in it.
+    /// The file's contents.
     pub text: Vec<u8>,
 }
 
-/// A line that is left out of a table.
+/// An invalid line that was left out of a table.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsFlaw {
-    /// The name of its file.
+    /// The name of the file that contains the line.
     pub file: String,
-    /// Its number, counted from 1.
+    /// The line number, counted from 1.
     pub line: u32,
-    /// What is wrong.
+    /// A description of the problem.
     pub what: String,
 }
 
 impl Lmhosts {
-    /// Makes the table of a file. `open` gives the file that the path of an `#INCLUDE` stands for, or says
-    /// why there is none. Lines that cannot be used are left out and named, an `#INCLUDE` that loops among
-    /// them.
+    /// Builds the table for `file`. `open` returns the file for an `#INCLUDE` path, or an error
+    /// message.
+    ///
+    /// Unusable lines, including `#INCLUDE` cycles, are left out of the table and returned as
+    /// errors.
     pub fn load(
         file: &LmhostsFile,
         open: impl FnMut(&str) -> Result<LmhostsFile, String>,
@@ -52,12 +55,12 @@ impl Lmhosts {
 
 struct LmhostsLoader<F> {
     open: F,
-    /// The files that are being read, the outermost first.
+    /// The stack of files being read, outermost first.
     within: Vec<String>,
     files: usize,
-    /// Lines of all files so far.
+    /// Total number of lines read from all files.
     lines: usize,
-    /// The lines with `#PRE` so far.
+    /// The `#PRE` mappings read so far.
     preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
     flaws: Vec<LmhostsFlaw>,
 }
@@ -83,7 +86,8 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         Lmhosts(parts)
     }
 
-    /// Adds a line. `block` is the open block of alternates: its line, and its place among the parts.
+    /// Adds a line to `parts`. `block` is the open block of alternates, as
+    /// `(line number, index in parts)`.
     fn add(
         &mut self,
         line: u32,
@@ -143,7 +147,7 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         Ok(self.table(&file))
     }
 
-    /// The server of a path such as `\\PDC\public\lmhosts`; none for a local one.
+    /// Returns the server of a UNC path such as `\\PDC\public\lmhosts`, or `None` for a local path.
     fn server_of(&self, path: &str) -> Result<Option<FileServer>, String> {
         let Some(rest) = path.strip_prefix(r"\\") else { return Ok(None) };
         let server = rest.split_once('\\').map_or(rest, |(server, _)| server);

@@ -1,9 +1,11 @@
 //! A client's LMHOSTS file (MS-NBTE 3.1.8, Q102725).
 //!
-//! Lines with `#PRE` answer before anybody is asked, and of two the later one counts (Q142061). The others
-//! are read from the top when the network does not know a name, and the first one counts. Included files are
-//! read once, when the table is made, and all hosts of a kind share it; a file on a server counts only while
-//! that server can be reached.
+//! `#PRE` lines are consulted before the network, and the last matching one wins (Q142061). The
+//! other lines are searched from the top when the network cannot resolve a name, and the first
+//! match wins.
+//!
+//! Included files are read once, when the table is built, and all hosts of a kind share the table.
+//! A file on a server counts only while that server is reachable.
 
 mod consult;
 mod load;

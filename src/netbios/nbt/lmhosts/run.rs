@@ -1,4 +1,4 @@
-//! Mappings that follow each other in a file, indexed so that a look-up costs the same in a long one.
+//! Consecutive mappings of a file, indexed so that lookups stay fast in a long file.
 
 use crate::wire::lmhosts::LmhostsMapping;
 use std::collections::BTreeSet;
@@ -7,11 +7,11 @@ use winstorm_wire::{NetbiosName, Suffix};
 /// The mappings between two includes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct MappingRun {
-    /// Each with the number of lines with `#PRE` above it in this run.
+    /// Each mapping with the number of `#PRE` lines above it in this run.
     pub lines: Vec<(LmhostsMapping, u32)>,
-    /// Lines with `#PRE` in all.
+    /// Total number of `#PRE` lines.
     pub preloads: u32,
-    /// Every name of a line, with suffix 20 whatever it has, and the place of the line.
+    /// Every name in a line, normalized to suffix `<20>`, with the index of the line.
     index: BTreeSet<(NetbiosName, usize)>,
 }
 
@@ -26,7 +26,7 @@ impl MappingRun {
         self.preloads += u32::from(line.keywords.preload);
     }
 
-    /// The lines that have this name with any suffix, from the top.
+    /// Returns the lines that contain `name` with any suffix, in file order.
     pub fn mentioning(&self, name: NetbiosName) -> impl Iterator<Item = &(LmhostsMapping, u32)> {
         let key = name.with_suffix(Suffix::SERVER);
         self.index.range((key, 0)..=(key, usize::MAX)).map(|&(_, place)| &self.lines[place])

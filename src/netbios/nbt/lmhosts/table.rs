@@ -1,4 +1,4 @@
-//! The lines of a file with those that it includes, and what they say of a name.
+//! The LMHOSTS table, made of a file and its includes, and name lookups in it.
 
 use super::run::MappingRun;
 use crate::nbt::cache::{ADDRESSES_MAX, CacheEntry};
@@ -16,22 +16,24 @@ pub struct Lmhosts(pub(super) Vec<LmhostsPart>);
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum LmhostsPart {
     Mappings(MappingRun),
-    /// Files of which the first that can be read counts, each with its server unless it is local. A plain
-    /// `#INCLUDE` is a choice of one.
+    /// A list of files of which the first readable one is used, each with its server or `None` if
+    /// it is local. A plain `#INCLUDE` is a list of one.
     Alternates(Vec<(Option<FileServer>, Lmhosts)>),
 }
 
-/// The 20 name and the address of a server with an included file.
+/// The `<20>` name and the address of a server that holds an included file.
 pub(in crate::nbt) type FileServer = (NetbiosName, Ipv4Addr);
 
-/// Whether a server can be reached; `None` if that has to be found out.
+/// A callback that returns whether a server is reachable, or `None` if the server has not been
+/// tried yet.
 type Reaches<'a> = &'a dyn Fn(FileServer) -> Option<bool>;
 
-/// Reading ends early because enough is found, or at a server that has to be tried first.
+/// The outcome of a walk, which breaks with `None` when enough has been found, or with a server
+/// that must be tried first.
 type Walked = ControlFlow<Option<FileServer>>;
 
 impl Lmhosts {
-    /// Every mapping, of all alternates too.
+    /// Returns every mapping, including those in all alternates.
     pub fn mappings(&self) -> Vec<LmhostsMapping> {
         let mut all = Vec::new();
         let _ = self.walk(true, &|_| Some(true), &mut |run| {
@@ -41,12 +43,12 @@ impl Lmhosts {
         all
     }
 
-    /// The first server that has to be tried before the whole file can be read.
+    /// Returns the first server that must be tried before the whole file can be read.
     pub(super) fn untried(&self, profile: &NbtProfile, reaches: Reaches<'_>) -> Option<FileServer> {
         self.walk(profile.reads_all_alternates, reaches, &mut |_| Continue(())).break_value()?
     }
 
-    /// What the lines with `#PRE` say of a name.
+    /// Returns the entry that the `#PRE` lines give for `name`.
     pub(super) fn preloaded(
         &self,
         name: NetbiosName,
@@ -67,10 +69,11 @@ impl Lmhosts {
         found.entry(name, profile)
     }
 
-    /// What the file says of a name, read from the top.
+    /// Searches the file for `name`, from the top.
     ///
     /// # Errors
-    /// The server that has to be tried before reading can go on.
+    ///
+    /// Returns the server that must be tried before the search can continue.
     pub(super) fn search(
         &self,
         name: NetbiosName,
@@ -116,7 +119,7 @@ impl Lmhosts {
     }
 }
 
-/// What the lines read so far say of a name.
+/// The addresses collected for a name from the lines read so far.
 #[derive(Default)]
 struct MatchingLines {
     addresses: Vec<Ipv4Addr>,
@@ -124,8 +127,10 @@ struct MatchingLines {
 }
 
 impl MatchingLines {
-    /// Takes a line if it is about the name; one without a suffix is, if `any_suffix`. True if the line is a
-    /// whole answer, which replaces what was found before.
+    /// Adds `line` if it matches `name`. A line without a suffix matches only if `any_suffix` is
+    /// set.
+    ///
+    /// Returns `true` if the line is a complete answer, which replaces any earlier matches.
     fn take(
         &mut self,
         line: &LmhostsMapping,

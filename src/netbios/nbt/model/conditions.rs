@@ -1,4 +1,4 @@
-//! What must hold of names, as clients see them.
+//! Conditions on names and lookups, as seen by clients.
 
 use super::reading::read_askers;
 use super::targets::{held_name, lookup_target};
@@ -22,10 +22,10 @@ use winstorm_scenario::{
 use winstorm_sim::What;
 use winstorm_wire::NetbiosName;
 
-/// Shortest window: each is counted on its own.
+/// The shortest allowed window, because each window is counted separately.
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
-/// Those most used come first.
+/// The NetBT conditions, most frequently used first.
 pub static CONDITIONS: &[Word<Condition>] = &[
     table_word(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
@@ -63,7 +63,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let tally = Tally {
                 hosts,
                 window,
-                // Where whoever holds the name is down, nobody could have succeeded.
+                // A lookup does not count if the name's owner is down, because it could not have
+                // succeeded.
                 counts: |answer| {
                     let counts =
                         !matches!(answer, LookupResult::Ghost | LookupResult::RightlyAbsent);
@@ -124,7 +125,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let now = move |view: &View<'_>| {
                 let held = &view.seen::<NbtWitness>()?.held;
                 match name {
-                    // What nobody holds, nobody holds alone.
+                    // The condition does not apply while the name has no owner.
                     Some(name) if held.of(&name).is_empty() => None,
                     Some(name) => Some(!held.is_contested(&name, view.world)),
                     None => Some(!held.any_contested(view.world)),
@@ -265,7 +266,8 @@ static ANSWER: Spec = spec(
     ],
 );
 
-/// Judged by each look-up that these hosts make, of this name if one is said.
+/// Builds a condition that is evaluated on each lookup by `hosts`, restricted to `name` if one is
+/// given.
 fn by_lookups(
     says: String,
     hosts: Vec<HostRef>,
@@ -282,7 +284,7 @@ fn by_lookups(
     )
 }
 
-/// A share of these hosts of whom something must be so.
+/// Builds a condition that requires `holds` to be true for at least a given share of `hosts`.
 fn of_each(
     says: String,
     hosts: Vec<HostRef>,
@@ -299,7 +301,7 @@ fn of_each(
     Condition::new(says, hosts, How::Each(each))
 }
 
-/// At most so many answers of a kind.
+/// Builds a condition that limits the number or share of answers of one kind.
 fn answers(
     build: &mut Build<'_>,
     table: &Table,

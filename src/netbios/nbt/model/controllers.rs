@@ -58,7 +58,7 @@ fn is_primary(host: HostRef, world: &World) -> bool {
     world.host(host.id()).is_primary_controller()
 }
 
-/// The host of a step, which must be a domain controller.
+/// Resolves the host of a step, and reports an error unless it is a domain controller.
 fn controller(build: &mut Build<'_>, node: &Item) -> Option<HostRef> {
     let host = build.host(node)?;
     let role = build.plan.nbt_of(host).map(|nbt| nbt.role);

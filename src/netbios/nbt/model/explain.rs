@@ -1,4 +1,4 @@
-//! Domains, NetBT clients and their names in words.
+//! Describes domains, NetBT clients and their names for `winstorm explain`.
 
 use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
 use super::promised::LookupTarget;
@@ -21,7 +21,7 @@ pub fn describe_targets(words: &Words<'_>, targets: &[LookupTarget]) -> String {
     names.join(", ")
 }
 
-/// One row for each domain.
+/// Returns one table row for each domain.
 pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
     let rows = (0..).map(DomainRef).zip(plan.domains());
     rows.map(|(place, domain)| {
@@ -32,7 +32,8 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
     .collect()
 }
 
-/// How a host's client is set up, line by line; what is changed in it comes behind `whose`.
+/// Describes the configuration of a host's client, line by line. `whose` prefixes the changed
+/// parameters.
 pub fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String> {
     match words.plan.nbt_of(host) {
         Some(nbt) => {
@@ -81,7 +82,7 @@ fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     text
 }
 
-/// The names of the first host of an entry beside the usual ones.
+/// Describes the additional names of the first host of an entry, or returns `None` if it has none.
 pub fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
     let more = words.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));

@@ -1,5 +1,5 @@
-//! Who holds which unique name, as watched: names with more than one live holder are found without a look at
-//! every host.
+//! Tracks which hosts hold each unique name, so that names with several live holders can be found
+//! without scanning every host.
 
 use crate::nameserver::model::asked::NetbiosHostExt;
 use std::collections::BTreeMap;
@@ -9,20 +9,21 @@ use winstorm_sim::World;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// Live hosts that hold a unique name as registered.
+/// An index of the live hosts that hold each registered unique name.
 #[derive(Debug, Default)]
 pub struct HoldersOfNames {
     numbers: NameNumbers,
-    /// By number: who has held the name longest. Nearly all have one holder, who needs no list.
+    /// The longest-standing holder of each name, by name number. Nearly every name has only one
+    /// holder and needs no list.
     first: Vec<Option<HostRef>>,
     /// All holders of the names that have more than one.
     several: BTreeMap<NetbiosName, Vec<HostRef>>,
-    /// By host: the numbers of its names.
+    /// The numbers of the names that each host holds, by host index.
     by: Vec<Vec<u32>>,
 }
 
 impl HoldersOfNames {
-    /// Who holds a name.
+    /// Returns the hosts that hold `name`.
     pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
         let number = || self.numbers.find(name.as_bytes());
         let only = || number().map_or(&[][..], |number| self.first[number].as_slice());
@@ -33,22 +34,22 @@ impl HoldersOfNames {
         NetbiosName::from_bytes(self.numbers.names()[number])
     }
 
-    /// The names that a host holds.
+    /// Returns the names that `host` holds.
     pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
         self.by.get(host.index()).into_iter().flatten().map(|&it| self.name(it as usize)).collect()
     }
 
-    /// Every name that somebody holds.
+    /// Returns every name that has a holder.
     pub fn names(&self) -> impl Iterator<Item = NetbiosName> {
         (0..self.first.len()).filter(|&it| self.first[it].is_some()).map(|it| self.name(it))
     }
 
-    /// Those that several hold, in order.
+    /// Returns the names that have several holders, in sorted order.
     pub fn shared_names(&self) -> impl Iterator<Item = &NetbiosName> {
         self.several.keys()
     }
 
-    /// A host holds a name from now on.
+    /// Records that `host` holds `name`.
     pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
         let number = self.numbers.number(name.as_bytes());
         self.first.resize(self.numbers.names().len(), None);
@@ -63,7 +64,7 @@ impl HoldersOfNames {
         }
     }
 
-    /// A host does not hold a name any more.
+    /// Records that `host` no longer holds `name`.
     pub fn let_go(&mut self, host: HostRef, name: NetbiosName) {
         let Some(number) = self.numbers.find(name.as_bytes()) else { return };
         let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
@@ -79,13 +80,13 @@ impl HoldersOfNames {
         }
     }
 
-    /// Whether any name has two live holders that clash.
+    /// Returns whether any name has two conflicting live holders.
     pub fn any_contested(&self, world: &World) -> bool {
         self.several.keys().any(|name| self.is_contested(name, world))
     }
 
-    /// Whether a unique name has two live holders in one scope. Each subnet has its own holder of a 1D name:
-    /// two clash where they hear each other.
+    /// Returns whether a unique name has two live holders in one scope. Each subnet has its own
+    /// `<1D>` name, so its holders conflict only if they share a subnet.
     pub fn is_contested(&self, name: &NetbiosName, world: &World) -> bool {
         let mut places: Vec<(ScopeId, Option<SubnetId>)> = Vec::new();
         for holder in self.several.get(name).into_iter().flatten() {

@@ -1,8 +1,8 @@
-//! How a scenario gives a client its LMHOSTS file.
+//! Loads the LMHOSTS file that a scenario assigns to a client.
 //!
-//! Included files stand in the folder of the scenario: `\\PDC\public\hosts` is `PDC/public/hosts` there, or
-//! else just `hosts`; likewise `C:\etc\hosts` is `etc/hosts` or `hosts`. Windows ignores the case of a
-//! path, so each is also tried in small letters.
+//! Included files are looked up in the scenario's folder: `\\PDC\public\hosts` as
+//! `PDC/public/hosts` or else `hosts`, and `C:\etc\hosts` as `etc/hosts` or else `hosts`. Windows
+//! paths are case-insensitive, so each is also tried in lower case.
 
 use crate::nbt::{Lmhosts, LmhostsFile};
 use crate::wire::lmhosts::{letters_of, misread};
@@ -12,10 +12,11 @@ use winstorm_scenario::Build;
 use winstorm_scenario::diagnose::Mistake;
 use winstorm_scenario::document::{Item, Span, text_node};
 
-/// Mistakes that are shown of one table; a file that is something else has one in every line.
+/// Maximum number of errors shown for one table. A file of the wrong kind has an error in every
+/// line.
 const FLAWS_SHOWN: usize = 10;
 
-/// The table that a value gives: the path of a file, or its lines.
+/// Loads the table given by `node`, which is either a file path or a list of lines.
 pub(super) fn client_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
     let main = match node.text() {
         Some(path) => LmhostsFile { name: path.to_string(), text: build.read_file(node, "")? },
@@ -57,7 +58,8 @@ fn included_file(build: &mut Build<'_>, path: &str, span: Span) -> Result<Lmhost
     Ok(LmhostsFile { name, text })
 }
 
-/// Points at a line of a file or, if that has no name, of the list in the scenario.
+/// Creates a diagnostic for a line of `file`, or for an item of the scenario's inline list if
+/// `file` is empty.
 fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Mistake {
     match file {
         "" => Mistake::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),

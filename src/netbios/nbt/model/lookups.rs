@@ -1,4 +1,4 @@
-//! Look-ups: by users all day, once in a step, and to measure how names are found.
+//! Name lookups as a workload, as a single step and as probes.
 
 use super::explain::describe_targets;
 use super::plan::NbtPlanExt;
@@ -24,7 +24,7 @@ use winstorm_sim::{Life, World};
 use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::AskingProgram;
 
-/// What clients do.
+/// The lookup workload.
 pub static WORKLOADS: &[Word<Workload>] = &[table_word(
     key("lookups", Table(&LOOKUPS), "Hosts look names up."),
     "Ordinary work: people open files on a server, print, and start programs that look for a database. Each time \
@@ -32,7 +32,7 @@ pub static WORKLOADS: &[Word<Workload>] = &[table_word(
     lookups,
 )];
 
-/// What a step does.
+/// The step that performs a single lookup.
 pub const LOOKUP: Word<Step> = table_word(
     key("lookup", Table(&ONE_LOOKUP), "Hosts look a name up."),
     "Somebody types `net use` or `ping FILES`, once.",
@@ -55,7 +55,7 @@ pub const LOOKUP: Word<Step> = table_word(
     },
 );
 
-/// What is measured.
+/// The probes for lookups and registrations.
 pub static PROBES: &[Word<Probe>] = &[
     word(
         key("success", Hosts, "Share of successful look-ups by these hosts."),
@@ -128,7 +128,8 @@ const BY: Key = key(
     "What kind of program asks at a host with `dns`. Default: smb for suffix 20, sockets for 00, else netbios.",
 );
 
-/// The program that a table names.
+/// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
+/// against the hosts and targets.
 fn program(
     build: &mut Build<'_>,
     table: &Table,
@@ -155,8 +156,8 @@ fn program(
     Some(by)
 }
 
-/// Whether a host knows that a domain's short name means its DNS domain. Of another it has the short name
-/// only.
+/// Returns whether the target's short domain name refers to the host's own DNS domain. For any
+/// other domain, the host knows only the short name.
 fn is_own_domain(plan: &WorldPlan, world: &World, host: HostRef, target: LookupTarget) -> bool {
     let (asked, own) = (target.name.text(), plan.nbt_of(host).and_then(|nbt| nbt.domain));
     let hook = plan.part_of_group::<ResolverHook>(host);
@@ -212,7 +213,7 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
         if stage.now() >= pace.until {
             return Next::default();
         }
-        // One of the others: whoever asks knows its own name.
+        // Choose among the other hosts' names, because a host already knows its own.
         let own = &own[host.index()];
         let others = (targets.len() - own.len()) as u64;
         let turn =
@@ -241,7 +242,8 @@ fn lookups(build: &mut Build<'_>, table: &Table) -> Option<Workload> {
     )
 }
 
-/// A client looks a name up, past its cache if that may not answer.
+/// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
+/// first.
 pub fn look_up(
     stage: &mut Stage<'_>,
     client: HostRef,
@@ -258,7 +260,7 @@ pub fn look_up(
     if !use_cache {
         stage.world.ask(client.id(), NbtInput::Purge, stage.sched);
     }
-    // Without an address a host asks nobody.
+    // A host without an address cannot use its resolver.
     if let Some(hook) = stage.plan.part_of_group::<ResolverHook>(client)
         && !stage.world.host(client.id()).address().is_unspecified()
     {

@@ -1,4 +1,4 @@
-//! What NetBT clients did, beyond looking names up.
+//! Metrics of NetBT client activity other than lookups.
 
 use super::NbtNews;
 use super::plan::NbtPlanExt;
@@ -23,7 +23,8 @@ measures! {
         "How often a host turned to another of its WINS servers.";
 }
 
-/// A host waits for its names no longer: all are registered, or the run has ended before they were.
+/// The event that ends a host's wait for its names: either all are registered, or the run has
+/// ended.
 #[derive(Clone, Debug)]
 pub(super) struct WaitIsOver;
 
@@ -31,7 +32,7 @@ impl News for WaitIsOver {}
 
 struct ClientMeasures {
     plan: Arc<Plan>,
-    /// By host: when it started, while it waits for its names.
+    /// The boot time of each host that is still waiting for its names, by host index.
     booted: Vec<Option<SimTime>>,
     register_time: Distribution,
     counts: Counts,

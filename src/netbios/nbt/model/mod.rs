@@ -1,4 +1,5 @@
-//! What NetBT says to the scenario language. The client beside it does not know it.
+//! Binds NetBT to the simulator and the scenario language. The client state machine does not depend
+//! on this module.
 
 mod conditions;
 mod controllers;
@@ -32,7 +33,7 @@ use winstorm_sim::World;
 pub use news::{EVENTS, NbtNews};
 pub use steps::mute;
 
-/// What NetBT brings.
+/// The NetBT plugin.
 pub static NBT: Protocol = Protocol {
     steps: steps::STEPS,
     workloads: lookups::WORKLOADS,
@@ -55,7 +56,7 @@ pub static NBT: Protocol = Protocol {
     ..Protocol::NOTHING
 };
 
-/// Whether a host has a name at all, and all it has are registered.
+/// Returns whether `host` has at least one name and all of its names are registered.
 pub fn has_all_names(host: HostRef, world: &World) -> bool {
     world.host(host.id()).nbt().is_some_and(|nbt| {
         let mut names = nbt.owned_names().peekable();

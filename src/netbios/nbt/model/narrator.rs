@@ -1,4 +1,4 @@
-//! What the NetBT of a host does, in words.
+//! Formats the NetBT events of a host as text.
 
 use super::NbtNews;
 use crate::nbt::{NameState, Registrar};
@@ -42,7 +42,7 @@ impl Narrator for NbtNarrator {
             NbtNews::ServerSwitched { from, to } => {
                 (Decision, format!("turns from the server {} to {}", who(from), who(to)), None)
             }
-            // Told when it is known whether the answer is right.
+            // This event is reported later, once it is known whether the answer is correct.
             NbtNews::Resolved { .. } => return None,
         };
         Some((kind, says, name.iter().map(ToString::to_string).collect()))

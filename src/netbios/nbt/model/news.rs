@@ -1,4 +1,4 @@
-//! What the NetBT of a simulated host tells those who watch.
+//! The events that the NetBT client of a simulated host emits to observers.
 
 use super::promised::LookupTarget;
 use crate::nbt::NameState;
@@ -8,37 +8,38 @@ use winstorm_sim::{LogEntry, News};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupWay;
 
-/// What it can log (Q120752).
+/// The event log entries that NetBT can write (Q120752).
 pub const EVENTS: [LogEntry; 2] = [
     LogEntry::new(4319, "a name is in conflict: another host on the network has it"),
     LogEntry::new(4320, "a name is in conflict: another host demanded that it be given up"),
 ];
 
-/// What happened to a host's names.
+/// An event that concerns a host's names or lookups.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub enum NbtNews {
-    /// A look-up begins, with this number.
+    /// A lookup with this request number has started.
     Asks(u32, LookupTarget),
-    /// It has ended.
+    /// A lookup has completed.
     Resolved {
-        /// Its number.
+        /// The request number.
         request: u32,
-        /// When it began.
+        /// When the lookup started.
         started: SimTime,
-        /// A range of [`winstorm_sim::Happenings::addresses`]; empty when nobody knows the name.
+        /// A range of [`winstorm_sim::Happenings::addresses`], which is empty if the name was not
+        /// found.
         addresses: (u32, u32),
-        /// Who knew it.
+        /// The source of the answer.
         way: LookupWay,
     },
-    /// A local name has this state from now on.
+    /// A local name has changed to this state.
     Name(NetbiosName, NameState),
-    /// The client has a name server after none, or none any more.
+    /// The client has gained its first name server (`true`) or lost its last one (`false`).
     HasServer(bool),
-    /// The client uses another name server.
+    /// The client has switched to another name server.
     ServerSwitched {
-        /// The server until now.
+        /// The previous server.
         from: Ipv4Addr,
-        /// The server from now on.
+        /// The new server.
         to: Ipv4Addr,
     },
 }

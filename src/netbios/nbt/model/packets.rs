@@ -1,4 +1,4 @@
-//! Packets of the name service in words (RFC 1002 4.2).
+//! Describes name service packets as text (RFC 1002 4.2).
 
 use winstorm_base::figures::some_of;
 use winstorm_base::hash_bytes;
@@ -8,7 +8,7 @@ use winstorm_sim::net::PacketHeader;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 
 pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
-    // A DNS server asks from its own port, which is the lower one.
+    // Check both ports, because a DNS server queries from its own port, which is the lower one.
     let packet = [header.source, header.destination]
         .iter()
         .any(|end| end.port() == PORT)

@@ -1,4 +1,5 @@
-//! NetBT in a plan: domains, how the clients of an entry are set up, and the names of each host.
+//! The NetBT part of a plan: domains, the client configuration of each host entry, and the names of
+//! each host.
 
 use super::resolver::ResolverHook;
 use crate::nbt::{Identity, Lmhosts, NameUse, NamedService, NbtConfig, NbtProfile, Role};
@@ -17,50 +18,50 @@ index_type!(
 /// A domain or workgroup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DomainPlan {
-    /// What the file calls it.
+    /// The domain's name in the scenario file.
     pub name: String,
-    /// Its NetBIOS name without suffix, in capitals, 1 to 15 bytes.
+    /// The NetBIOS name without a suffix, in upper case, 1 to 15 bytes long.
     pub netbios: String,
-    /// A workgroup has no controllers.
+    /// Whether this is a workgroup, which has no controllers.
     pub workgroup: bool,
 }
 
-/// NetBIOS over TCP/IP on a host.
+/// The NetBIOS over TCP/IP configuration of a host.
 #[derive(Clone, PartialEq, Debug)]
 pub struct NbtPlan {
-    /// How it registers and resolves.
+    /// The node type, which determines how names are registered and resolved.
     pub node_type: NodeType,
-    /// Addresses of its WINS servers, the primary first. A host that runs WINS and names no other uses
-    /// itself (Q150737).
+    /// The addresses of the host's WINS servers, primary first. A host that runs WINS and names no
+    /// other server uses itself (Q150737).
     pub server_addresses: Vec<Ipv4Addr>,
-    /// The hosts with these addresses, in the same order; `None` for an address nobody has.
+    /// The host at each server address, in the same order, or `None` if no host has the address.
     pub server_hosts: Vec<Option<HostRef>>,
-    /// Its domain or workgroup.
+    /// The host's domain or workgroup.
     pub domain: Option<DomainRef>,
-    /// Its role there.
+    /// The host's role in its domain or workgroup.
     pub role: Role,
-    /// Whether it is the master browser of its subnet (domain 1D and MSBROWSE).
+    /// Whether the host is the master browser of its subnet (domain `<1D>` and MSBROWSE).
     pub local_master: bool,
-    /// Whether its registry says the node type, so that no lease does.
+    /// Whether the registry sets the node type, so that a DHCP lease cannot.
     pub registry_sets_type: bool,
-    /// Its scope, if a key or its registry says one or that it has none.
+    /// The scope, possibly empty, if a scenario key or the registry sets one.
     pub scope: Option<ScopeId>,
-    /// Its LMHOSTS file.
+    /// The host's LMHOSTS file.
     pub lmhosts: Option<Arc<Lmhosts>>,
-    /// The suffixes of its computer name, if not the usual names are wanted.
+    /// Suffixes of the computer name to claim instead of the usual names.
     pub suffixes: Option<Vec<Suffix>>,
     /// Services with names of their own.
     pub services: Vec<NamedService>,
-    /// Its timers, tries and switches: those of the version, with what the file changes.
+    /// The version's profile with the scenario's overrides applied.
     pub profile: NbtProfile,
-    /// Which of them the file changes, in the order of the file.
+    /// The profile parameters that the scenario overrides, in file order.
     pub changed: Vec<Changed>,
-    /// What it would be if its host's registry said nothing.
+    /// The settings that would apply if the host's registry were empty.
     pub plain: PlainNbt,
 }
 
 impl NbtPlan {
-    /// The client as it would be if its host's registry said nothing.
+    /// Returns the client configuration that would apply if the host's registry were empty.
     pub fn plain_config(&self) -> NbtConfig {
         let PlainNbt { profile, node_type, servers, scope } = self.plain.clone();
         NbtConfig {
@@ -74,7 +75,7 @@ impl NbtPlan {
         }
     }
 
-    /// The client as it is installed.
+    /// Returns the client configuration as installed, including registry settings.
     pub fn config(&self) -> NbtConfig {
         let plain = self.plain_config();
         NbtConfig {
@@ -88,55 +89,58 @@ impl NbtPlan {
     }
 }
 
-/// What the scenario's own keys make of a client.
+/// The client settings that result from the scenario's keys alone, ignoring the registry.
 #[derive(Clone, PartialEq, Debug)]
 pub struct PlainNbt {
-    /// Timers, tries and switches.
+    /// Timeouts, retry counts and switches.
     pub profile: NbtProfile,
-    /// The node type, if a key says it.
+    /// The node type, if a key sets it.
     pub node_type: Option<NodeType>,
-    /// Addresses of its WINS servers.
+    /// The addresses of the host's WINS servers.
     pub servers: Vec<Ipv4Addr>,
-    /// The scope, if a key says it.
+    /// The scope, if a key sets it.
     pub scope: Option<ScopeId>,
 }
 
-/// The names of a host beside the usual ones.
+/// The names that a host registers in addition to the usual ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct MoreNames {
-    /// Who logs on at boot: the name registered with suffix 03.
+    /// The user who logs on at boot, whose name is registered with suffix `<03>`.
     pub user: Option<NetbiosName>,
-    /// Those of further services.
+    /// The names of additional services.
     pub extra: Vec<(NetbiosName, NameUse)>,
 }
 
 /// Extends [`WorldPlan`] with the accessors of this protocol.
 pub trait NbtPlanExt {
-    /// Domains and workgroups.
+    /// Returns all domains and workgroups.
     fn domains(&self) -> &[DomainPlan];
 
-    /// NetBIOS over TCP/IP on a host; `None` for one without it.
+    /// Returns the NetBT configuration of `host`, or `None` if the host has no NetBT.
     fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan>;
 
-    /// Whether a host can look names up, in whichever way.
+    /// Returns whether `host` can look up names through NetBT or DNS.
     fn finds_names(&self, host: HostRef) -> bool;
 
     /// Whether a host registers its names with a server.
     fn uses_wins(&self, host: HostRef) -> bool;
 
-    /// Whether any host has it.
+    /// Returns whether any host has NetBT.
     fn has_nbt(&self) -> bool;
 
-    /// The NetBIOS name of a domain; hosts without one are in the workgroup that Setup proposes.
+    /// Returns the NetBIOS name of `domain`. Hosts without a domain are in `WORKGROUP`, the default
+    /// of Windows Setup.
     fn domain_name(&self, domain: Option<DomainRef>) -> &str;
 
-    /// The hosts of a domain.
+    /// Returns the hosts that belong to `domain`.
     fn members_of(&self, domain: DomainRef) -> impl Iterator<Item = HostRef>;
 
-    /// Who a host is on the net.
+    /// Returns the NetBIOS identity of `host`.
     ///
     /// # Errors
-    /// Its computer name or its domain is no NetBIOS name, which the loader has excluded.
+    ///
+    /// Returns an error if the computer name or domain is not a valid NetBIOS name. The scenario
+    /// loader rejects such names.
     fn identity(&self, host: HostRef) -> Result<Identity, NameError>;
 }
 

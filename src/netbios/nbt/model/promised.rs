@@ -1,8 +1,9 @@
-//! Who may hold a NetBIOS name in the course of a run: what hosts claim at their start and in steps, and the
-//! addresses that static mappings, imported files, records put by hand and bare claims give a name.
+//! The possible holders of each NetBIOS name during a run: the hosts that claim it at startup or in
+//! a step, and the addresses assigned to it by static mappings, imported files, manually added
+//! records and bare claims.
 //!
-//! This is what a file promises, not what is so at a moment: a run looks at what its hosts really hold. What
-//! nobody is found for here nobody ever holds.
+//! This is derived from the scenario file, not from the state of a run at any moment. A name with
+//! no possible holder is never held.
 
 use super::plan::NbtPlanExt;
 use crate::nbt::NameUse;
@@ -13,75 +14,82 @@ use winstorm_base::SimTime;
 use winstorm_scenario::{Boot, Boots, HostRef, Plan, VirtualServerRef};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A name to look up.
+/// A name to look up, with its expected owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LookupTarget {
-    /// The name.
     pub name: NetbiosName,
-    /// The host that should hold it, if it is a host's name: its address is the right answer.
+    /// The host that should hold the name, if it is a host's name. That host's address is the
+    /// correct answer.
     pub host: Option<HostRef>,
-    /// The Network Name resource that should hold it, if it is a cluster's: the address that goes with it
-    /// is the right answer.
+    /// The Network Name resource that should hold the name, if it is a cluster's name. The
+    /// resource's address is the correct answer.
     pub resource: Option<VirtualServerRef>,
 }
 
-/// Names are looked up.
+/// A plan fact: the names that a step, workload or probe looks up.
 pub struct NamesAsked(pub Vec<LookupTarget>);
 
-/// A name comes to a host, or to an address by hand; the switch says whether it is a group's.
-/// Steps tell it; services that claim names as they run put it among the parts of the plan.
+/// A plan fact that assigns a name: the name, whether it is a group name, and either the host that
+/// claims it (`Ok`) or the address to which it is mapped manually (`Err`).
+///
+/// Steps declare this as a fact. Services that claim names while running add it to the parts of the
+/// plan.
 #[derive(Debug)]
 pub struct Given(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
 
-/// A name stands for a host, wherever that is, without being in its table. A part of the plan.
+/// A plan part that makes a name refer to a host, at whatever address, without being in that host's
+/// name table.
 #[derive(Debug)]
 pub struct AliasOf(pub NetbiosName, pub HostRef);
 
-/// Somebody deletes a record or gives the name up.
+/// A plan fact: a step deletes the record of this name or releases the name.
 pub struct GivenUp(pub NetbiosName);
 
-/// Who may hold one name.
+/// The possible holders of one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Holders {
-    /// Hosts that claim it, in plan order.
+    /// The hosts that claim the name, in plan order.
     pub hosts: Vec<HostRef>,
-    /// Those of them that it is only an alias of.
+    /// The hosts for which the name is only an alias.
     pub aliased: Vec<HostRef>,
-    /// Addresses it is given by hand, and from when to when: machines that the scenario does not have, or
-    /// software that registers names of its own.
+    /// Manually assigned addresses as `(address, from, until)`. They stand for hosts outside the
+    /// scenario, or for software that registers its own names.
     pub addresses: Vec<(Ipv4Addr, SimTime, SimTime)>,
-    /// Whether several may hold it at once.
+    /// Whether the name is a group name.
     pub group: bool,
 }
 
 impl Holders {
-    /// Whether nobody ever holds it.
+    /// Returns whether the name never has a holder.
     pub fn is_nobody(&self) -> bool {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
-    /// Whether somebody has to be there for the name: it is a group's, or a domain is asked for it.
+    /// Returns whether a lookup of `name` requires a live holder, which is the case for group names
+    /// and domain names.
     pub fn is_provided(&self, name: &NetbiosName) -> bool {
         self.group || name.suffix().is_of_domain()
     }
 }
 
-/// Takes a name, whether it is a group, and who may hold it: a host, or whoever is at an address, from when
-/// on.
+/// A callback that receives a name, whether it is a group name, and a possible holder: a host, or
+/// an address with the time from which it applies.
 type Tell<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)>) + 'a;
 
 /// Extends [`Plan`] with the accessors of this protocol.
 pub trait NameHoldersExt {
-    /// Every name that somebody looks up.
+    /// Returns every lookup target in the scenario.
     fn names_asked(&self) -> impl Iterator<Item = &LookupTarget>;
 
-    /// Whether a name in the file has a letter whose byte depends on the code page.
+    /// Returns whether any name in the scenario has a character whose encoding depends on the code
+    /// page.
     fn has_national_names(&self) -> bool;
 
-    /// Who may hold each of these names.
+    /// Returns the possible holders of each of `names`.
     fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders>;
 
-    /// All names that anybody may hold, for the nearest to one that nobody does.
+    /// Returns all names that may be held, for suggesting the nearest match to a name that never
+    /// is.
     fn held_names(&self) -> BTreeSet<NetbiosName>;
 
     fn tell_holders(&self, tell: &mut Tell<'_>);
@@ -120,7 +128,8 @@ impl NameHoldersExt for Plan {
             found.entry(*name).and_modify(|holders| holders.aliased.push(*host));
         }
         for (at, GivenUp(name)) in self.facts() {
-            // Whoever deletes a record, or gives a name up, does not count on an answer from then on.
+            // A manually assigned address is no longer expected once its record is deleted or the
+            // name is released.
             let holders = found.get_mut(name).map(|holders| &mut holders.addresses);
             for (_, from, until) in holders.into_iter().flatten() {
                 if *from <= at {

@@ -1,4 +1,4 @@
-//! How a scenario's domains and NetBT clients are read: names, servers, and what registries say of them.
+//! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
 
 use super::lmhosts::client_lmhosts;
 use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, NbtPlanExt, PlainNbt};
@@ -28,14 +28,15 @@ pub fn read_domains(build: &mut Build<'_>) {
     }
 }
 
-/// The domain a value names.
+/// Resolves the domain that `node` names.
 pub fn read_domain(build: &mut Build<'_>, node: &Item) -> Option<DomainRef> {
     let names = Vec::from_iter(build.plan.domains().iter().map(|domain| domain.name.clone()));
     let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
     build.one_of(node, "domain", &names, none).map(DomainRef)
 }
 
-/// A new host: the client of its version, unless it has none, and its further names.
+/// Gives a new host the default client of its version, unless NetBT is disabled, and records its
+/// additional names.
 pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &str) {
     if table.switch("nbt") != Some(false) && build.plan.nbt_of(host).is_none() {
         let fresh = fresh_client(build.plan.group_of(host).profile, table.text("profile"));
@@ -45,7 +46,7 @@ pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &
         node.table().map_or(Some(node), |each| each.get(build.plan.name_of(host)))
     });
     let mut name = |node: &Item, suffix| {
-        // An empty one has been reported.
+        // An empty name has already been reported.
         let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
         let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
         written.map_err(|error| build.mistake(node.span, error.to_string())).ok()
@@ -59,7 +60,7 @@ pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &
     build.plan.parts.of_mut().push(MoreNames { user, extra });
 }
 
-/// Sets up the client of a host and its group.
+/// Configures the client of a host and of the other hosts in its group.
 pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
     let own = build.plan.hosts[host.index()].address;
     let runs_wins = build.plan.own_wins(host).is_some();
@@ -124,8 +125,8 @@ pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
     build.plan.set_part_of_group(host, nbt);
 }
 
-/// Sets up a client as the registry files of its host say: timers, tries, switches; its node type and its
-/// servers come back, if they are said.
+/// Applies the timeouts, retry counts and switches in the host's registry files to `plan`. Returns
+/// the node type and the servers that the registry sets, if any.
 pub(super) fn client_from_registry(
     build: &mut Build<'_>,
     host: HostRef,
@@ -161,7 +162,8 @@ pub(super) fn client_from_registry(
     (node_type, servers)
 }
 
-/// Says what NetBT makes of what a step writes into the registries of these hosts.
+/// Warns about values that a step writes to the registries of `hosts` and that NetBT would reject
+/// or ignore.
 pub fn check_client_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
     let (origin, written) = (said.origin, &said.registry);
     if let Some(nbt) = hosts.iter().find_map(|&host| build.plan.nbt_of(host).cloned()) {
@@ -194,7 +196,8 @@ fn read_suffix(build: &mut Build<'_>, node: &Item) -> Option<Suffix> {
     suffix
 }
 
-/// The scope of the name that a table is about, and the words that follow the name for it.
+/// Reads the `scope` key of `table`. Returns the scope and the phrase that follows the name in a
+/// description.
 pub fn scope_of_name(build: &mut Build<'_>, table: &Table) -> (ScopeId, String) {
     let scope =
         table.get("scope").and_then(|node| build.netbios_scope(node, false)).unwrap_or_default();
@@ -202,7 +205,7 @@ pub fn scope_of_name(build: &mut Build<'_>, table: &Table) -> (ScopeId, String) 
     (scope, words)
 }
 
-/// Complains of a host without a NetBT client.
+/// Reports an error if `host` has no NetBT client.
 pub fn needs_netbt(build: &mut Build<'_>, host: HostRef, span: Span) {
     if build.plan.nbt_of(host).is_none() {
         let name = build.plan.hosts[host.index()].name.clone();
@@ -210,14 +213,15 @@ pub fn needs_netbt(build: &mut Build<'_>, host: HostRef, span: Span) {
     }
 }
 
-/// The hosts that a value names, which must all have one.
+/// Resolves the hosts that `node` names, and reports an error for each that has no NetBT client.
 pub fn netbt_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     let hosts = build.host_set(node);
     hosts.iter().for_each(|&host| needs_netbt(build, host, node.span));
     hosts
 }
 
-/// The hosts of a condition: by default every client, or where there is none, whoever else has NetBT.
+/// Returns the hosts of a condition. The default is every client that can resolve names or, if
+/// there is none, every other host that can.
 pub fn read_askers(build: &mut Build<'_>, table: &Table) -> Vec<HostRef> {
     if let Some(node) = table.get("hosts") {
         return build.host_set(node);
@@ -227,10 +231,10 @@ pub fn read_askers(build: &mut Build<'_>, table: &Table) -> Vec<HostRef> {
     if clients.is_empty() { servers } else { clients }
 }
 
-/// The client of a version, which the file calls `word`, not set up.
+/// Creates the unconfigured client of a version. `word` is the version's name in the scenario file.
 fn fresh_client(version: HostProfile, word: Option<&str>) -> NbtPlan {
     let word = word.unwrap_or("nt40");
-    // Only NT 4.0 has a client for each service pack.
+    // Only NT 4.0 has a separate profile for each service pack.
     let name = if let HostProfile::Nt40 { .. } = version { word } else { values::version(word).0 };
     let mut profile = NbtProfile::named(name).unwrap_or_else(NbtProfile::w2k);
     if matches!(version, HostProfile::Nt351 { sp: 4.. }) {

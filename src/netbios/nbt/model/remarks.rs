@@ -1,5 +1,5 @@
-//! What a scenario says of NetBT without effect, and master browsers too many: each is remarked, and the
-//! scenario runs all the same.
+//! Warnings about NetBT settings that have no effect and about rival master browsers. A warning
+//! does not prevent the scenario from running.
 
 use super::plan::{DomainRef, NbtPlanExt};
 use super::promised::NamesAsked;
@@ -11,7 +11,7 @@ use winstorm_scenario::{Build, Edits, HostRef};
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType};
 
-/// What a client does with its LMHOSTS file.
+/// The keys that matter only to a client with an LMHOSTS file.
 const OF_LMHOSTS: &[&str] = &[
     "uses_lmhosts",
     "lmhosts_timeout",
@@ -21,16 +21,17 @@ const OF_LMHOSTS: &[&str] = &[
     "joins_multihomed_lines",
     "preloads_before_network",
 ];
-/// What one with several adapters does.
+/// The keys that matter only to a client with several adapters.
 const OF_ADAPTERS: &[&str] =
     &["skips_multihomed_refresh", "releases_first_adapter", "reregisters_first_adapter"];
-/// What a client does with its servers, and with broadcasts.
+/// The keys that matter only to a client that uses servers.
 const OF_SERVERS: &[&str] =
     &["proxy", "server_timeout", "server_tries", "servers_max", "wins_down"];
+/// The keys that matter only to a client that broadcasts.
 const OF_BROADCASTS: &[&str] =
     &["broadcast_timeout", "broadcast_tries", "overwrite_demand", "repeats_broadcast_claim"];
 
-/// Remarks on the finished plan.
+/// Checks the finished plan and adds all warnings about NetBT clients.
 pub fn remarks_on_clients(build: &mut Build<'_>) {
     names_of_nobody(build);
     without_voice(build);
@@ -44,7 +45,8 @@ pub fn remarks_on_clients(build: &mut Build<'_>) {
         }
     }
     for (host, table) in build.unchanging_hosts() {
-        // Its type, its servers and its switches stand in the registry too.
+        // Skip hosts whose registry is edited during the run, which can change their node type,
+        // servers and switches.
         if build.plan.facts::<Edits>().any(|(_, edits)| edits.0.hosts.contains(&host)) {
             continue;
         }
@@ -55,7 +57,7 @@ pub fn remarks_on_clients(build: &mut Build<'_>) {
     domains_too_many(build);
 }
 
-/// More primary controllers than an answer to `*<1B>` has room for.
+/// Warns if there are more primary controllers than fit in the answer to `*<1B>`.
 fn domains_too_many(build: &mut Build<'_>) {
     let is_primary = |host: &HostRef| {
         build.plan.nbt_of(*host).is_some_and(|nbt| nbt.role == Role::PrimaryController)
@@ -66,7 +68,7 @@ fn domains_too_many(build: &mut Build<'_>) {
     build.out.remark(Mistake::new(build.span_of(host), message).hint(hint));
 }
 
-/// Users at hosts that their entry does not have.
+/// Warns about users assigned to hosts that are not part of the entry.
 fn users_elsewhere(build: &mut Build<'_>) {
     for (first, table) in build.first_hosts() {
         let users = table.inner("user");
@@ -79,7 +81,7 @@ fn users_elsewhere(build: &mut Build<'_>) {
     }
 }
 
-/// Names that a host without NetBIOS is given.
+/// Warns about names given to a host without NetBIOS.
 fn without_voice(build: &mut Build<'_>) {
     for (host, table) in build.first_hosts() {
         let (entry, mute) =
@@ -92,8 +94,8 @@ fn without_voice(build: &mut Build<'_>) {
     }
 }
 
-/// Look-ups by hosts that never run, or that find nothing but their own names in the list: nobody looks
-/// himself up.
+/// Warns about lookup workloads whose hosts never run, or whose only target is the host's own name,
+/// which a host never looks up.
 fn idle_lookups(build: &mut Build<'_>) {
     for (entry, workload) in build.named("workload").iter().zip(&build.plan.workloads) {
         let Some(NamesAsked(targets)) = workload.what.facts.of().next() else { continue };
@@ -111,7 +113,8 @@ fn idle_lookups(build: &mut Build<'_>) {
     }
 }
 
-/// What a client is told of servers that it never asks, or of broadcasts that it never sends.
+/// Warns about server settings on a client that never uses servers, and broadcast settings on a
+/// client that never broadcasts.
 fn idle_at_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
     let Some(nbt) = build.plan.nbt_of(host) else { return };
     let (keys, why) = match nbt.node_type {
@@ -132,7 +135,7 @@ fn idle_at_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
     keys.iter().for_each(|key| build.no_effect(table, key, why));
 }
 
-/// Switches of something that a client does not have.
+/// Warns about switches for features that the client does not have.
 fn idle_switches(build: &mut Build<'_>, host: HostRef, table: &Table) {
     let Some(nbt) = build.plan.nbt_of(host) else { return };
     let has_lease = build.plan.hosts[host.index()].address.is_unspecified();
@@ -151,10 +154,11 @@ fn idle_switches(build: &mut Build<'_>, host: HostRef, table: &Table) {
     }
 }
 
-/// Two claimants of a domain's 1D name on one subnet: an election would have left one (Q102878).
+/// Warns if two hosts claim a domain's `<1D>` name on one subnet. An election would have left only
+/// one (Q102878).
 fn rival_masters(build: &mut Build<'_>) {
     let mut masters: Vec<(SubnetId, _, &str)> = Vec::new();
-    // One remark an entry.
+    // Warn at most once per entry.
     let mut told = None;
     for (host, own) in build.plan.host_refs().zip(&build.plan.hosts) {
         let Some(nbt) = build.plan.nbt_of(host).filter(|nbt| nbt.local_master) else { continue };

@@ -1,7 +1,8 @@
-//! How the claim of a unique name must end, for `rules_hold`.
+//! Invariants on the outcome of a claim to a unique name, checked by `rules_hold`.
 //!
-//! Silence is consent in NetBT, so what is won by broadcast is judged only if the network has lost and held
-//! up nothing meanwhile, and whoever should have spoken ran all the time.
+//! In NetBT an unanswered claim succeeds. A name won by broadcast is therefore checked only if the
+//! network neither lost nor delayed a packet during the claim, and the host that should have
+//! responded was running throughout.
 
 use super::NbtNews;
 use super::plan::NbtPlanExt;
@@ -43,11 +44,11 @@ pub(super) static BOOKS: &[RuleBook] = &[RuleBook {
 
 #[derive(Default)]
 struct ClaimReferee {
-    /// By name and claimant.
+    /// The claims in progress, by name and claimant.
     claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
-    /// Since when hosts have held names; some may have let go since.
+    /// The time since which each host has held each name. Released names are not removed.
     holders: BTreeMap<NetbiosName, BTreeMap<HostId, SimTime>>,
-    /// When each host last began to listen, or missed something.
+    /// The time when each host last started listening or may have missed a packet.
     steady_since: BTreeMap<HostId, SimTime>,
     /// When each host's first claim since its boot began.
     first_claims: BTreeMap<HostId, SimTime>,
@@ -55,9 +56,10 @@ struct ClaimReferee {
 
 struct OpenClaim {
     began: SimTime,
-    /// What the network had counted by then.
+    /// The network's count of lost and delayed packets when the claim began.
     mishaps: u64,
-    /// The hosts of servers that were asked for the name since, and whether they have said yes.
+    /// The servers that have received a request for the name since the claim began, and whether
+    /// each has granted it.
     heard_by: BTreeMap<HostId, bool>,
 }
 
@@ -95,7 +97,8 @@ impl Referee for ClaimReferee {
     }
 }
 
-/// The name of a master browser is settled by elections.
+/// Returns whether the invariants apply to `name`. Master browser names are excluded, because
+/// elections decide them.
 fn is_judged(name: NetbiosName, nbt: &NbtClient) -> bool {
     name.suffix() != Suffix::LOCAL_MASTER
         && name.as_bytes()[0] != b'*'
@@ -125,7 +128,8 @@ impl ClaimReferee {
         }
     }
 
-    /// The rule by which a claim should not have ended so, and the end of a sentence that says why.
+    /// Returns the invariant that a successful claim violates, with the end of a sentence that
+    /// explains why.
     fn objection(
         &self,
         won: &WonClaim<'_>,
@@ -153,7 +157,7 @@ impl ClaimReferee {
         Some((SERVERS_FIRST, format!(" by broadcast only, though its server {server} runs")))
     }
 
-    /// Whether a host has run all through a claim, within reach of the claimant.
+    /// Returns whether `host` was running throughout a claim and is reachable from the claimant.
     fn was_there(&self, host: HostId, won: &WonClaim<'_>, run: &Refereed<'_>) -> bool {
         let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
         run.world.host(host).life() == Life::On
@@ -161,7 +165,8 @@ impl ClaimReferee {
             && from.zip(to).is_some_and(|(from, to)| run.world.net.connects(from.0, to.0, won.at))
     }
 
-    /// A neighbour that has held the name all through the claim. P-nodes hear no broadcasts.
+    /// Returns a neighbour that held the name throughout the claim. P-nodes are excluded, because
+    /// they ignore broadcasts.
     fn rival(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
         let defends = |nbt: &NbtClient| {
             nbt.holds_on(&won.name, Some(0))
@@ -176,8 +181,10 @@ impl ClaimReferee {
         })
     }
 
-    /// A server of the claimant that was ready, and has heard nothing. Only the first claims of a host count:
-    /// later ones may fall into its pause after all servers were silent.
+    /// Returns a server of the claimant that was ready but received no request.
+    ///
+    /// Only a host's first claims are checked, because later ones may fall into the pause after all
+    /// servers failed to respond.
     fn idle_server(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
         let must_ask = won.nbt.node_type() == NodeType::H
             && !won.nbt.config().profile.claims_on_subnet_too
@@ -185,7 +192,7 @@ impl ClaimReferee {
         let servers = won.nbt.server_list().iter().filter(|_| must_ask);
         servers.filter_map(|&address| host_of(address, run)).find(|&server| {
             let host = run.world.host(server);
-            // A server's host answers for its own names without it.
+            // The server's host answers for its own names without involving the server.
             let is_its_own = host.nbt().is_some_and(|nbt| nbt.holds_on(&won.name, None));
             host.wins().is_some_and(|wins| !wins.core().profile.pause_until_replicated)
                 && waiting(host) == 0.0
@@ -196,7 +203,7 @@ impl ClaimReferee {
     }
 }
 
-/// Where the server of an address runs.
+/// Returns the host that currently runs the server with this address.
 fn host_of(server: Ipv4Addr, run: &Refereed<'_>) -> Option<HostId> {
     Some(serving(run.plan.server_at(server)?, run.plan, run.world))
 }

@@ -1,5 +1,5 @@
-//! The names that a host holds and has cached, as `nbtstat -n` and `nbtstat -c` show them.
-//! And what its lane on a page says.
+//! The state tables of a NetBT client, as `nbtstat -n` and `nbtstat -c` show them, and the client's
+//! lane on the report page.
 
 use super::NbtNews;
 use crate::nameserver::model::asked::NetbiosHostExt;

@@ -1,4 +1,4 @@
-//! What services, users and other software do with NetBIOS names.
+//! Scenario steps in which services, users and other software act on NetBIOS names.
 
 use super::controllers::{DEMOTE, PROMOTE};
 use super::lookups::LOOKUP;
@@ -19,10 +19,10 @@ use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A header that promises a question, and nothing behind it.
+/// A header that announces one question but has nothing after it.
 const NO_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
-/// Those most used come first.
+/// The NetBT steps, most frequently used first.
 pub static STEPS: &[Word<Step>] = &[
     table_word(
         key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
@@ -223,7 +223,7 @@ fn set_servers(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     }))
 }
 
-/// The host of a step, which must have a client.
+/// Resolves the host of a step, and reports an error if it has no NetBT client.
 fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     let node = table.get("host")?;
     let host = build.host(node)?;
@@ -231,13 +231,13 @@ fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
     Some(host)
 }
 
-/// Why a host says nothing.
+/// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
 pub fn mute(host: HostRef, world: &World) -> Option<&'static str> {
     let is_mute = world.host(host.id()).nbt().is_none();
     away(host, world).or(is_mute.then_some("has no NetBIOS"))
 }
 
-/// Whether a host may hold a name, whatever its suffix, at some time of the run.
+/// Returns whether `host` may hold `name`, with any suffix, at some time during the run.
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
@@ -247,7 +247,7 @@ fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
 
-/// A bare registration or release.
+/// Builds a step that sends a single registration or release packet.
 fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let host = table.get("host").and_then(|n| build.host(n));
     let server = table.get("server").and_then(|n| build.address_of(n));

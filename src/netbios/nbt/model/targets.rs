@@ -1,4 +1,4 @@
-//! The NetBIOS names that a scenario asks for: what a text stands for, and which of them nobody ever holds.
+//! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
 use super::promised::{Holders, LookupTarget, NameHoldersExt};
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,16 +8,17 @@ use winstorm_scenario::document::{Item, Span};
 use winstorm_scenario::{Build, HostRef};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// A name that the file asks for, and where; kept while it is read.
+/// A reference to a name in the scenario file, recorded while the file is read.
 #[derive(Debug)]
 struct Sought {
     name: NetbiosName,
     span: Span,
-    /// Whether it is looked up; else only its holders are looked at.
+    /// Whether the name is looked up, as opposed to only having its holders checked.
     is_asked: bool,
 }
 
-/// The names a text stands for: `CORP#1C`, or hosts, whose server names are meant.
+/// Resolves `text` to lookup targets. The text is either a NetBIOS name such as `CORP#1C`, or
+/// selects hosts and then stands for their server names.
 pub fn lookup_targets(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
     let targets = targets_of(build, text, span);
     for target in targets.iter().filter(|target| target.resource.is_none()) {
@@ -26,7 +27,7 @@ pub fn lookup_targets(build: &mut Build<'_>, text: &str, span: Span) -> Vec<Look
     targets
 }
 
-/// The one name a value stands for, of which only the holders are looked at.
+/// Resolves `node` to a single name whose holders are checked but which is not looked up.
 pub fn held_name(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
     let targets = targets_of(build, node.text()?, node.span);
     let target = only_one(build, targets, node.span)?;
@@ -37,7 +38,8 @@ pub fn held_name(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
     Some(target.name)
 }
 
-/// A name that nobody ever holds is most often a slip, and whatever is expected of it is empty.
+/// Warns about names that are never held. Such a name is usually a typo and makes every expectation
+/// about it vacuous.
 pub fn names_of_nobody(build: &mut Build<'_>) {
     let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
     for Sought { name, span, is_asked } in std::mem::take(build.plan.parts.of_mut()) {
@@ -57,7 +59,7 @@ pub fn names_of_nobody(build: &mut Build<'_>) {
     let nobodys = holders.into_iter().filter(|(_, who)| who.is_nobody());
     let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
     let held = if in_order.is_empty() { BTreeSet::new() } else { build.plan.held_names() };
-    // Of neighbours in a list that are like no name at all, one remark is enough.
+    // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
     for (span, name) in in_order {
         if let Some(near) = like(&name, &held) {
@@ -76,7 +78,8 @@ pub fn names_of_nobody(build: &mut Build<'_>) {
     }
     for (span, names) in lists {
         let (first, it) = (names[0], if names.len() == 1 { "it" } else { "them" });
-        // It names them, so that another list is not taken for the same.
+        // Include the names in the message, so that it is not mistaken for the warning about
+        // another list.
         let what = match &names[..] {
             [one] => format!("`{}`", written(one)),
             [one, other] => format!("`{}` or `{}`", written(one), written(other)),
@@ -100,7 +103,7 @@ pub fn names_of_nobody(build: &mut Build<'_>) {
     }
 }
 
-/// A group needs a member that lives: addresses without a host are not enough.
+/// Warns about groups whose only members are manually added addresses that belong to no host.
 fn groups_of_nobody(
     build: &mut Build<'_>,
     holders: &BTreeMap<NetbiosName, Holders>,
@@ -121,7 +124,7 @@ fn groups_of_nobody(
 }
 
 fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
-    // With its suffix it is a name, not a host.
+    // Text with a suffix is a NetBIOS name, not a host.
     if text.contains(['#', '<']) {
         return match text.parse::<NetbiosName>() {
             Ok(name) => vec![target_of(build, name)],
@@ -157,7 +160,7 @@ fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget
         .collect()
 }
 
-/// Exactly one name.
+/// Resolves `node` to exactly one lookup target.
 pub fn lookup_target(build: &mut Build<'_>, node: &Item) -> Option<LookupTarget> {
     let targets = lookup_targets(build, node.text()?, node.span);
     only_one(build, targets, node.span)
@@ -178,9 +181,9 @@ fn target_of(build: &Build<'_>, name: NetbiosName) -> LookupTarget {
     LookupTarget { name, host, resource }
 }
 
-/// The held name that somebody who wrote this one may have meant.
+/// Returns the held name of which `name` is most likely a misspelling.
 fn like(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
-    // Domain controllers, master browsers and elections have their names for different things.
+    // Domain suffixes each have a distinct purpose, so they match only names with the same suffix.
     let is_special = |name: &NetbiosName| name.suffix().is_of_domain();
     let is_alike = |other: &&NetbiosName| {
         other.suffix() == name.suffix() || !is_special(other) && !is_special(name)
@@ -189,7 +192,7 @@ fn like(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
     nearest(&written(name), alike.iter().map(String::as_str)).map(String::from)
 }
 
-/// A NetBIOS name as scenario files write it.
+/// Formats a NetBIOS name in scenario file syntax.
 fn written(name: &NetbiosName) -> String {
     format!("{}#{:02X}", name.text(), name.suffix().0)
 }

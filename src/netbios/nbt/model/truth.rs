@@ -1,18 +1,20 @@
-//! What is true of a name at the moment a look-up of it ends, and so how the look-up came out.
+//! Classifies a lookup by comparing its answer with the ground truth at the time it completes.
 //!
-//! - The name of a computer (suffixes 00, 03 and 20) and a cluster's network name belong to one machine.
-//!   While that is down no answer can be right: "no such name" is true then, and counts neither for nor
-//!   against anybody.
-//! - Of several addresses the one counts that the client uses, not a good one elsewhere in the list.
-//! - Every other name belongs to whoever really holds it: to the hosts that have it in their tables, and to
-//!   the addresses that a static mapping or other software gave it. A group, and whatever a domain is asked
-//!   for (suffixes 1B to 1E), is wanted from whoever provides it: with nobody there the look-up has failed.
-//!   So has one of a name that nobody in the whole scenario ever holds, a computer's that is never on
-//!   included.
-//! - A unique name that was given to an address by hand may belong to a machine that the scenario does not
-//!   have, such as a printer: it is taken to be there. A group needs a member that really lives.
-//! - Only equal scopes talk (Q138449): an address of a host in another is wrong. A name that the client's
-//!   scope has a host for is not looked for in others.
+//! - A computer's name (suffixes `<00>`, `<03>` and `<20>`) or a cluster's network name belongs to
+//!   one host. While that host is down no address can be correct; a negative answer is then true
+//!   and counts as neither success nor failure.
+//! - If an answer has several addresses, only the one that the client uses counts.
+//! - Every other name belongs to its actual holders: the hosts that have it in their name tables,
+//!   and the addresses that a static mapping or other software assigned to it. A group name or a
+//!   domain name (suffixes `<1B>` to `<1E>`) requires a live holder; without one, the lookup has
+//!   failed. A lookup also fails if the name is never held in the whole scenario, which includes
+//!   the name of a computer that is never on.
+//! - A unique name that was assigned to an address manually may belong to a device outside the
+//!   scenario, such as a printer, which is assumed to be up. A group requires a member that is a
+//!   running host.
+//! - Only hosts with equal scopes can communicate (Q138449), so the address of a host in another
+//!   scope is wrong. If the client's scope has a host for the name, other scopes are not
+//!   considered.
 
 use super::plan::NbtPlanExt;
 use super::promised::{Holders, LookupTarget, NameHoldersExt};
@@ -28,14 +30,15 @@ use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Knows how look-ups came out.
+/// The ground truth against which lookups are classified.
 pub(super) struct NameTruth {
     plan: Arc<Plan>,
-    /// Names that are looked up and belong to no computer, or to none that ever runs, in order, each with who
-    /// may hold it.
+    /// The looked-up names that belong to no computer, or to one that never runs, in sorted order
+    /// and with their possible holders.
     named: Vec<(NetbiosName, Holders)>,
-    /// By host: its address; and those it had before, for telling stale from wrong.
+    /// The current address of each host, by host index.
     address: Vec<Ipv4Addr>,
+    /// The previous addresses of each host, which distinguish a stale answer from a wrong one.
     past: BTreeMap<u32, Vec<Ipv4Addr>>,
 }
 
@@ -56,7 +59,7 @@ impl NameTruth {
         NameTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
     }
 
-    /// A host has this address from now on.
+    /// Records the new address of `host`.
     pub(super) fn has(&mut self, host: HostRef, address: Ipv4Addr) {
         let old = std::mem::replace(&mut self.address[host.index()], address);
         if old != address && !old.is_unspecified() {
@@ -64,8 +67,8 @@ impl NameTruth {
         }
     }
 
-    /// A number for a name: that of the host or, beyond those, the Network Name resource that it belongs
-    /// to; for every other name one from the far end.
+    /// Returns a numeric ID for a target. Hosts are numbered first, then Network Name resources;
+    /// all other names count down from `u32::MAX`.
     pub(super) fn number(&self, target: &LookupTarget) -> u32 {
         if let Some(place) = self.place(&target.name) {
             return u32::MAX - place as u32;
@@ -75,33 +78,33 @@ impl NameTruth {
         target.host.map_or(beyond + resource.unwrap_or(0), |host| host.0)
     }
 
-    /// The place of a name, unless it is one machine's.
+    /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.
     fn place(&self, name: &NetbiosName) -> Option<usize> {
         self.named.binary_search_by(|(own, _)| own.cmp(name)).ok()
     }
 }
 
-/// A look-up's end, as far as its truth is concerned.
+/// The details of a completed lookup that are needed to classify it.
 struct Inquiry<'a> {
     name: &'a NetbiosName,
     found: &'a [Ipv4Addr],
-    /// The address of them that the client uses.
+    /// The address in `found` that the client uses.
     used: Option<Ipv4Addr>,
     client: HostRef,
-    /// Where the client stands.
+    /// The client's subnet.
     subnet: SubnetId,
     now: SimTime,
     world: &'a World,
 }
 
-/// Whether a name stands for one machine.
+/// Returns whether the target is the name of a single host.
 fn is_one_machines(target: &LookupTarget) -> bool {
     target.resource.is_some()
         || target.host.is_some() && Suffix::OF_COMPUTER.contains(&target.name.suffix())
 }
 
 impl NameTruth {
-    /// How a look-up came out that found these addresses.
+    /// Classifies a lookup that returned the addresses `found`.
     pub(super) fn classify(
         &self,
         client: HostRef,
@@ -150,7 +153,7 @@ impl NameTruth {
         }
     }
 
-    /// The address that a client uses of those it found, by the rule of its version.
+    /// Returns the address in `found` that the client's version would use.
     fn used(
         &self,
         client: HostRef,
@@ -165,18 +168,18 @@ impl NameTruth {
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
             .collect();
-        // A measure must not take from the run's chances, or measuring would change the run.
+        // Use a hash instead of the run's RNG, so that collecting metrics does not change the run.
         let draw = hash_bytes(&[now.0.to_le_bytes(), u64::from(client.0).to_le_bytes()].concat());
         let answers = |address| connects(client, address, now, world);
         choose_address(&nbt.profile, found, &own, draw, answers)
     }
 
-    /// How the look-up of a name came out that belongs to no computer.
+    /// Classifies the lookup of a name that does not belong to a computer.
     fn of_name(&self, asked: &Inquiry<'_>) -> LookupResult {
         let nobody = Holders::default();
         let holders = self.place(asked.name).map_or(&nobody, |place| &self.named[place].1);
         let provided = holders.is_provided(asked.name);
-        // Who wants any member of a group goes through the list.
+        // A client that wants any member of a group tries every address in the list.
         let tried = if provided { asked.found } else { asked.used.as_slice() };
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
             return LookupResult::Right;
@@ -202,7 +205,7 @@ impl NameTruth {
         }
     }
 
-    /// Whether anybody whom the client means holds the name now.
+    /// Returns whether the name currently has a holder that is relevant to the client's scope.
     fn somebody_holds(&self, holders: &Holders, asked: &Inquiry<'_>) -> bool {
         let scope = asked.world.host(asked.client.id()).netbios_scope();
         let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
@@ -224,8 +227,10 @@ impl NameTruth {
     }
 }
 
-/// Whether whoever sends something to this address reaches a machine that holds the name. The answer for a
-/// normal group is a broadcast (Q130232): it reaches the members on the client's own subnet.
+/// Returns whether a packet sent to `address` reaches a holder of the name.
+///
+/// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
+/// the client's own subnet.
 fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) -> bool {
     let is_deaf = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() {
@@ -245,29 +250,29 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) ->
     }
 }
 
-/// Whether a name was given to an address by hand, and has not been taken back. Where hosts claim a unique
-/// name themselves, what is typed in beside them is no truth.
+/// Returns whether the name is manually assigned to `address` at `now`. Manual assignments do not
+/// count for a unique name that hosts claim themselves.
 fn is_given(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
     let mut given = holders.addresses.iter();
     (holders.group || holders.hosts.is_empty())
         && given.any(|&(own, from, until)| own == address && from <= now && now < until)
 }
 
-/// Whether both run NetBT, and do not hear each other's names.
+/// Returns whether both hosts run NetBT in different scopes.
 fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
     let scope = |host: HostRef| Some(&world.host(host.id()).nbt()?.config().scope);
     scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other)
 }
 
-/// Whether a host can reach an address now, from any of its adapters.
+/// Returns whether `client` can currently reach `address` from any of its adapters.
 pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
         world.adapters(HostId(client.0)).any(|(from, ..)| world.net.connects(from, there, now))
     })
 }
 
-/// Whether no other adapter of a host is a better way to it than this address. Where the network lets the
-/// client reach none of them, the address is not to blame.
+/// Returns whether `address` is as good as any other address of `host`: either the client can reach
+/// it, or the client can reach none of the others.
 fn is_best_way(
     client: HostRef,
     host: HostRef,
@@ -280,8 +285,8 @@ fn is_best_way(
         || connects(client, address, now, world)
 }
 
-/// Whether an address belongs to the machine that has a cluster's address now, and is not its own: a network
-/// name may have several.
+/// Returns whether `used` is another virtual address of the host that currently has the cluster
+/// address `address`. A network name may have several addresses.
 fn is_beside(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
     let holder = |address| {
         let interface = world.net.interface_at(address)?;
@@ -299,7 +304,8 @@ fn is_up(host: HostRef, world: &World) -> bool {
     world.host(HostId(host.0)).is_up()
 }
 
-/// Whether a host runs and has the name: in its table, as an alias, or but for NetBIOS being switched off.
+/// Returns whether `host` is running and has the name, whether in its name table, as an alias, or
+/// only nominally because NetBIOS is switched off.
 fn holds(host: HostRef, holders: &Holders, asked: &Inquiry<'_>) -> bool {
     let live = asked.world.host(host.id());
     let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {

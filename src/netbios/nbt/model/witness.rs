@@ -1,4 +1,5 @@
-//! What is true of names: who holds which, whether servers know that, and how each look-up came out.
+//! The NetBT oracle, which tracks who holds each name, whether the servers know it, and the outcome
+//! of each lookup.
 
 use super::NbtNews;
 use super::holders::HoldersOfNames;
@@ -24,10 +25,10 @@ pub(super) struct NbtWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     pub(super) held: HoldersOfNames,
-    /// The names of which it was told last that no server knows them.
+    /// The names that were last reported as unknown to every server.
     unknown: BTreeSet<NetbiosName>,
     truth: NameTruth,
-    /// Look-ups whose answers are awaited.
+    /// The outstanding lookups, by host and request number.
     asked: BTreeMap<(HostRef, u32), LookupTarget>,
 }
 
@@ -60,7 +61,7 @@ impl Witness for NbtWitness {
                     self.look_at(&name, world, out);
                 }
             }
-            // One more record, as most replicas are, takes no knowledge away.
+            // A new record, as most replicas are, cannot make a known name unknown.
             (_, Some(WinsNews::Record { name, is_new }))
                 if !is_new || name.suffix() == Suffix::SERVER && self.unknown.contains(name) =>
             {
@@ -153,11 +154,13 @@ impl NbtWitness {
         }
     }
 
-    /// Tells whether a server that runs knows a live host's server name; see [`winstorm_scenario::metrics::losses`].
+    /// Emits an event when there is a change in whether any running server knows a live host's
+    /// `<20>` name. See [`winstorm_scenario::metrics::losses`].
     fn look_at(&mut self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {
-            // Not by the plan: a lease may have brought its servers.
+            // Check the live client instead of the plan, because a lease may have supplied its
+            // servers.
             world.host(host.id()).nbt().is_some_and(|nbt| nbt.current_server().is_some())
         });
         let known = holder.is_none_or(|holder| {
@@ -180,7 +183,7 @@ fn lacks_a_name(nbt: &NbtClient) -> bool {
     nbt.owned_names().any(|own| !matches!(own.state, NameState::Registered { .. }))
 }
 
-/// What a host learnt from a look-up.
+/// Describes the result of a lookup by `host`.
 fn found_in_words(host: &str, found: &[Ipv4Addr]) -> String {
     match found {
         [] => format!("{host} does not find it"),

@@ -1,4 +1,4 @@
-//! What a scenario file can say of a NetBT client.
+//! The scenario keys and values that configure a NetBT client.
 
 use crate::nbt::{NamedService, NbtMistake, NbtProfile, Role};
 use winstorm_scenario::grammar::Kind::*;
@@ -30,7 +30,7 @@ words! { NamedService {
     "netmon" => Monitor,
 } }
 
-/// Parameters of the client profile that can be set one by one.
+/// The client profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     NbtProfile {
         server_timeout: Interval, "Wait for a server (NameSrvQueryTimeout).";
@@ -92,7 +92,7 @@ pub const PARAMETERS: Parameters<NbtProfile> = parameters! {
     }
 };
 
-/// A client.
+/// The keys of a host's `nbt` table.
 pub static CLIENT: Spec = Spec {
     more: PARAMETERS.keys,
     ..spec(
@@ -123,7 +123,7 @@ pub static CLIENT: Spec = Spec {
     )
 };
 
-/// A domain or workgroup.
+/// The keys of a domain or workgroup.
 pub static DOMAIN: Spec = spec(
     "a domain",
     &[
@@ -132,16 +132,17 @@ pub static DOMAIN: Spec = spec(
     ],
 );
 
-/// The hosts of a condition about look-ups.
+/// The key that selects the hosts of a lookup condition.
 pub const WHO_ASKS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
 
-/// The name that a word is about.
+/// The key for the name that a step, probe or condition refers to.
 pub const ASKED_NAME: Key = must("name", Text, "A host, or a NetBIOS name with its suffix.");
 
-/// The scope of that name.
+/// The key for the NetBIOS scope of a name.
 pub const NAME_SCOPE: Key = key("scope", Text, "The NetBIOS scope of the name. Default: none.");
 
-/// What follows a name in a sentence to say its scope.
+/// Returns the phrase that follows a name to state its scope, or an empty string if there is no
+/// scope.
 pub fn in_scope(scope: &ScopeId) -> String {
     if scope.is_none() { String::new() } else { format!(" in scope {}", scope.text()) }
 }

@@ -1,4 +1,5 @@
-//! What another service of the host asks, and what real systems send for it.
+//! Tests of calls from another service on the host, and of the packets that real systems send for
+//! them.
 
 use super::*;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
@@ -19,7 +20,7 @@ impl Rig {
         self.call(NameCall::Claim { name: master(), group: false, adapter });
     }
 
-    /// The replies since the last look, with their times in milliseconds.
+    /// Returns the replies since the last call, with their times in milliseconds.
     fn replies(&mut self) -> Vec<(u64, NameReply)> {
         let replies = self.told.drain(..).filter_map(|(at, told)| match told {
             NbtOutput::Reply(reply) => Some((at.nanos() / 1_000_000, *reply)),
@@ -28,7 +29,7 @@ impl Rig {
         replies.collect()
     }
 
-    /// A neighbour answers the last request, as a server would that does so.
+    /// Makes a neighbour answer the last request as a server with the given behaviour would.
     fn neighbour(&mut self, does: Does) {
         let (last, none) = (*self.sent.last().expect("a request"), ScopeId::none());
         let entry = NbEntry { flags: NbFlags::new(false, NodeType::B), address: OTHER };

@@ -1,4 +1,4 @@
-//! Every row of the table in `defend.rs`, and demands.
+//! Tests of every row in the name defence table, and of conflict and release demands.
 
 use super::*;
 
@@ -11,8 +11,8 @@ fn rig(profile: NbtProfile) -> Rig {
     rig
 }
 
-/// The flags words of what the client sends when `text` is claimed, asked for by broadcast, and asked
-/// for by unicast.
+/// Returns the flags of the client's responses to a claim, a broadcast query and a unicast query
+/// for `text`.
 fn reactions(rig: &mut Rig, text: &str, group: bool) -> [Option<u16>; 3] {
     let (about, scope) = (name(text), ScopeId::none());
     let mut react = |broadcast: bool, write: &dyn Fn(&mut Vec<u8>)| {

@@ -1,10 +1,11 @@
-//! The rules of failover, version by version.
+//! Tests of server failover in each version.
 
 use super::*;
 use winstorm_wire::name_calls::NameCall;
 
-/// Version; servers used; whether a "no" sends a query on; minutes until it is back at a primary that was
-/// away at its start, if it goes back by itself.
+/// For each version: its label, the number of servers it uses, whether a negative response sends a
+/// query on, and the minutes until it returns to a primary that was down at startup (`None` if it
+/// never returns by itself).
 const VERSIONS: [(&str, usize, bool, Option<u64>); 10] = [
     ("wfw", 2, true, None),
     ("w95", 2, true, None),
@@ -59,7 +60,7 @@ fn samba(does: [Does; 3]) -> Rig {
     Rig::bare(NbtProfile::samba(), NodeType::H, &servers)
 }
 
-/// The second of each request since the last look, and the number of its server.
+/// Returns the time in seconds and the server number of each request since the last call.
 fn requests(rig: &mut Rig) -> Vec<(u64, u8)> {
     let sent = rig.sent.drain(..);
     sent.filter_map(|sent| Some((sent.at.nanos() / 1_000_000_000, sent.to?.octets()[3]))).collect()

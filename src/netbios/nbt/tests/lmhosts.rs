@@ -1,9 +1,10 @@
-//! LMHOSTS files: what loads, and what a client makes of it.
+//! Tests of loading LMHOSTS files and of resolving names with them.
 
 use super::*;
 use proptest::prelude::*;
 
-/// The table of the first text. Each is called by its place, at the end of whatever path.
+/// Loads the table of the first text. The last component of an `#INCLUDE` path is an index into
+/// `texts`.
 fn load(texts: &[&str]) -> (Lmhosts, Vec<String>) {
     let open = |path: &str| {
         let name = path.rsplit('\\').next().unwrap_or(path).to_string();

@@ -1,4 +1,5 @@
-//! The client driven by hand: deadlines are stepped, packets are caught, servers answer at once.
+//! A test rig that drives the client directly: it steps through deadlines, records packets and lets
+//! servers respond immediately.
 
 mod calls;
 mod defence;
@@ -26,30 +27,30 @@ const SECONDARY: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 const THIRD: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 3);
 const DAYS_6: u32 = 6 * 86_400;
 
-/// What a server does.
+/// The behaviour of a fake server.
 #[derive(Copy, Clone, PartialEq, Debug)]
 enum Does {
     Nothing,
-    /// Grants this time to live; takes releases; knows no names.
+    /// Grants this time to live, accepts releases and answers every query negatively.
     Grants(u32),
-    /// Grants, and knows every name at this address.
+    /// Grants claims and resolves every name to this address.
     Knows(Ipv4Addr),
     /// Refuses claims.
     Refuses,
-    /// Asks for patience, this many seconds.
+    /// Responds with a WACK for this many seconds.
     Wacks(u32),
 }
 
 #[derive(Copy, Clone, Debug)]
 struct Sent {
     at: SimTime,
-    /// `None` is a broadcast.
+    /// The destination, or `None` for a broadcast.
     to: Option<Ipv4Addr>,
     opcode: Opcode,
     flags: Flags,
     id: u16,
     name: NetbiosName,
-    /// The address and the time to live of its record.
+    /// The address and time to live in the packet's record.
     record: Option<(Ipv4Addr, u32)>,
 }
 
@@ -82,12 +83,12 @@ fn workstation() -> Identity {
 }
 
 impl Rig {
-    /// A workstation.
+    /// Creates a rig for a workstation.
     fn new(profile: NbtProfile, node_type: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
         Rig::with(&workstation(), &[ME], profile, node_type, servers)
     }
 
-    /// A host without start-up names that is up.
+    /// Creates a rig for a running host without startup names.
     fn bare(profile: NbtProfile, node_type: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
         let mut rig = Rig::new(profile, node_type, servers);
         rig.client.names.clear();
@@ -179,7 +180,8 @@ impl Rig {
         self.servers.iter_mut().find(|(held, _)| *held == server).expect("a server").1 = does;
     }
 
-    /// Times and targets of what was sent about `name` with this opcode, in milliseconds.
+    /// Returns the time in milliseconds and the destination of each packet sent about `name` with
+    /// `opcode`.
     fn about(&self, name: NetbiosName, opcode: Opcode) -> Vec<(u64, Option<Ipv4Addr>)> {
         let about = self.sent.iter().filter(|sent| sent.name == name && sent.opcode == opcode);
         about.map(|sent| (sent.at.nanos() / 1_000_000, sent.to)).collect()
@@ -205,7 +207,8 @@ impl Rig {
         switches.collect()
     }
 
-    /// Asks for a name and runs until the answer: milliseconds taken, address, source.
+    /// Runs a lookup to completion and returns the elapsed milliseconds, the address and the
+    /// source.
     fn resolve(&mut self, name: NetbiosName) -> (u64, Option<Ipv4Addr>, Answered) {
         let begun = self.now;
         self.told.clear();

@@ -1,4 +1,4 @@
-//! The proxy agent.
+//! Tests of the WINS proxy agent.
 
 use super::*;
 
@@ -8,7 +8,8 @@ fn proxy(wins: Does) -> Rig {
     Rig::bare(NbtProfile { proxy: true, ..NbtProfile::nt40(6) }, NodeType::H, &[(PRIMARY, wins)])
 }
 
-/// Whom the proxy sends something to when it hears this broadcast.
+/// Delivers a broadcast to the proxy and returns the destinations of the packets that it sends in
+/// response.
 fn overhear(rig: &mut Rig, write: impl FnOnce(&mut Vec<u8>)) -> Vec<Option<Ipv4Addr>> {
     let mut bytes = Vec::new();
     write(&mut bytes);

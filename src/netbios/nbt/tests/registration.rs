@@ -1,4 +1,4 @@
-//! Claims, refreshes, releases, and the way between primary and secondary.
+//! Tests of claims, refreshes, releases, and switching between the primary and secondary servers.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn booted(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> 
     rig
 }
 
-/// A host with one name, claimed at zero.
+/// Creates a host with one name, claimed at time zero.
 fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
     let mut rig = Rig::bare(profile, node, servers);
     rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
@@ -103,7 +103,7 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
     assert_eq!(sent[..6], unicast);
     assert_eq!(sent[6..], [(9000, None), (9750, None), (10_500, None), (11_250, None)]);
     assert_eq!(rig.state(name("FILES")), BY_BROADCAST);
-    // No time to live yet: an eighth of 16 minutes (Q154409).
+    // No time to live has been granted, so the retry comes after an eighth of 16 minutes (Q154409).
     assert_eq!(rig.client.next_deadline(), Some(at(12_000 + 2 * MINUTE)));
     rig.set(PRIMARY, FINE);
     rig.run(at(12_000 + 2 * MINUTE));
@@ -420,7 +420,7 @@ fn a_normal_refresh_changes_servers_before_sp3() {
         rig.switches()
     };
     let minutes = |after: u64| HALF_TTL + after * MINUTE;
-    // Over at the refresh, back with the first probe (Q164309).
+    // The client switches at the refresh and returns with the first probe (Q164309).
     assert_eq!(owners(2), [(minutes(0), SECONDARY), (minutes(10), PRIMARY)]);
     assert_eq!(owners(3), []);
 }

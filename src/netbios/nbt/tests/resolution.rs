@@ -1,4 +1,5 @@
-//! Look-ups: order, times to give up (facts: RFC 1001 15.3, NameSrvQueryTimeout and its kin), the cache.
+//! Tests of lookups: their order, their timeouts (RFC 1001 15.3, NameSrvQueryTimeout and related
+//! values) and the cache.
 
 use super::*;
 
@@ -144,7 +145,8 @@ fn own_names_need_no_packet() {
     assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), Answered::Local));
 }
 
-/// Microsoft's servers append the name to a refusal and do not count it.
+/// Microsoft's servers append the name to a negative response without including it in the record
+/// count.
 #[test]
 fn a_no_is_believed_only_about_the_name_that_was_asked_for() {
     let (asked, other) = (name("NOBODY"), name("SOMEBODY"));

@@ -1,4 +1,4 @@
-//! A client at rest: small, quiet, and unmoved by noise.
+//! Tests that an idle client is small, sends nothing and is unaffected by noise.
 
 use super::*;
 use proptest::prelude::*;
@@ -28,7 +28,7 @@ fn it_is_small_and_has_one_deadline() {
     assert_eq!(rig.client, before, "a day of rest changes nothing");
 }
 
-/// A packet about one of a few names, perhaps damaged.
+/// Generates a packet about one of a few names, possibly corrupted.
 fn packet() -> impl Strategy<Value = Vec<u8>> {
     let names = prop::sample::select(vec!["DESK-1", "CORP#1E", "STRANGER", "CORP#00"]);
     let damage = prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..3);

@@ -1,22 +1,23 @@
-//! What is imported, or passed over as a comment, and may be meant otherwise.
+//! Warnings about LMHOSTS lines that are imported, or skipped as comments, but may not do what the
+//! author intended.
 
 use super::{LmhostsEntry, parse_lmhosts};
 use crate::wins::mapping::StaticType;
 use crate::wire::lmhosts::{letters_of, misread};
 use std::collections::BTreeMap;
 
-/// A line that an import reads without complaint, and that may not say what was meant.
+/// A warning about a line that imports without error but may not do what was intended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LmhostsRemark {
-    /// The line, counted from 1.
+    /// The line number, starting at 1.
     pub line: u32,
-    /// Its text.
+    /// The text of the line, trimmed.
     pub text: String,
-    /// What comes of it.
+    /// A description of the line's actual effect.
     pub what: String,
 }
 
-/// What a file says without effect: lines that a later one replaces, and comments that are nearly keywords.
+/// Returns warnings for lines that a later line overrides and for comments that resemble keywords.
 pub fn lmhosts_remarks(text: &[u8]) -> Vec<LmhostsRemark> {
     let Ok((entries, _)) = parse_lmhosts(text) else { return Vec::new() };
     let replaced = replaced(&entries);
@@ -29,7 +30,8 @@ pub fn lmhosts_remarks(text: &[u8]) -> Vec<LmhostsRemark> {
     found
 }
 
-/// Lines whose name stands again further down with another address: the last one counts (Q142061).
+/// Returns a message, by line number, for each unique name that appears again later with another
+/// address. The last line wins (Q142061).
 fn replaced(entries: &[LmhostsEntry]) -> BTreeMap<u32, String> {
     let mut last = BTreeMap::new();
     let mut found = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! What must hold of WINS servers and their databases.
+//! Scenario conditions about WINS servers and their databases.
 
 use super::RecordChanged;
 use super::explain::{describe_named, describe_servers};
@@ -26,7 +26,7 @@ use winstorm_scenario::{
 use winstorm_sim::{What, World};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Those most used come first.
+/// The WINS condition keywords, most frequently used first.
 pub static CONDITIONS: &[Word<Condition>] = &[
     word(
         key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
@@ -173,11 +173,11 @@ static OWNER_KNOWN: Spec = spec(
 );
 
 fn of_records(what: &What) -> bool {
-    // The map of owners grows with records, and at the end of a pull that brought none.
+    // The owner-version map changes with records, and at the end of a pull that brought none.
     what.news().is_some_and(|news| match news {
         WinsNews::Record { .. } | WinsNews::Up | WinsNews::Down => true,
         WinsNews::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
-        // Each change is told of its record too, and later.
+        // Every change is also reported later as a `Record` event.
         WinsNews::Changed(_) | WinsNews::Committed => false,
     })
 }
@@ -189,7 +189,7 @@ fn of_name(name: NetbiosName) -> impl Fn(&What) -> bool + Send + Sync + 'static 
     }
 }
 
-/// The hosts that can run these servers: one that is clustered runs on any of its nodes.
+/// Returns the hosts that can run `servers`. A clustered server can run on any of its nodes.
 fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
     let hosts = |server: &HostRef| match plan.wins_cluster(*server) {
         Some(cluster) => cluster.hosts.clone(),
@@ -198,7 +198,10 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
     servers.iter().flat_map(hosts).collect()
 }
 
-/// The record of a name must be so at each of these servers: one that is `put` in, or one that is gone.
+/// Builds a condition that holds if the record for `name` satisfies `fits` on every server.
+///
+/// `put` is `true` if the condition expects the record to exist, and `false` if it expects it to be
+/// gone.
 fn of_record(
     build: &Build<'_>,
     says: String,
@@ -222,8 +225,9 @@ fn of_record(
     })
 }
 
-/// A number of each of these servers that must be within limits. A database that nobody has opened cannot be
-/// counted.
+/// Builds a condition that holds if `count` is in the range `within` for every server.
+///
+/// The condition is undecided while any of the servers is not running.
 fn counted(
     build: &Build<'_>,
     says: String,
@@ -276,7 +280,7 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     };
     let (addresses, owner) = (addresses.map(sorted), owner.map(|o| build.plan.server_address(o)));
     let state = table.value("state").unwrap_or(RecordState::Active);
-    // What is not said may be anything, and addresses may be in any order.
+    // Unspecified attributes match anything, and addresses may be in any order.
     let fits = move |record: &NameRecord| {
         record.state == state
             && addresses.as_ref().is_none_or(|all| *all == sorted(record.addresses().collect()))
@@ -299,9 +303,10 @@ fn record_at<'a>(
     wins_at(server, plan, world)?.core().names.get(name, scope)
 }
 
-/// The first record, by name, that the first server and one of the others do not have alike.
+/// Describes the first record, in name order, on which the first server differs from one of the
+/// others.
 fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
-    // A released record counts as its partners still see it.
+    // A released record is compared in its active form, which is what partners still see.
     let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let look = |record: Cow<'_, NameRecord>| {
@@ -320,7 +325,8 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     })
 }
 
-/// How a server has a record: `wins-a has 10.1.0.5 (active, version 12 of wins-a)`.
+/// Describes a server's record for a name, as in `wins-a has 10.1.0.5 (active, version 12 of
+/// wins-a)`.
 fn has(server: HostRef, name: &(NetbiosName, ScopeId), plan: &Plan, world: &World) -> String {
     let own = plan.server_name(server);
     if wins_at(server, plan, world).is_none() {

@@ -1,4 +1,4 @@
-//! WINS servers in words.
+//! Text descriptions of WINS servers and their configuration.
 
 use super::plan::{WinsPlan, WinsPlanExt};
 use crate::nbt::model::words::in_scope;
@@ -8,12 +8,12 @@ use winstorm_base::{SimTime, word_of};
 use winstorm_scenario::amounts::{clock, plural, time};
 use winstorm_scenario::{HostRef, Words, changes};
 
-/// A WINS server: its host, or the network name of a cluster's.
+/// Returns the name of a WINS server: its host name, or its network name if it is clustered.
 pub fn describe_server(words: &Words<'_>, server: HostRef) -> String {
     words.plan.server_name(server)
 }
 
-/// WINS servers.
+/// Returns the names of several WINS servers as a list.
 pub fn describe_servers(words: &Words<'_>, servers: &[HostRef]) -> String {
     match servers.iter().any(|server| words.plan.wins_cluster(*server).is_some()) {
         true => servers.iter().map(|s| describe_server(&words, *s)).collect::<Vec<_>>().join(", "),
@@ -21,7 +21,7 @@ pub fn describe_servers(words: &Words<'_>, servers: &[HostRef]) -> String {
     }
 }
 
-/// The host that has an address, or the address.
+/// Returns the name of the host or server at `address`, or else the address itself.
 pub fn describe_named(words: &Words<'_>, address: Ipv4Addr) -> String {
     let host = words.plan.hosts.iter().find(|host| host.address == address);
     let name = host.map(|host| host.name.clone());
@@ -39,7 +39,7 @@ pub fn describe_mapping(words: &Words<'_>, mapping: &StaticMapping) -> String {
     format!("{} {name} {addresses}", word_of(mapping.kind)).trim_end().to_string()
 }
 
-/// How a server is set up, line by line.
+/// Describes a server's configuration, one line per setting.
 pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
     let mut lines = Vec::new();
     if wins.pull_from.is_empty() && wins.push_to.is_empty() {
@@ -72,7 +72,7 @@ pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
     lines
 }
 
-/// How it pulls from a partner.
+/// Describes how a server pulls from the partner `host`.
 pub fn pulls(pull: &PullPartner, host: &str) -> String {
     let mut text = format!("pulls from {host}");
     match pull.interval {
@@ -87,7 +87,7 @@ pub fn pulls(pull: &PullPartner, host: &str) -> String {
     text
 }
 
-/// How it notifies a partner.
+/// Describes how a server notifies the partner `host`.
 pub fn notifies(push: &PushPartner, host: &str) -> String {
     let mut text = format!("notifies {host}");
     match push.update_count {

@@ -1,4 +1,4 @@
-//! What WINS servers did: all together, and each by its name.
+//! Metrics of WINS servers, both in total and per server.
 
 use super::news::{DatabasePrint, WinsNews};
 use super::plan::WinsPlanExt;
@@ -52,23 +52,25 @@ measures! {
         "Entries in the event log of the server's host.";
 }
 
-/// So long a server may take for its first commit before that is worth a word.
+/// The time after start-up during which waiting for the first commit is not counted.
 const STARTING: SimDuration = SimDuration::from_secs(1);
 
-/// What a witness finds of a server.
+/// An observation of a server, made by the oracle.
 #[derive(Clone, Debug)]
 pub(super) enum OfServer {
-    /// It runs, with these records.
+    /// The server has started with this database.
     Opened(DatabasePrint),
-    /// So many changes of names wait for its processor; no number while it is off.
+    /// The number of name changes waiting for the server's processor, or NaN while the host is off.
     Waiting(f64),
-    /// The run is over: so many did at most.
+    /// The peak queue length, reported at the end of the run.
     LongestQueue(u64),
-    /// The run is over: it should have this record of another server, directly or not, and has not.
+    /// A record of another owner that the server should have received, directly or indirectly, but
+    /// lacks at the end of the run.
     Lacks(Owner, VersionId),
 }
 
-/// Whether a server that runs knows a name as its holder has it, or nobody needs it to.
+/// A name, and `true` if a running server has it as its holder does or if no server needs to have
+/// it.
 #[derive(Clone, Debug)]
 pub struct NameKnown(pub NetbiosName, pub bool);
 
@@ -88,18 +90,18 @@ struct MeasuredServer {
 pub(super) struct WinsMeasures {
     places: ServerPlaces,
     servers: Vec<MeasuredServer>,
-    /// What is closer together than this shares a point of a chart.
+    /// The time resolution of charts. Samples closer together than this share a point.
     grain: SimDuration,
     pub(super) convergence: Convergence,
     lost: LostNames,
     counts: Counts,
 }
 
-/// The hosts that run a server, now or at another time, each with the place of that among the servers.
+/// A sorted map from each host that can run a WINS server to the index of that server.
 pub(super) struct ServerPlaces(Vec<(HostRef, u32)>);
 
 impl ServerPlaces {
-    /// `None` without any server.
+    /// Builds the map, or returns `None` if there are no servers.
     pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerPlaces> {
         let hosts = (0..).zip(servers).flat_map(|(place, server)| {
             let nodes = plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
@@ -110,7 +112,10 @@ impl ServerPlaces {
         (!all.is_empty()).then_some(ServerPlaces(all))
     }
 
-    /// Asked of every happening: a list by host would be a miss of the cache for each client's.
+    /// Returns the index of the server that `host` can run.
+    ///
+    /// This is called for every event. A table indexed by host would cause a cache miss for each
+    /// client event.
     #[inline]
     pub(super) fn get(&self, host: HostRef) -> Option<u32> {
         self.0.binary_search_by_key(&host, |it| it.0).ok().map(|at| self.0[at].1)
@@ -187,7 +192,7 @@ impl Watcher for WinsMeasures {
 impl WinsMeasures {
     fn told(&mut self, s: usize, news: &WinsNews, at: SimTime) {
         match *news {
-            // With which records it runs a witness tells.
+            // The oracle reports which records the server starts with.
             WinsNews::Up => self.servers[s].started = at,
             WinsNews::Down => self.convergence.server_life(s, None, at),
             WinsNews::Record { .. } => {}
@@ -210,7 +215,7 @@ impl WinsMeasures {
         }
     }
 
-    /// Why clients were kept waiting by servers that ran.
+    /// Returns warnings that explain why running servers kept clients waiting.
     fn remarks(&self) -> impl Iterator<Item = String> {
         let named = |is: fn(&MeasuredServer) -> bool| {
             some_of(self.servers.iter().filter(|it| is(it)).map(|it| &it.name))
@@ -276,12 +281,13 @@ impl WinsMeasures {
         }
     }
 
-    /// Whoever draws the queue holds each value until the next one.
+    /// Adds a sample to the queue chart of server `s`. The chart holds each value until the next
+    /// one.
     fn draw_queue(&mut self, s: usize, waiting: f64, at: f64) {
         let (grain, queue) = (self.grain.as_secs_f64(), &mut self.servers[s].queue);
         match queue[..] {
             [.., (_, last)] if last == waiting || last.is_nan() && waiting.is_nan() => {}
-            // Peaks closer than a pixel are one: the nothing between them is left out.
+            // Merge peaks that are less than a pixel apart, dropping the zero between them.
             [.., (before, peak), (_, none)] if none == 0.0 && at - before < grain => {
                 queue.pop();
                 let last = queue.len() - 1;

@@ -1,4 +1,5 @@
-//! What WINS says to the scenario language. The server beside it does not know it.
+//! The binding of WINS to the simulator and the scenario language. The server itself does not
+//! depend on this module.
 
 mod conditions;
 pub mod explain;
@@ -25,7 +26,7 @@ pub use measures::NameKnown;
 pub use news::{PrintFollower, WinsNews};
 use steps::RecordChanged;
 
-/// What WINS brings.
+/// The WINS plugin.
 pub static WINS: Protocol = Protocol {
     steps: steps::STEPS,
     probes: probes::PROBES,

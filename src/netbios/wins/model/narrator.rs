@@ -1,4 +1,5 @@
-//! What a WINS server decides, in words, with what its records were before.
+//! Formats a WINS server's decisions as trace text, taking the previous state of its records into
+//! account.
 
 use super::news::WinsNews;
 use super::plan::WinsPlanExt;
@@ -20,11 +21,11 @@ struct WinsNarrator {
     servers: BTreeMap<HostId, Remembered>,
 }
 
-/// What was last told of a server.
+/// The last reported state of a server.
 #[derive(Default)]
 struct Remembered {
     records: BTreeMap<NetbiosName, NameRecord>,
-    /// The highest version that it has given.
+    /// The highest version that the server has assigned.
     version: VersionId,
     /// The name whose challenge has just ended.
     challenged: Option<NetbiosName>,
@@ -214,7 +215,7 @@ impl Remembered {
             Observation::LmhostsLine { line, .. } => {
                 return whole(Decision, format!("cannot import line {line} of an LMHOSTS file"));
             }
-            // The record, the answer or the timeline says these.
+            // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
             | Observation::State { .. }
             | Observation::MembersChanged { .. }

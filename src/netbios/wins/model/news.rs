@@ -1,4 +1,4 @@
-//! What the WINS service of a simulated host tells those who watch.
+//! The events that a simulated WINS service emits to collectors, and fingerprints of its database.
 
 use crate::wins::{
     NameKind, NameRecord, NameTable, Observation, RecordState, StoreOp, WinsEvent, WinsOutput,
@@ -9,23 +9,22 @@ use winstorm_base::{Outbox, hash_bytes};
 use winstorm_sim::{LogEntry, News};
 use winstorm_wire::NetbiosName;
 
-/// What happened to the service.
+/// An event emitted by the WINS service.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub enum WinsNews {
-    /// It runs: its database is open.
+    /// The service has started and its database is open.
     Up,
-    /// It has stopped.
+    /// The service has stopped.
     Down,
-    /// Its machine tells something.
+    /// The server's state machine has reported an observation.
     Observed(Observation),
-    /// A record of this name, in whatever scope, may have changed.
+    /// A record with this name, in any scope, may have changed.
     Record {
-        /// Its name.
         name: NetbiosName,
-        /// Whether it has taken the place of none.
+        /// Whether no such record existed before.
         is_new: bool,
     },
-    /// What it would tell clients has changed by this much.
+    /// The client-visible contents of the database have changed by this difference.
     Changed(DatabasePrint),
     /// A commit became durable.
     Committed,
@@ -33,7 +32,8 @@ pub enum WinsNews {
 
 impl News for WinsNews {}
 
-/// What it can log. Where versions differ in what a number means, NT 4.0 says it.
+/// Returns the event log entries that WINS can write. If an event id differs in meaning between
+/// versions, NT 4.0 takes precedence.
 pub(super) fn events() -> Vec<LogEntry> {
     let mut all: Vec<LogEntry> = Vec::new();
     for version in [WinsVersion::Nt40, WinsVersion::Nt351, WinsVersion::Nt35, WinsVersion::W2k3] {
@@ -46,20 +46,20 @@ pub(super) fn events() -> Vec<LogEntry> {
     all
 }
 
-/// A record as a client would see it.
+/// A record as a client would see it, reduced to a fingerprint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RecordLook {
-    /// It would be answered; the number stands for name, kind and addresses.
+    /// Queries for the record are answered. The fingerprint covers its name, kind and addresses.
     Active(u64),
-    /// Its own server has released it, and partners cannot know (MS-WINSRA 3.2.5.1): the number is what
-    /// it was while active.
+    /// The owner has released the record, which partners cannot know (MS-WINSRA 3.2.5.1). The
+    /// fingerprint is that of the active record.
     Released(u64),
-    /// Nobody would be told of it.
+    /// The record is absent or a tombstone.
     Gone,
 }
 
 impl RecordLook {
-    /// The number of the record as partners see it.
+    /// Returns the fingerprint of the record as partners see it, or `None` if it is gone.
     pub fn print(self) -> Option<u64> {
         match self {
             RecordLook::Active(print) | RecordLook::Released(print) => Some(print),
@@ -67,7 +67,7 @@ impl RecordLook {
         }
     }
 
-    /// How this record looks.
+    /// Returns the view of `record`. `None` counts as gone.
     pub fn of(record: Option<&NameRecord>) -> RecordLook {
         let Some(record) = record else { return RecordLook::Gone };
         match record.state {
@@ -78,17 +78,17 @@ impl RecordLook {
     }
 }
 
-/// A whole database from outside, or the difference of two.
+/// The fingerprint of a whole database, or the difference between two such fingerprints.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct DatabasePrint {
-    /// The exclusive or of the numbers of its records.
+    /// The XOR of the fingerprints of all records.
     pub print: u64,
-    /// How many have one.
+    /// The number of records that have a fingerprint.
     pub active: i64,
 }
 
 impl DatabasePrint {
-    /// That of a table.
+    /// Computes the fingerprint of `table`.
     pub fn of(table: &NameTable) -> DatabasePrint {
         let mut all = DatabasePrint::default();
         table
@@ -103,19 +103,22 @@ impl DatabasePrint {
     }
 }
 
-/// Follows how a database looks, by what its server says of each change: looking the records up again would
-/// cost as much as storing them.
+/// Tracks a database's fingerprint incrementally from the changes that its server emits.
+///
+/// Looking each record up again would cost as much as storing it.
 #[derive(Debug, Default)]
 pub struct PrintFollower {
-    /// The record that is about to change.
+    /// The previous view of the record that is about to change.
     before: Option<RecordLook>,
-    /// By their numbers, released records that partners know with another one, or not at all.
+    /// For released records that partners see differently: the fingerprint that partners know, if
+    /// any, keyed by the local one.
     known_as: BTreeMap<u64, Option<u64>>,
     difference: DatabasePrint,
 }
 
 impl PrintFollower {
-    /// Takes the [`WinsOutput::Undo`] of a change, and then the [`WinsOutput::Store`] that makes it.
+    /// Processes a store operation. For each change, call this with the [`WinsOutput::Undo`]
+    /// operation and then with the [`WinsOutput::Store`] operation.
     pub fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         let look = match *op {
             StoreOp::Put { record } => {
@@ -138,16 +141,17 @@ impl PrintFollower {
         }
     }
 
-    /// What has changed since this was last asked, if anything.
+    /// Returns and resets the accumulated difference, or `None` if nothing has changed since the
+    /// last call.
     pub fn take_difference(&mut self) -> Option<DatabasePrint> {
         Some(std::mem::take(&mut self.difference)).filter(|it| *it != DatabasePrint::default())
     }
 }
 
-/// A number for name, kind and addresses together, so mixed that the exclusive or of many records tells
-/// any two databases apart.
+/// Hashes the name, scope, kind and addresses of a record, mixing them well enough that the XOR
+/// over many records distinguishes databases.
 fn fingerprint(record: &NameRecord) -> u64 {
-    // Members are combined without regard to order: it differs between servers (Q167365).
+    // Combine members regardless of order, which differs between servers (Q167365).
     let addresses = match record.kind {
         NameKind::Group => 0,
         _ => record.addresses().fold(0u64, |sum, a| sum.wrapping_add(hash_bytes(&a.octets()))),

@@ -1,4 +1,5 @@
-//! What WINS servers are now. One of a cluster runs on whichever node has it, or on none.
+//! Queries about the current state of WINS servers. A clustered server runs on whichever node owns
+//! it, or on none.
 
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::asked::NetbiosHostExt;
@@ -8,19 +9,21 @@ use winstorm_scenario::{HostRef, WorldPlan};
 use winstorm_sim::cpu::NAME_CHANGES;
 use winstorm_sim::{Host, HostId, World};
 
-/// The host that runs a server now: of a cluster's, the node that does, or else its first.
+/// Returns the host that currently runs `server`. For a clustered server that is not running, this
+/// is the first node.
 pub fn serving(server: HostRef, plan: &WorldPlan, world: &World) -> HostId {
     let nodes = plan.wins_cluster(server).map_or(&[][..], |cluster| &cluster.hosts);
     let runs = |host: &HostId| world.host(*host).wins().is_some();
     nodes.iter().map(|node| node.id()).find(runs).unwrap_or(server.id())
 }
 
-/// The service of a WINS server, while it runs.
+/// Returns the state machine of `server`, or `None` if it is not running.
 pub fn wins_at<'a>(server: HostRef, plan: &WorldPlan, world: &'a World) -> Option<&'a WinsServer> {
     world.host(serving(server, plan, world)).wins()
 }
 
-/// How many records a server has, of an owner and in a state if these are said.
+/// Counts a server's records, optionally only those with the given owner and state. Returns 0 if
+/// the server is not running.
 pub fn record_count(
     server: HostRef,
     (owner, state): (Option<Ipv4Addr>, Option<RecordState>),
@@ -35,7 +38,8 @@ pub fn record_count(
     wins.core().names.unsorted().filter(|record| fits(record)).count() as u64
 }
 
-/// Changes of names that wait for a server's processor; no number while the host is off.
+/// Returns the number of name changes waiting for the host's processor, or NaN while the host is
+/// off.
 pub fn waiting(host: &Host) -> f64 {
     let server = host.hardware().filter(|_| host.is_up());
     server.map_or(f64::NAN, |server| server.cpu().waiting(NAME_CHANGES) as f64)

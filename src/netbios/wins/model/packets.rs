@@ -1,4 +1,4 @@
-//! Messages of replication in words (MS-WINSRA 2.2).
+//! Text descriptions of replication messages (MS-WINSRA 2.2).
 
 use super::plan::WinsPlanExt;
 use crate::wire::replication::{FrameReader, Message, OwnerRecord, PORT, ReplicationBody};

@@ -1,4 +1,4 @@
-//! WINS in a plan: which servers there are, how each is set up, and the names it is given by hand.
+//! The WINS part of a plan: the servers, their configuration and their static mappings.
 
 use crate::nameserver::WinsInstall;
 use crate::nbt::model::promised::Given;
@@ -11,22 +11,22 @@ use winstorm_base::SimDuration;
 use winstorm_scenario::{Changed, HostProfile, HostRef, WorldPlan};
 use winstorm_sim::net::SubnetId;
 
-/// The WINS service on a host.
+/// The configuration of the WINS service on a host.
 #[derive(Clone, PartialEq, Debug)]
 pub struct WinsPlan {
-    /// Servers it pulls from (its push partners).
+    /// The servers that this one pulls from (its push partners).
     pub pull_from: Vec<PullPlan>,
-    /// Servers it notifies, which then pull from it (its pull partners).
+    /// The servers that this one notifies, which then pull from it (its pull partners).
     pub push_to: Vec<PushPlan>,
-    /// How long after its host's other services it starts.
+    /// The delay between the start of the host's other services and the start of WINS.
     pub starts_after: SimDuration,
-    /// Whether the scenario asks for the real database.
+    /// Whether the server keeps its database in a real `redb` file.
     pub has_file: bool,
-    /// Its timers, limits and switches: those of the version, with what the file changes.
+    /// The timers, limits and switches: the version's defaults with the scenario's overrides.
     pub profile: WinsProfile,
-    /// What they would be if the registry said nothing.
+    /// The profile that applies if the registry sets no values.
     pub plain_profile: WinsProfile,
-    /// Which of them the file changes, in the order of the file.
+    /// The parameters that the scenario overrides, in file order.
     pub changed: Vec<Changed>,
     /// Static mappings present from the start.
     pub statics: Vec<StaticMapping>,
@@ -34,29 +34,29 @@ pub struct WinsPlan {
     pub static_files: Vec<StaticFile>,
 }
 
-/// A server this one pulls from or notifies (see [`WorldPlan::wins_servers`]), and how.
+/// A replication partner (see [`WorldPlan::wins_servers`]) and the settings for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartnerPlan<How> {
-    /// The other server.
+    /// The partner server.
     pub host: HostRef,
-    /// When, and what.
+    /// The pull or push settings.
     pub how: How,
 }
-/// One it pulls from.
+/// A partner to pull from.
 pub type PullPlan = PartnerPlan<PullPartner>;
-/// One it notifies of changes.
+/// A partner to notify of changes.
 pub type PushPlan = PartnerPlan<PushPartner>;
 
 /// An LMHOSTS file, read when the scenario was loaded.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StaticFile {
-    /// As the scenario names it.
+    /// The path as written in the scenario.
     pub path: String,
-    /// Its bytes, in whatever encoding.
+    /// The raw contents, in any encoding.
     pub text: Vec<u8>,
 }
 
-/// A WINS server gets other partners.
+/// The fact that a step changes the partners of this WINS server.
 pub struct NewPartners(pub HostRef);
 
 /// A WINS server that runs as a cluster resource. The cluster plugin adds it to the plan's parts.
@@ -76,35 +76,39 @@ pub struct ClusteredWins {
 
 /// Extends [`WorldPlan`] with the accessors of this protocol.
 pub trait WinsPlanExt {
-    /// The WINS service of a host itself, not that of its cluster.
+    /// Returns the WINS service configured on `host` itself, ignoring any on its cluster.
     fn own_wins(&self, host: HostRef) -> Option<&WinsPlan>;
 
-    /// The WINS servers, in order: hosts that run one, and for each cluster that has one its first node,
-    /// whichever node runs it. Wherever a plan names a server, it names it so.
+    /// Returns the WINS servers in host order.
+    ///
+    /// Throughout a plan, a server is identified by its host. A clustered server is identified by
+    /// the cluster's first node, whichever node runs it.
     fn wins_servers(&self) -> impl Iterator<Item = HostRef> + '_;
 
-    /// How a server is set up; `None` for a host that stands for none.
+    /// Returns the configuration of `server`, or `None` if that host does not identify a server.
     fn wins_of(&self, server: HostRef) -> Option<&WinsPlan>;
 
-    /// The cluster with a WINS server that a host is a node of.
+    /// Returns the cluster that `node` belongs to, if that cluster has a WINS server.
     fn wins_cluster(&self, node: HostRef) -> Option<&ClusteredWins>;
 
-    /// The server that a host runs, now or at another time.
+    /// Returns the server that `host` runs or can run.
     fn server_on(&self, host: HostRef) -> Option<HostRef>;
 
-    /// Where a server answers: its host's address, or a cluster's virtual one.
+    /// Returns the address of `server`: its host's address, or the virtual address if it is
+    /// clustered.
     fn server_address(&self, server: HostRef) -> Ipv4Addr;
 
-    /// The server that answers at an address.
+    /// Returns the server with the given address.
     fn server_at(&self, address: Ipv4Addr) -> Option<HostRef>;
 
-    /// What a server is called: as its host, or as the network name of its resource.
+    /// Returns the name of `server`: its host name, or the network name of its resource if it is
+    /// clustered.
     fn server_name(&self, server: HostRef) -> String;
 
-    /// The names that a static mapping gives to addresses at a server.
+    /// Returns the name and address pairs that `mapping` creates on `server`.
     fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Given>;
 
-    /// The same of all mappings of an LMHOSTS file.
+    /// Returns the name and address pairs that the LMHOSTS `file` creates on `server`.
     fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Given>;
 }
 
@@ -148,7 +152,7 @@ impl WinsPlanExt for WorldPlan {
     fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Given> {
         let version = self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version);
         let several = !matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
-        // Of a normal group no member is kept: it is answered with a broadcast (Q130232).
+        // A normal group stores no members and resolves to the broadcast address (Q130232).
         let broadcast = [Ipv4Addr::BROADCAST];
         let addresses = match mapping.kind {
             StaticType::Group => &broadcast[..],
@@ -159,7 +163,7 @@ impl WinsPlanExt for WorldPlan {
     }
 
     fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Given> {
-        // A file that cannot be imported has been reported.
+        // Parse errors in the file have already been reported.
         let entries = parse_lmhosts(&file.text).map(|(entries, _)| entries).unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {
             exact: entry.exact,
@@ -169,7 +173,7 @@ impl WinsPlanExt for WorldPlan {
     }
 }
 
-/// A WINS server of a version, not set up.
+/// Returns the default WINS configuration for a host profile.
 pub fn fresh_wins(profile: HostProfile) -> WinsPlan {
     WinsPlan {
         pull_from: Vec::new(),
@@ -190,14 +194,14 @@ fn wins_profile(profile: HostProfile) -> WinsProfile {
         HostProfile::Nt351 { sp } => (WinsVersion::Nt351, sp),
         HostProfile::Nt40 { sp } => (WinsVersion::Nt40, sp),
         HostProfile::W2k => (WinsVersion::W2k, 0),
-        // Later Windows has this server still, and Samba's was built after it. Those that have none are
-        // refused when the file is read.
+        // Later Windows versions still have this server, and Samba's is modeled on it. Profiles
+        // without a WINS server are rejected when the scenario is read.
         _ => (WinsVersion::W2k3, 0),
     };
     WinsProfile::new(version, sp)
 }
 
-/// The WINS service at an address.
+/// Builds the installation of a WINS service at `address`.
 pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> WinsInstall {
     let files = wins.static_files.iter().map(|file| {
         let text = file.text.clone();
@@ -218,7 +222,7 @@ pub fn wins_install(plan: &WorldPlan, wins: &WinsPlan, address: Ipv4Addr) -> Win
     }
 }
 
-/// Partners as the server knows them: by address, both directions together.
+/// Converts planned partners to the server's form: one entry per address, covering both directions.
 pub fn partners_of(plan: &WorldPlan, pulls: &[PullPlan], pushes: &[PushPlan]) -> Vec<Partner> {
     let mut partners: Vec<Partner> = Vec::new();
     for host in pulls.iter().map(|p| p.host).chain(pushes.iter().map(|p| p.host)) {

@@ -1,4 +1,4 @@
-//! What is measured of WINS servers.
+//! Scenario probes of WINS servers.
 
 use super::now::{record_count, serving, waiting, wins_at};
 use super::plan::WinsPlanExt;
@@ -8,7 +8,7 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::grammar::key;
 use winstorm_scenario::{Probe, Source, Word, word};
 
-/// Those most used come first.
+/// The WINS probe keywords, most frequently used first.
 pub static PROBES: &[Word<Probe>] = &[
     word(
         key("records", Hosts, "Active records in these servers' databases."),
@@ -19,7 +19,7 @@ pub static PROBES: &[Word<Probe>] = &[
             let lines = servers.iter().map(|server| build.plan.server_name(*server)).collect();
             let look = Source::World(Box::new(move |plan, world| {
                 let active = (None, Some(RecordState::Active));
-                // The line breaks off while nobody has the database open.
+                // The chart line has a gap while the server is not running.
                 let count = |server| match wins_at(server, plan, world) {
                     Some(_) => record_count(server, active, plan, world) as f64,
                     None => f64::NAN,

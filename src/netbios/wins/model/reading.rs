@@ -1,4 +1,5 @@
-//! How a scenario's WINS servers are read: what names one, their partners, parameters and static mappings.
+//! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
+//! mappings.
 
 use super::plan::{PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, fresh_wins};
 use super::registry::{registry_limit, wins_from_registry};
@@ -19,13 +20,13 @@ use winstorm_scenario::{Build, HostRef, NeedsFixedAddress, values};
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{Suffix, WrittenName};
 
-/// Lines of an LMHOSTS file that are complained about; the others are of the same kind as a rule.
+/// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
 
-/// Partners of one server.
+/// The pull and push partners of a server.
 pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
 
-/// A new host runs the server of its version.
+/// Gives a new host the default WINS server for its Windows version.
 pub fn new_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
     let profile = build.plan.group_of(host).profile;
     if table.switch("nbt") == Some(false) {
@@ -42,7 +43,7 @@ pub fn new_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
     (own.has_server, own.needs_registry) = (true, true);
 }
 
-/// One WINS server: a host that runs it, or a cluster's.
+/// Resolves a reference to one WINS server, either standalone or clustered.
 pub fn wins_host(build: &mut Build<'_>, node: &Item) -> Option<HostRef> {
     if let Some(server) = clustered_named(build, node) {
         return Some(server);
@@ -51,7 +52,7 @@ pub fn wins_host(build: &mut Build<'_>, node: &Item) -> Option<HostRef> {
     needs_wins(build, host, node.span).then_some(host)
 }
 
-/// Several WINS servers.
+/// Resolves a reference to any number of WINS servers.
 pub fn wins_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     if matches!(node.text(), Some("wins-servers" | "wins servers")) {
         let all: Vec<HostRef> = build.plan.wins_servers().collect();
@@ -73,7 +74,9 @@ pub fn wins_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     servers.into_iter().collect()
 }
 
-/// WINS services that an administrator starts and stops himself: those of a cluster it starts and stops.
+/// Resolves WINS servers whose service is to be started or stopped by hand.
+///
+/// Reports an error for a clustered server, because the cluster controls its service.
 pub fn wins_services(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     let servers = wins_hosts(build, node);
     if let Some(&clustered) = servers.iter().find(|&&s| build.plan.wins_cluster(s).is_some()) {
@@ -85,7 +88,7 @@ pub fn wins_services(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     servers
 }
 
-/// The clustered server that a value names, unless a host has that name.
+/// Returns the clustered server that `node` names, unless a host has the same name.
 fn clustered_named(build: &Build<'_>, node: &Item) -> Option<HostRef> {
     let text = node.text().filter(|text| !build.hosts_by_name.contains_key(*text))?;
     let server = build.plugins.setups().find_map(|setup| setup.virtual_server(&build.plan, text));
@@ -105,7 +108,7 @@ fn needs_wins(build: &mut Build<'_>, host: HostRef, span: Span) -> bool {
     false
 }
 
-/// A client's server must run WINS and be within reach at this address.
+/// Checks that `server` runs WINS and that `client` can reach it at `address`.
 pub fn check_server(
     build: &mut Build<'_>,
     client: HostRef,
@@ -117,7 +120,8 @@ pub fn check_server(
     if build.plan.wins_of(server).is_none() {
         let note = "a client's servers are hosts with `wins`, or bare addresses";
         let mistake = Mistake::new(span, format!("host `{name}` runs no WINS")).note(note);
-        // The mistake is the host's: it is told once, with all who name it.
+        // The error belongs to the server's host, so it is reported once, listing all clients that
+        // refer to it.
         build.out.add(mistake.based_on(Basis::Name));
     }
     let mut adapters = build.plan.hosts[server.index()].interfaces.iter();
@@ -126,7 +130,7 @@ pub fn check_server(
     check_way(build, client, server, there, span);
 }
 
-/// A host with several adapters needs a way from one of them.
+/// Checks that at least one adapter of `from` has a route to subnet `b`, on which `to` is located.
 fn check_way(build: &mut Build<'_>, from: HostRef, to: HostRef, b: SubnetId, span: Span) {
     let a = subnet_of(build, from);
     let more = build.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
@@ -140,7 +144,7 @@ fn check_way(build: &mut Build<'_>, from: HostRef, to: HostRef, b: SubnetId, spa
     build.out.add(Mistake::new(span, message).hint(hint).based_on(Basis::Network));
 }
 
-/// Where a host is; for a clustered server, where its address is.
+/// Returns the subnet of a host or, for a clustered server, of its virtual address.
 fn subnet_of(build: &Build<'_>, host: HostRef) -> SubnetId {
     let own = build.plan.hosts[host.index()].subnet;
     let address = build.plan.server_address(host);
@@ -150,8 +154,10 @@ fn subnet_of(build: &Build<'_>, host: HostRef) -> SubnetId {
     virtual_one.copied().unwrap_or(own)
 }
 
-/// How a WINS server is set up at a host; one of a cluster goes by the first node of that, and is set up
-/// at each.
+/// Reads the configuration of server `own`, running on `host`, from `table` into `wins`.
+///
+/// A clustered server is identified by the cluster's first node and is configured once for each
+/// node.
 pub fn read_server(
     build: &mut Build<'_>,
     [own, host]: [HostRef; 2],
@@ -192,7 +198,7 @@ pub fn read_server(
     }
 }
 
-/// The partners a table names, with its defaults for them.
+/// Reads the pull and push partners from `table`, applying the table's defaults.
 pub fn read_partners(build: &mut Build<'_>, own: HostRef, table: &Table) -> Partners {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
     let changes = update_count(build, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
@@ -213,7 +219,8 @@ pub fn read_partners(build: &mut Build<'_>, own: HostRef, table: &Table) -> Part
     (pulls, one_way(build, own, table, "push_to", push))
 }
 
-/// The partners of both ways, then those below `key`: names, or tables that say how.
+/// Reads the partners for one direction: those under `partners`, then those under `key`. Each entry
+/// is a name or a table of settings.
 fn one_way<How>(
     build: &mut Build<'_>,
     own: HostRef,
@@ -241,7 +248,8 @@ fn read_partner(build: &mut Build<'_>, own: HostRef, node: &Item) -> Vec<HostRef
     let mut found = Vec::new();
     for host in wins_hosts(build, node) {
         if host == own {
-            // A pattern may well match the server itself; a name is a slip.
+            // A pattern may legitimately match the server itself, but naming it explicitly is an
+            // error.
             if !pattern {
                 let name = build.plan.server_name(own);
                 let message = format!("`{name}` cannot be its own partner");
@@ -265,7 +273,7 @@ fn update_count(build: &mut Build<'_>, table: &Table, key: &str) -> Option<u32> 
     u32::try_from(count).ok()
 }
 
-/// A static mapping, from a server's table or a step.
+/// Reads a static mapping from a server's table or from a step.
 pub fn static_mapping(build: &mut Build<'_>, table: &Table, span: Span) -> Option<StaticMapping> {
     let text = table.text("name")?;
     let kind = table.value("kind").unwrap_or(StaticType::Unique);
@@ -298,7 +306,7 @@ pub fn static_mapping(build: &mut Build<'_>, table: &Table, span: Span) -> Optio
     Some(StaticMapping { exact, scope, ..StaticMapping::new(name, kind, addresses) })
 }
 
-/// An LMHOSTS file, read and checked.
+/// Reads and validates an LMHOSTS file.
 pub fn read_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<StaticFile> {
     let path = node.text()?;
     let text = build.read_file(node, "")?;
@@ -311,7 +319,7 @@ pub fn read_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<StaticFile> {
             let remark = Mistake::new(node.span, format!("`{path}` adds no mapping"));
             build.out.remark(remark.hint("every line of it is empty or a comment"));
         }
-        // A server skips such a line and logs an event; in a scenario it is a slip all the same.
+        // A real server skips such a line and logs an event, but in a scenario it is an error.
         Ok((_, skips)) => {
             let more = skips.len().saturating_sub(SKIPS_SHOWN);
             for (place, skip) in (1..=SKIPS_SHOWN).zip(&skips) {

@@ -1,5 +1,7 @@
-//! What registries say to WINS servers: it counts like the scenario's own keys, within the same limits, and
-//! gives way to them.
+//! WINS settings from a host's registry.
+//!
+//! Registry values act like the scenario's own keys and have the same limits. If both are set, the
+//! scenario key wins.
 
 use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::nameserver::wins_keys::take_over;
@@ -12,7 +14,7 @@ use winstorm_scenario::diagnose::Mistake;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::{Build, Changed, HostRef, STAYS, SaidIn, Values, known_key, service_key};
 
-/// Keys of a scenario for which a WINS server's registry has a value: both set the same thing.
+/// The scenario keys that have a registry equivalent: scenario key, registry key and value name.
 const WINS_KEYS: [(&str, &str, &str); 28] = [
     ("renewal_interval", wins::PARAMETERS, WinsParameters::REFRESH_INTERVAL),
     ("extinction_interval", wins::PARAMETERS, WinsParameters::TOMBSTONE_INTERVAL),
@@ -47,7 +49,7 @@ const PULL: &str = r"System\CurrentControlSet\Services\Wins\Partners\Pull";
 const CHECK: &str = r"System\CurrentControlSet\Services\Wins\Parameters\ConsistencyCheck";
 const DATAFILES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Datafiles";
 
-/// Values of a WINS server's parameters that nothing here follows, and why.
+/// The WINS registry parameters that the simulator ignores, each with a hint for the user.
 const WINS_IDLE: [(&str, &str); 6] = [
     (WinsParameters::DB_FILE, "the database has a place of its own on the simulated disk"),
     (WinsParameters::LOG_FILE_PATH, "the database has a place of its own on the simulated disk"),
@@ -57,8 +59,8 @@ const WINS_IDLE: [(&str, &str); 6] = [
     (WinsParameters::PORT, "servers replicate on port 42"),
 ];
 
-/// Sets up the WINS server `own` as the registry files of its host say: for one of a cluster, of the node
-/// that runs it.
+/// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
+/// `host` is the node that runs it.
 pub(super) fn wins_from_registry(
     build: &mut Build<'_>,
     own: HostRef,
@@ -96,7 +98,7 @@ pub(super) fn wins_from_registry(
     registry_partners(build, [own, host], plan, &config.partners);
 }
 
-/// What a WINS server of this program does not follow.
+/// Warns about registry values that the simulated WINS server ignores.
 fn wins_unread(build: &mut Build<'_>, said: &Values<'_>) {
     let (origin, registry, parameters) = (said.origin, &said.registry, known_key(wins::PARAMETERS));
     build.unread(said, &wins::READS);
@@ -146,12 +148,13 @@ fn registry_partners(
     }
 }
 
-/// Where a limit of a WINS server's profile is broken by a value of the registry.
+/// Locates the profile validation error `text` at the registry value that caused it, if there is
+/// one.
 pub(super) fn registry_limit(build: &Build<'_>, said: &Values<'_>, text: &str) -> Option<Mistake> {
     let field = text.split(' ').next()?;
     let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
     let key = known_key(key);
-    // What a step writes may also put a value out of its limits that it leaves alone.
+    // A step can also push a value out of range without writing it, by changing another one.
     if let SaidIn::Host(_) = said.origin {
         said.registry.get(&key, name)?;
     }
@@ -159,7 +162,7 @@ pub(super) fn registry_limit(build: &Build<'_>, said: &Values<'_>, text: &str) -
     Some(build.at_value(said.origin, &key, name, message))
 }
 
-/// Says what WINS makes of what a step writes into the registries of these hosts.
+/// Validates the WINS values that a step writes to the registries of `hosts`.
 pub fn check_server_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
     let (origin, written) = (said.origin, &said.registry);
     let server = hosts.iter().find_map(|&host| build.plan.wins_of(build.plan.server_on(host)?));

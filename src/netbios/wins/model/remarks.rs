@@ -1,5 +1,7 @@
-//! What loads and runs, but is documented to hurt: each remark names the article that tells of it. And what
-//! servers are told without effect.
+//! Warnings about WINS configurations that are valid but documented as harmful, and about settings
+//! that have no effect.
+//!
+//! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
 
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
 use crate::nbt::model::plan::NbtPlanExt;
@@ -12,7 +14,7 @@ use winstorm_scenario::document::{Span, Table};
 use winstorm_scenario::{Build, HostRef};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Remarks on the finished plan.
+/// Emits the WINS warnings for the finished plan.
 pub fn remarks_on_servers(build: &mut Build<'_>) {
     for (host, table) in build.unchanging_hosts() {
         idle_at_server(build, host, table.inner("wins"));
@@ -27,11 +29,11 @@ pub fn remarks_on_servers(build: &mut Build<'_>) {
     }
 }
 
-/// What a server is told of partners that it does not have.
+/// Warns about partner settings that have no effect, because no partner uses them.
 pub fn idle_at_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
     let Some(wins) = build.plan.wins_of(host) else { return };
     let all = !table.items("partners").is_empty();
-    // An entry with a value of its own does not need the one for all.
+    // An entry that sets its own value does not use the server-wide default.
     let lacks = |list: &str, key: &str| {
         let mut entries = table.items(list).iter();
         entries.any(|entry| entry.table().is_none_or(|entry| entry.get(key).is_none()))
@@ -60,8 +62,9 @@ fn remark_on(build: &mut Build<'_>, span: Span, message: String, hint: &str, art
     build.out.remark(Mistake::new(span, message).hint(hint).note(source));
 }
 
-/// The list of a group with suffix 1C holds 25 addresses, a domain's controllers or others; which members
-/// stand in it then differs between servers.
+/// Warns about `<1C>` groups with more than 25 members, whether domain controllers or not.
+///
+/// The list holds only 25 addresses, so its contents then differ between servers.
 fn members_beyond_the_list(build: &mut Build<'_>) {
     let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
     let mut add = |name: NetbiosName, group: bool, host: HostRef| {
@@ -140,7 +143,8 @@ fn harm_of_partners(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
     }
 }
 
-/// A static mapping refuses the host that registers the same name by itself.
+/// Warns about static mappings for hosts that also register the name themselves, which the mapping
+/// would refuse.
 fn harm_of_statics(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
     for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
         let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
@@ -155,7 +159,7 @@ fn harm_of_statics(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
     }
 }
 
-/// What a server does on which of its adapters, and what of that is left out here.
+/// Warns about which adapters a multihomed server uses for serving, responding and replicating.
 fn several_adapters(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
     let own = &build.plan.hosts[host.index()];
     let mut bound = own.interfaces.iter().filter(|i| i.bound);
@@ -176,7 +180,7 @@ fn several_adapters(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
     remark_on(build, build.span_of(host), text, hint, article);
 }
 
-/// The names of a WINS host that uses other servers are split over them.
+/// Warns if a WINS host registers with other servers, which splits its names between them.
 fn harm_of_own_server(build: &mut Build<'_>, host: HostRef) {
     let address = build.plan.hosts[host.index()].address;
     let Some(nbt) = build.plan.nbt_of(host) else { return };

@@ -1,4 +1,5 @@
-//! What WINS servers promise whatever the faults, for `rules_hold`. Names in NetBIOS scopes are not judged.
+//! Invariants that WINS servers must maintain under any faults, checked by `rules_hold`. Names in
+//! NetBIOS scopes are not checked.
 
 use super::news::WinsNews;
 use super::now::wins_at;
@@ -15,7 +16,8 @@ use winstorm_scenario::{HostRef, NamedRule, Plan, Referee, Refereed, RuleBook};
 use winstorm_sim::{DiskWiped, Happening, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// Partners ask only for what is above the highest version that they have (MS-WINSRA 3.1.1.2).
+/// Versions must increase, because partners request only versions above the highest one they have
+/// (MS-WINSRA 3.1.1.2).
 const VERSIONS_RISE: NamedRule = NamedRule {
     name: "versions-rise",
     says: "each version that a WINS server gives is above all it gave",
@@ -24,12 +26,12 @@ const GRANT_KEPT: NamedRule = NamedRule {
     name: "grant-kept",
     says: "a WINS server with strict commits starts with every name that it has granted",
 };
-/// RFC 1002 5.1.4.1, MS-WINSRA figures 4 to 8.
+/// Source: RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8.
 const HOLDER_KEEPS_NAME: NamedRule = NamedRule {
     name: "holder-keeps-name",
     says: "WINS gives no name to another behind the back of its live holder",
 };
-/// RFC 1002 5.1.4.1.
+/// Source: RFC 1002 section 5.1.4.1.
 const HELD_NAME_ACTIVE: NamedRule = NamedRule {
     name: "held-name-active",
     says: "no release ends the record of a name that is still held",
@@ -62,20 +64,20 @@ fn has_strict_server(plan: &Plan) -> bool {
     all.any(|wins| wins.profile.commit == CommitMode::Strict)
 }
 
-/// The server whose database is lost in this happening, and all its promises with it.
+/// Returns the server whose database this event wipes, if any. Its history no longer constrains it.
 fn wiped(happening: &Happening<'_>, plan: &Plan) -> Option<Owner> {
     happening.what.news::<DiskWiped>()?;
     let server = plan.server_on(HostRef(happening.host.0))?;
     plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
 }
 
-/// The record of a unique or multihomed name that a client has registered, while it is active.
+/// Returns the record for `name` if it is active, dynamic, and unique or multihomed.
 fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
     let record = core.names.get(name, &ScopeId::none());
     record.filter(|record| record.is_active() && record.kind.is_held() && !record.is_static())
 }
 
-/// The highest version that each server has given, and when.
+/// A checker that tracks the highest version each server has assigned, and when.
 #[derive(Default)]
 struct VersionReferee(BTreeMap<Owner, (VersionId, SimTime)>);
 
@@ -98,7 +100,8 @@ impl Referee for VersionReferee {
     }
 }
 
-/// By server: the grants that have reached their clients, while the records stand.
+/// A checker that tracks, per server, the registrations acknowledged to clients, for as long as
+/// their records exist.
 #[derive(Default)]
 struct GrantReferee(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
 
@@ -141,7 +144,7 @@ fn leads_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }
 
-/// By the host of a server: its records as they were before the event in hand.
+/// A checker that tracks, per server host, the records as they were before the current event.
 #[derive(Default)]
 struct HolderReferee(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
 
@@ -158,13 +161,13 @@ impl Referee for HolderReferee {
             }
             WinsNews::Record { name, .. } => (name, None),
             WinsNews::Observed(seen) => match seen {
-                // The holder has had its say.
+                // The holder was challenged and did not defend the name.
                 Observation::ChallengeEnded { name, held: false } => (name, None),
                 Observation::Answered { request: RequestKind::Query, .. } => return,
                 Observation::Answered { request: RequestKind::Release, name, .. } => {
                     (name, Some(HELD_NAME_ACTIVE))
                 }
-                // NT 3.5x lets the replica win, and tells the holder (Q136571).
+                // NT 3.5x lets the replica win and sends the holder a release demand (Q136571).
                 Observation::ReplicaApplied { .. } if core.profile.replica_beats_own => return,
                 Observation::Answered { name, .. } | Observation::ReplicaApplied { name, .. } => {
                     (name, Some(HOLDER_KEEPS_NAME))
@@ -185,7 +188,7 @@ impl Referee for HolderReferee {
     }
 }
 
-/// In words, if a live holder has lost its record against this rule.
+/// Describes the violation if a live holder has lost its record contrary to `rule`.
 fn dispossessed(
     rule: NamedRule,
     before: &NameRecord,
@@ -206,7 +209,7 @@ fn dispossessed(
         return (rule == HELD_NAME_ACTIVE)
             .then(|| format!("{server} has {name} no longer, though {who} holds it"));
     };
-    // Between two replicas it is for their owners to ask.
+    // A conflict between two replicas is for their owners to challenge.
     let is_concerned = before.owner == core.own || now.owner == core.own;
     let is_kept = now.addresses().any(|address| holder_at(address) == Some(holder));
     let address = now.addresses().next().filter(|_| is_concerned && !is_kept)?;

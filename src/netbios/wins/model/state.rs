@@ -1,5 +1,4 @@
-//! The database of a WINS server as a table.
-//! And what its lane on a page says.
+//! The state tables for a WINS server's database, and the server's lane on the timeline.
 
 use super::news::WinsNews;
 use super::plan::WinsPlanExt;

@@ -1,4 +1,4 @@
-//! What administrators do at WINS servers.
+//! Scenario steps for administrator actions on WINS servers.
 
 use super::explain::{describe_mapping, describe_named, describe_server, notifies, pulls};
 use super::now::serving;
@@ -21,7 +21,7 @@ use winstorm_scenario::{Build, HostRef, Step, Word, away, table_word, word};
 use winstorm_sim::{HostId, Life, World};
 use winstorm_wire::NetbiosName;
 
-/// Those most used come first.
+/// The WINS step keywords, most frequently used first.
 pub static STEPS: &[Word<Step>] = &[
     word(
         key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
@@ -163,13 +163,13 @@ pub static STEPS: &[Word<Step>] = &[
     ),
 ];
 
-/// A record of a server is put in, or taken away.
+/// The fact that a step adds a record to a server or removes one.
 pub struct RecordChanged {
-    /// Where.
+    /// The server whose database changes.
     pub server: HostRef,
-    /// Of which name.
+    /// The name of the record.
     pub name: NetbiosName,
-    /// Whether it is put in.
+    /// `true` if the record is added, `false` if it is deleted or tombstoned.
     pub put: bool,
 }
 
@@ -243,7 +243,7 @@ fn record_of(build: &mut Build<'_>, table: &Table) -> Option<(HostRef, NetbiosNa
     Some((server?, table.text("name")?.parse().ok()?))
 }
 
-/// What an administrator does at a server, whichever host runs it then.
+/// Creates a step that performs `action` on whichever host runs `server` at that time.
 fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
     Step::new(says, move |stage| {
         let host = serving(server, stage.plan, stage.world);
@@ -254,16 +254,17 @@ fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
     })
 }
 
-/// The same, said of the server: `wins-a: DESK#20 deleted`.
+/// Creates an `operation` step whose description starts with the server's name, as in
+/// `wins-a: DESK#20 deleted`.
 fn at_server(build: &Build<'_>, server: HostRef, what: String, action: OperatorAction) -> Step {
     operation(server, format!("{}: {what}", describe_server(&build.words(), server)), action)
 }
 
-/// Why an administrator's action at a server changes nothing, if that can be seen beforehand.
+/// Returns the reason why `action` will have no effect on the server, if that is known in advance.
 fn futile(server: HostId, action: &OperatorAction, world: &World) -> Option<String> {
     let host = world.host(server);
     let Some(wins) = host.wins().filter(|_| host.life() == Life::On) else {
-        // Partners are configuration, which the service finds when it starts.
+        // The partner list is configuration, which the service reads when it starts.
         let kept = matches!(action, OperatorAction::SetPartners(_));
         return Some(match kept {
             true => "WINS does not run there, and learns it when it starts".to_string(),

@@ -1,4 +1,5 @@
-//! What is true of WINS servers: which run and with what, how much waits for them, what they lack at the end.
+//! The WINS oracle, which reports ground truth: which servers run and with which database, their
+//! queue lengths, and the records they lack at the end of the run.
 
 use super::measures::{OfServer, ServerPlaces};
 use super::news::{DatabasePrint, WinsNews};
@@ -19,9 +20,9 @@ struct WinsWitness {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
     places: ServerPlaces,
-    /// By server: what was told of its queue last.
+    /// The last reported queue length of each server.
     waiting: Vec<f64>,
-    /// The server whose queue was looked at last in this event.
+    /// The index of the server whose queue was last sampled during the current event.
     seen: Option<u32>,
 }
 
@@ -45,7 +46,7 @@ impl Witness for WinsWitness {
         match happening.what.news() {
             Some(WinsNews::Up) => opened(host, world, out),
             Some(WinsNews::Down) => {
-                // Another node may have taken it over before this one knew.
+                // Another node may have taken over the server before this node noticed.
                 let node = HostRef(serving(self.servers[place as usize], &self.plan, world).0);
                 if node != host {
                     opened(node, world, out);
@@ -56,13 +57,14 @@ impl Witness for WinsWitness {
                 let table = wins.map(|wins| &wins.core().names);
                 let record = table
                     .and_then(|t| t.get(&name, &Default::default()).or(t.in_scopes(name).next()));
-                // The owner of a normal group is whoever was pulled last (MS-WINSRA figure 5): no news.
+                // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5),
+                // so such conflicts are routine.
                 if record.is_none_or(|record| record.kind != NameKind::Group) {
                     let (of, kept) = (incoming.0, if kept { "keeps its record" } else { "yields" });
                     out.note(host, format!("{name}: a replica of {of} clashes, it {kept}"));
                 }
             }
-            // Once is enough, for the world is as the whole event has left it.
+            // Sample once per event, because the world already reflects the whole event.
             Some(WinsNews::Observed(_)) if self.seen.replace(place) != Some(place) => {
                 self.look_at_queue(place as usize, world, out)
             }
@@ -97,7 +99,7 @@ impl Witness for WinsWitness {
             let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
             let longest = hardware.map(|one| one.cpu().longest[NAME_CHANGES]).max().unwrap_or(0);
             out.tell(*server, What::told(&OfServer::LongestQueue(longest as u64)));
-            // Of a server that is down nobody can tell what it has.
+            // The records of a stopped server cannot be inspected.
             let Some(there) = wins_at(*server, &self.plan, world) else { continue };
             let sources = self.sources_of(*server).into_iter();
             for source in sources.filter_map(|source| wins_at(source, &self.plan, world)) {
@@ -144,7 +146,7 @@ impl WinsWitness {
         }
     }
 
-    /// The servers whose records reach this one, its partners' partners included.
+    /// Returns the servers whose records reach `server`, directly or through other partners.
     fn sources_of(&self, server: HostRef) -> BTreeSet<HostRef> {
         let plan = &self.plan;
         let (mut found, mut next) = (BTreeSet::from([server]), vec![server]);

@@ -1,4 +1,4 @@
-//! What a scenario file can say of a WINS server.
+//! The scenario keys and values that configure a WINS server.
 
 use crate::nbt::model::words::NAME_SCOPE;
 use winstorm_scenario::document::Item;
@@ -34,7 +34,7 @@ words! { WinsMistake {
     "release-by-stranger" => ReleaseByStranger,
 } }
 
-/// With one that is no mask, none of them counts.
+/// If any entry is not a valid mask, the whole list is ignored.
 impl ListItem for GroupMask {
     const LIST: Kind = List(&Text);
     fn read_item(node: &Item) -> Option<GroupMask> {
@@ -42,7 +42,7 @@ impl ListItem for GroupMask {
     }
 }
 
-/// Parameters of the server profile that can be set one by one.
+/// The server profile parameters that a scenario can set individually.
 pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
     WinsProfile {
         renewal_interval: Interval, "How long a registration holds (RefreshInterval).";
@@ -137,7 +137,7 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
     }
 };
 
-/// A server to pull from.
+/// The keys of a pull partner entry.
 pub static PULL: Spec = spec(
     "a pull partner entry",
     &[
@@ -153,7 +153,7 @@ pub static PULL: Spec = spec(
     ],
 );
 
-/// A server to notify.
+/// The keys of a push partner entry.
 pub static PUSH: Spec = spec(
     "a push partner entry",
     &[
@@ -169,7 +169,7 @@ pub(super) const PULLS: &[Kind] = &[Ref("WINS server"), Table(&PULL)];
 
 pub(super) const PUSHES: &[Kind] = &[Ref("WINS server"), Table(&PUSH)];
 
-/// A server.
+/// The keys of a WINS server.
 pub static SERVER: Spec = Spec {
     more: PARAMETERS.keys,
     ..spec(
@@ -209,7 +209,7 @@ pub static SERVER: Spec = Spec {
     )
 };
 
-/// A static mapping.
+/// The keys of a static mapping.
 pub static STATIC: Spec = spec(
     "a static mapping",
     &[

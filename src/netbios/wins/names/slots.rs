@@ -1,10 +1,11 @@
-//! Where a name table's records lie: in numbered slots of its own, or once for all servers of a simulation.
+//! Record storage for a name table: private numbered slots, or a pool shared by all servers in a
+//! simulation.
 //!
-//! A replica differs from its original in nothing but its stamp. So servers that share a [`RecordPool`] keep
-//! of each record a pointer and the stamp, 16 bytes instead of 80.
+//! A replica differs from its original only in its time stamp. Servers that share a [`RecordPool`]
+//! therefore store only a pointer and a time stamp per record: 16 bytes instead of 80.
 //!
-//! Promised: a table gives back what it was given, whatever other tables do; only memory tells the two kinds
-//! apart.
+//! Guarantee: a table returns exactly what was stored in it, regardless of what other tables do.
+//! The two kinds of storage differ only in memory use.
 
 use crate::wins::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
@@ -12,27 +13,30 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use winstorm_base::{WallTime, prefetch_at};
 
-/// Slots that are allocated together: the table grows by 80 KB at most and never moves a million records.
+/// The number of slots allocated together. The table grows by at most 80 KB at a time and never
+/// moves a million records.
 const SLOTS: usize = 1024;
-/// Versions of one owner that stand together in the pool: replicas come in their order.
+/// The number of consecutive versions of one owner stored together in the pool. Replicas arrive in
+/// version order.
 const VERSIONS: usize = 128;
 
-/// The records of all tables that were made with clones of it, by owner and version.
+/// A pool of records, keyed by owner and version, shared by all tables that hold a clone of it.
 #[derive(Clone, Debug, Default)]
 pub struct RecordPool(Arc<Mutex<PooledRecords>>);
 
 #[derive(Debug, Default)]
 struct PooledRecords {
     rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS]>>,
-    /// Rows that the last sweep left.
+    /// The number of rows that remained after the last sweep.
     kept: usize,
 }
 
-/// A record as one table has it.
+/// A table's reference to a pooled record, with the table's own time stamp.
 #[derive(Clone, Debug)]
 pub(super) struct SharedRecord {
     record: Arc<NameRecord>,
-    /// If it is not that of `record`, it is that of its member too.
+    /// The time stamp in this table. If it differs from that of `record`, it also applies to the
+    /// record's member.
     stamp: WallTime,
 }
 
@@ -50,7 +54,7 @@ impl Default for RecordSlots {
 }
 
 impl RecordSlots {
-    /// The record in a slot that is filled.
+    /// Returns the record in `slot`, which must be occupied.
     #[inline]
     pub(super) fn get(&self, slot: u32) -> Cow<'_, NameRecord> {
         match self {
@@ -59,7 +63,7 @@ impl RecordSlots {
         }
     }
 
-    /// The same with stamps that may be another server's.
+    /// Returns the record in `slot` without copying it. Its time stamps may be another server's.
     #[inline]
     pub(super) fn unstamped(&self, slot: u32) -> &NameRecord {
         match self {
@@ -68,7 +72,8 @@ impl RecordSlots {
         }
     }
 
-    /// A hint that a slot will be read soon. Shared records lie wherever they were made.
+    /// Hints that `slot` will be read soon. Only shared records, which are scattered across the
+    /// heap, are prefetched.
     #[inline]
     pub(super) fn prefetch(&self, slot: u32) {
         if let RecordSlots::Shared(all, _) = self {
@@ -76,13 +81,15 @@ impl RecordSlots {
         }
     }
 
-    /// Fills or empties a slot, which may be the first that was never used, and returns what it held.
+    /// Fills or empties `slot` and returns its previous content. `slot` may be the first slot that
+    /// has never been used.
     pub(super) fn replace(&mut self, slot: u32, new: Option<NameRecord>) -> Option<NameRecord> {
         match self {
             RecordSlots::Plain(all) => std::mem::replace(place(all, slot), new),
             RecordSlots::Shared(all, pool) => {
                 let place = place(all, slot);
-                // Taken out first: a record that only this table had makes room in the pool.
+                // Drop the old record first: if only this table held it, its entry in the pool
+                // becomes free.
                 let old = place.take().map(|old| old.get().into_owned());
                 *place = new.map(|new| pool.share(new));
                 old
@@ -91,7 +98,7 @@ impl RecordSlots {
     }
 }
 
-/// With the counts before it, a record lies in two lines of the cache.
+/// Prefetches both cache lines that a record and its reference counts occupy.
 #[inline]
 fn prefetch_record(record: *const NameRecord) {
     let first = record.cast::<u8>().wrapping_sub(2 * size_of::<usize>());
@@ -107,7 +114,7 @@ fn filled<T>(all: &[Vec<Option<T>>], slot: u32) -> &T {
 fn place<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
     let (chunk, at) = (slot as usize / SLOTS, slot as usize % SLOTS);
     if chunk == all.len() {
-        // The first ones grow as needed: most servers of a simulation know few names.
+        // The first chunk grows on demand, because most servers in a simulation hold few names.
         all.push(Vec::with_capacity(if chunk == 0 { 0 } else { SLOTS }));
     }
     if at == all[chunk].len() {
@@ -130,14 +137,16 @@ impl SharedRecord {
 }
 
 impl RecordPool {
-    /// The record of this owner and version that another table has, if it is this one but for the stamp.
+    /// Returns a shared reference to `record`, reusing the pooled record of the same owner and
+    /// version if only the time stamp differs.
     fn share(&self, record: NameRecord) -> SharedRecord {
         let stamp = record.stamp;
-        // Lists are few and often asked for: stamping one anew would allocate at each look.
+        // Member lists are rare but often queried, and restamping one would allocate on every
+        // lookup.
         if record.members.len() > 1 {
             return SharedRecord { record: Arc::new(record), stamp };
         }
-        // A panic elsewhere leaves nothing half-made here.
+        // A panic elsewhere cannot leave the pool inconsistent, so poisoning is ignored.
         let mut pool = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let pooled = pool.place(record.owner, record.version);
         match pooled.upgrade().map(|record| SharedRecord { record, stamp }) {
@@ -164,7 +173,7 @@ impl PooledRecords {
         &mut row[at]
     }
 
-    /// Forgets the records that no table has any more.
+    /// Removes the records that no table refers to any more.
     fn sweep(&mut self) {
         self.rows.retain(|_, row| {
             row.iter_mut().filter(|it| it.strong_count() == 0).for_each(|it| *it = Weak::new());
@@ -203,7 +212,8 @@ mod tests {
     }
 
     proptest! {
-        /// Few names, versions and stamps: records that are nearly the same meet all the time.
+        /// Uses few names, versions and time stamps, so that nearly identical records collide
+        /// often.
         #[test]
         fn tables_that_share_hold_what_plain_ones_hold(steps in prop::collection::vec(
             (0..3usize, 0..2u8, 0..3u64, 0..3u64, prop::collection::vec((0..2u8, 1..3u64), 0..3)),

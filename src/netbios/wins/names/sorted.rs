@@ -1,23 +1,27 @@
-//! A sorted set of small keys in two levels: chunks of a few hundred keys, and the first key of each.
+//! A two-level sorted set of small keys: chunks of a few hundred keys, plus the first key of each
+//! chunk.
 //!
-//! A million keys cost their own size and little more: a chunk that is filled at its end, as versions and
-//! stamps fill it, is left full. Insertion moves at most one chunk's keys, and now and then the list of
-//! chunks.
+//! A million keys take little more memory than their own size, because chunks that are filled in
+//! ascending order, as with versions and time stamps, stay full. An insertion moves at most one
+//! chunk's keys, and occasionally the list of chunks.
 
-/// Keys of a chunk: enough that the list of chunks stays short (4,000 for a million keys), few enough that
-/// moving half of them costs less than the cache misses of the search.
+/// The maximum number of keys in a chunk.
+///
+/// Large enough to keep the list of chunks short (4,000 for a million keys), and small enough that
+/// moving half a chunk costs less than the cache misses of the search.
 const CHUNK_KEYS: usize = 256;
-/// A chunk that falls below this many is joined with the next one, if together they fill half a chunk.
+/// The size below which a chunk is merged with the next one, provided that together they fill at
+/// most half a chunk.
 const CHUNK_KEYS_MIN: usize = CHUNK_KEYS / 4;
 
-/// The set.
+/// A sorted set of keys, stored in chunks.
 #[derive(Clone, Debug)]
 pub(super) struct SortedIndex<K> {
-    /// Beside `chunks`: the first key of each.
+    /// The first key of each chunk, parallel to `chunks`.
     firsts: Vec<K>,
-    /// In order, each sorted and none empty.
+    /// The chunks in ascending order. Each is sorted and non-empty.
     chunks: Vec<Vec<K>>,
-    /// The chunk of the last insertion: the next one mostly follows it.
+    /// The index of the chunk of the last insertion, which is usually where the next key goes.
     latest: usize,
 }
 
@@ -28,12 +32,12 @@ impl<K> Default for SortedIndex<K> {
 }
 
 impl<K: Copy + Ord> SortedIndex<K> {
-    /// The chunk that holds `key`, if any does.
+    /// Returns the index of the only chunk that could contain `key`.
     fn chunk_of(&self, key: &K) -> usize {
         self.firsts.partition_point(|first| first <= key).saturating_sub(1)
     }
 
-    /// Adds a key. Nothing if it is there.
+    /// Inserts `key`. Does nothing if it is already present.
     pub(super) fn insert(&mut self, key: K) {
         if self.chunks.is_empty() {
             return self.add_chunk(0, vec![key]);
@@ -48,11 +52,12 @@ impl<K: Copy + Ord> SortedIndex<K> {
             if chunk.last() < Some(&key) { Err(chunk.len()) } else { chunk.binary_search(&key) };
         let Err(at) = found else { return };
         if at == CHUNK_KEYS {
-            // Keys that come in their order leave full chunks behind.
+            // Start a new chunk instead of splitting, so that ascending insertions leave full
+            // chunks.
             return self.add_chunk(index + 1, vec![key]);
         }
-        // So do those of a run that ends before other keys, as one owner's versions do before the next one's:
-        // what stands behind it gets out of its way.
+        // Split at the insertion point, so that an ascending run followed by other keys also leaves
+        // full chunks. For example, one owner's versions are followed by the next owner's.
         let upper = (chunk.len() == CHUNK_KEYS).then(|| chunk.split_off(at.max(CHUNK_KEYS / 2)));
         chunk.insert(at, key);
         self.firsts[index] = chunk[0];
@@ -64,7 +69,7 @@ impl<K: Copy + Ord> SortedIndex<K> {
         self.chunks.insert(index, keys);
     }
 
-    /// Takes a key out. Nothing if it is not there.
+    /// Removes `key`. Does nothing if it is absent.
     pub(super) fn remove(&mut self, key: &K) {
         let index = self.chunk_of(key);
         let Some(chunk) = self.chunks.get_mut(index) else { return };
@@ -86,12 +91,12 @@ impl<K: Copy + Ord> SortedIndex<K> {
         }
     }
 
-    /// The keys from `low` to `high`, both included, ascending.
+    /// Returns the keys in `low..=high`, in ascending order.
     pub(super) fn range(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = K> + '_ {
         self.pieces(low, high).flatten().copied()
     }
 
-    /// The same, a chunk's at a time.
+    /// Returns the keys in `low..=high` in ascending order, as one slice per chunk.
     pub(super) fn pieces(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = &[K]> {
         let first = self.chunk_of(&low);
         let last = if low <= high { self.chunk_of(&high) + 1 } else { first };
@@ -125,7 +130,7 @@ mod tests {
         ) {
             let (mut index, mut model) = (SortedIndex::default(), BTreeSet::new());
             for (add, from, count, step) in runs {
-                // Runs in order, against the order, and scattered.
+                // Insert ascending, descending and scattered runs.
                 for n in 0..count {
                     let key = match step {
                         1 => from + n,

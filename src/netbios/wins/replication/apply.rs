@@ -1,8 +1,8 @@
-//! Doing what `conflict` decides: every incoming replica ends here.
+//! Applies the decisions of `conflict` to the database. Every incoming replica passes through here.
 //!
-//! A replica's stamps are this server's: now plus the verification interval for an active one, plus the
-//! extinction time-out for a tombstone. The stamp changes only when the incoming record replaces the stored
-//! one (MS-WINSRA 3.2.5.4).
+//! Time stamps of replicas are local: the current time plus the verification interval for an active
+//! record, or plus the extinction timeout for a tombstone. A time stamp changes only when the
+//! incoming record replaces the stored one (MS-WINSRA 3.2.5.4).
 
 use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
@@ -19,20 +19,20 @@ use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
 use winstorm_wire::{ScopeId, Suffix};
 
-/// What became of a replica.
+/// The result of applying a replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Applied {
     /// The database changed.
     Stored,
-    /// It did not, or not yet.
+    /// The database did not change, or has not changed yet.
     Not,
-    /// No replica may be so: thrown away.
+    /// The replica was invalid and was discarded.
     Refused,
-    /// It needs a version id of ours and none is free: try again later.
+    /// A local version id is needed and none is available. Retry later.
     Later,
 }
 
-/// The record as it travels; `replica` marks one we do not own.
+/// Converts `record` to its wire form. The `replica` flag is set unless `own` owns the record.
 pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     let first = record.addresses().next().unwrap_or(Ipv4Addr::UNSPECIFIED);
     let list = || -> Vec<ReplicaMember> {
@@ -58,8 +58,10 @@ pub(super) fn to_wire(record: &NameRecord, own: Owner) -> ReplicaRecord {
     wire
 }
 
-/// The record that came for `owner`, as a server with this profile stores it at `wall`. `None` for the
-/// reserved state, which no server may send.
+/// Converts a record received for `owner` to the form that a server with `profile` stores at time
+/// `wall`.
+///
+/// Returns `None` for the reserved state, which no server may send.
 pub fn from_wire(
     wire: &ReplicaRecord,
     owner: Owner,
@@ -94,7 +96,7 @@ pub fn from_wire(
         ReplicaAddresses::SpecialGroup(members) => (NameKind::InternetGroup, list(members)),
         ReplicaAddresses::Multihomed(members) => (NameKind::Multihomed, list(members)),
     };
-    // Windows cuts a replicated scope at what it stores.
+    // Windows truncates a replicated scope to the length that it can store.
     let scope = wire.scope.as_bytes();
     let scope = match scope.len() {
         0..=ScopeId::STORED_MAX => wire.scope.clone(),
@@ -114,14 +116,15 @@ pub fn from_wire(
     })
 }
 
-/// Whether a record travels under this scope (Q251221).
+/// Returns `true` if `record` is replicated under `scope` (Q251221).
 pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
     scope == ReplicationScope::All
         || record.name.suffix() == Suffix::DOMAIN_MASTER
         || record.kind == NameKind::InternetGroup
 }
 
-/// What is worth applying of a record that a pull has brought.
+/// Converts a pulled record and removes unwanted members. Returns `None` if the record should not
+/// be applied.
 pub(super) fn admitted(
     wire: &ReplicaRecord,
     owner: Owner,
@@ -136,7 +139,7 @@ pub(super) fn admitted(
 pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     let rules = ConflictRules::of(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
-    // Q190506: a special group that lists nobody and is no tombstone.
+    // Q190506: an active special group without members.
     let impossible = ctx.core.profile.bad_replica_stops_pull
         && incoming.kind == NameKind::InternetGroup
         && incoming.is_active()
@@ -159,8 +162,9 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
         ReplicaDecision::Replace => store(Some(&stored), incoming, ctx),
         ReplicaDecision::ReplaceDemandRelease => {
             if ctx.core.profile.replica_beats_own && stored.owner == ctx.core.own {
-                // Q136571: its owner is asked for a higher version, so that all servers learn of it. How is
-                // not public, and no layout is invented that a real partner would misread: only logged.
+                // Q136571: the replica's owner is asked to raise the version, so that all servers
+                // learn of it. The message layout is not public and a real partner could misread an
+                // invented one, so the request is only logged.
                 let about = About::name(incoming.name, incoming.owner.address());
                 ctx.log_about(WinsEvent::AskedToRaise, about);
             }
@@ -193,7 +197,8 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
     }
 }
 
-/// A record of ours that comes back from a partner ages as one that was registered now.
+/// Restamps an owned record that was recovered from a partner, so that it ages as if registered at
+/// `wall`.
 pub fn as_own(mut record: NameRecord, profile: &WinsProfile, wall: WallTime) -> NameRecord {
     let life = match record.state {
         RecordState::Active => profile.renewal_interval,
@@ -209,11 +214,13 @@ pub fn as_own(mut record: NameRecord, profile: &WinsProfile, wall: WallTime) -> 
     record
 }
 
-/// Drops members that were registered at servers whose records are not wanted. Returns whether the record is
-/// still worth applying.
+/// Removes members that were registered at blocked owners. Returns `true` if the record should
+/// still be applied.
 ///
-/// Q312141: the look-up that misses the members' owners brings such a server back into the owner table.
-/// Q312964: a list of the only owners wanted does not look into groups either.
+/// Q312141: the lookup misses the members' owners, which puts a blocked server back into the owner
+/// table.
+///
+/// Q312964: a list of allowed owners is not applied to group members either.
 fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
     let listed = matches!(record.kind, NameKind::InternetGroup | NameKind::Multihomed);
     if !listed || core.profile.persona_non_grata.is_empty() || core.profile.persona_grata.is_some()
@@ -234,7 +241,7 @@ fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
     !(record.members.is_empty() && record.is_active())
 }
 
-/// Does what the end of a challenge decides.
+/// Applies the outcome of a challenge that a replica caused.
 pub(super) fn challenged(
     challenge: ReplicaChallenge,
     outcome: ChallengeOutcome,
@@ -243,7 +250,8 @@ pub(super) fn challenged(
     let incoming = challenge.incoming;
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope).map(Cow::into_owned);
     let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
-        // The record is another one by now: decide anew, or the replica would never come back.
+        // The stored record has changed in the meantime. Decide again, because the replica will not
+        // be sent a second time.
         return apply(incoming, ctx);
     };
     let answer = match &outcome {
@@ -254,7 +262,7 @@ pub(super) fn challenged(
     match after_challenge(&rules, &stored, &incoming, answer) {
         ChallengeVerdict::Replace { demand } => {
             if demand && incoming.kind == NameKind::Multihomed {
-                // MS-WINSRA C5: only those registered here.
+                // MS-WINSRA C5: only members registered at this server get a release demand.
                 let (mut ours, own) = (stored.clone(), ctx.core.own);
                 ours.members.retain(|member| member.owner == own);
                 demand_release(ctx.core, &ours, Some(&incoming));
@@ -284,7 +292,7 @@ pub(super) fn challenged(
         }
         ChallengeVerdict::Keep { demand } => {
             if demand {
-                // The holder keeps the name; whoever else has it, by its answer, gives it up.
+                // The holder keeps the name. The other addresses in its response must release it.
                 let mut elsewhere = incoming.clone();
                 elsewhere.members.retain(|member| !stored.has_address(member.address));
                 demand_release(ctx.core, &elsewhere, None);
@@ -335,7 +343,7 @@ fn keep_with_new_version(
         return Applied::Later;
     };
     stored.version = version;
-    // MS-WINSRA C5: a tombstone speaks for the members its owner had registered.
+    // MS-WINSRA C5: a tombstone applies to the members that were registered at its owner.
     let gone = |member: &Member| {
         incoming.members.find(member.address).is_some_and(|dead| dead.owner == incoming.owner)
     };
@@ -361,12 +369,13 @@ fn join(
 ) -> Applied {
     let is_own = stored.owner == ctx.core.own;
     let (members, under) = match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
-        // The fault Q190506: taken over, with a new version, though the list did not grow.
+        // The bug of Q190506: the record is taken over with a new version although the list did not
+        // grow.
         Merge::Keep if ctx.core.profile.merge_always_takes_ownership => {
             (stored.members.clone(), MergedOwner::Own)
         }
         Merge::Keep => return keep(&incoming, ctx),
-        // The fault Q140978: the list grows under the version that partners have already.
+        // The bug of Q140978: the list grows but keeps the version that partners already have.
         Merge::Joined { members, .. } if ctx.core.profile.merge_keeps_version && is_own => {
             (members, MergedOwner::Stored)
         }
@@ -407,8 +416,10 @@ fn join(
     Applied::Stored
 }
 
-/// Tells the holders of the stored record to give it up, except at addresses that `unless` keeps. A group
-/// keeps none: its member at that address still holds the name for itself alone.
+/// Queues release demands for the addresses of `stored`, except those that `unless` also lists.
+///
+/// If `unless` is a group, no address is exempt: the member at that address still holds the name as
+/// a unique name.
 fn demand_release(core: &mut Core, stored: &NameRecord, unless: Option<&NameRecord>) {
     let unless = unless.filter(|incoming| incoming.kind.is_held());
     let kept = |address| unless.is_some_and(|incoming| incoming.has_address(address));

@@ -1,4 +1,4 @@
-//! What is stored when a replica comes: stamps, owners, versions, and what the log says.
+//! Tests of what is stored when a replica arrives: time stamps, owners, versions and log events.
 
 use super::*;
 use crate::wins::profile::{WinsProfile, WinsVersion};
@@ -11,8 +11,8 @@ const OTHER: Owner = Owner(Ipv4Addr::new(10, 9, 9, 2));
 const THIRD: Owner = Owner(Ipv4Addr::new(10, 9, 9, 3));
 
 impl Bench {
-    /// A server that hears nothing after its start, not even of its disk: what a replica leaves to be done
-    /// stays where it can be seen.
+    /// Creates a server that receives no input after it starts, not even from its disk, so that
+    /// work queued by a replica stays visible.
     fn still(version: WinsVersion, pack: u8) -> Bench {
         let mut bench = Bench::new(WinsProfile::new(version, pack));
         bench.disk_works = false;
@@ -23,7 +23,7 @@ impl Bench {
         Ctx { core: &mut self.server.core, now: self.now, out: &mut self.out }
     }
 
-    /// As it comes from the wire.
+    /// Converts a record from its wire form and applies it.
     fn take(&mut self, wire: &ReplicaRecord, owner: Owner) -> Applied {
         let record =
             from_wire(wire, owner, &self.server.core.profile, WALL).expect("a state there is");
@@ -32,7 +32,7 @@ impl Bench {
         applied
     }
 
-    /// Who is told to release a name.
+    /// Returns the addresses for which a release demand is queued.
     fn told(&self) -> Vec<Ipv4Addr> {
         self.server.core.demands_wanted.iter().map(|demand| demand.address).collect()
     }
@@ -149,7 +149,8 @@ fn a_replica_that_is_kept_out_leaves_the_stamp_as_it_was() {
     let intruder = wire("G", 70, ReplicaAddresses::Unique(host(2)));
     assert_eq!(bench.take(&intruder, THIRD), Applied::Not);
     assert_eq!(bench.get("G"), Some(&before));
-    // The same owner's record replaces it, and only then is it stamped anew.
+    // A record from the same owner replaces the stored one, and only then is the time stamp
+    // renewed.
     bench.take(&wire("G", 71, ReplicaAddresses::NormalGroup(host(1))), OTHER);
     let verify = WALL + bench.server.core.profile.verification_interval;
     assert_eq!(bench.get("G").unwrap().stamp, verify);
@@ -274,7 +275,7 @@ fn a_merged_group_is_stamped_as_our_newest_member_if_it_is_ours() {
     bench.take(&joining(OTHER, 3), OTHER);
     let record = bench.get("D#1C").unwrap();
     assert_eq!((record.owner, record.stamp, record.members.len()), (OWN, WallTime(70), 3));
-    // The union of two replicas is ours without a member of ours.
+    // The union of two replicas is owned locally although it has no locally registered member.
     let mut bench = Bench::still(WinsVersion::W2k3, 0);
     bench.server.core.put(stored("D#1C", group, OTHER, &[(1, OTHER)]), &mut bench.out);
     bench.take(&joining(THIRD, 3), THIRD);

@@ -1,13 +1,14 @@
-//! One association with a partner: start, handles, frames, stop (MS-WINSRA 3.1.5).
+//! An association with a partner: start, handles, frames and stop (MS-WINSRA 3.1.5).
 //!
 //! ```text
-//! opened by us                                     accepted
-//! CONNECTING --connected--> send start --> STARTING   ACCEPTED --start, major 2--> answer --> OPEN
-//! STARTING --start response--> OPEN                   OPEN --start again--> the same answer
+//! outgoing                                             incoming
+//! CONNECTING --connected--> send start --> STARTING    ACCEPTED --start, major 2--> respond --> OPEN
+//! STARTING --start response--> OPEN                    OPEN --start again--> same response
 //! ```
-//! An association in OPEN carries messages both ways; which ones are served or expected is `serve` and
-//! `pull`'s business. Messages with a wrong handle are ignored, as are start messages of another major
-//! version. An unknown minor version counts as the nearest lower one.
+//!
+//! An open association carries messages in both directions; `serve` and `pull` decide which ones
+//! are served or expected. Messages with the wrong handle are ignored, as are start messages with
+//! another major version. An unknown minor version is treated as the nearest lower one.
 
 use crate::wins::io::StreamId;
 use crate::wire::replication::{
@@ -17,27 +18,28 @@ use crate::wire::replication::{
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 
-/// Where an association is.
+/// The handshake state of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum AssociationState {
-    /// We asked for the connection.
+    /// The outgoing connection has been requested.
     Connecting,
-    /// We sent the start request.
+    /// The start request has been sent.
     Starting,
     /// The peer connected and has not sent a start request.
     Accepted,
-    /// Messages flow.
+    /// The handshake is complete.
     Open,
 }
 
-/// What an association is for.
+/// The purpose of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum AssociationUse {
-    /// Opened by us: our pulls, and notifications 8 and 9.
+    /// Outgoing, for pulls and for notifications with opcodes 8 and 9.
     Pull,
-    /// Opened by us for one notification 4 or 5, after which the peer pulls on it.
+    /// Outgoing, for a single notification with opcode 4 or 5. The peer then pulls over the same
+    /// connection.
     Notify,
-    /// Opened by us for a verification, never kept (MS-WINSRA 3.2.5.3).
+    /// Outgoing, for a verification. Never kept open (MS-WINSRA 3.2.5.3).
     Verify,
     /// Opened by the peer.
     Serve,
@@ -50,25 +52,26 @@ pub(super) struct Association {
     pub(super) peer: Ipv4Addr,
     pub(super) purpose: AssociationUse,
     pub(super) state: AssociationState,
-    /// Ours; the peer sends it.
+    /// The local handle, which the peer puts in its messages.
     pub(super) handle: u32,
-    /// The peer's; we send it.
+    /// The peer's handle, which this server puts in its messages.
     pub(super) peer_handle: u32,
     pub(super) peer_minor: u16,
     pub(super) reader: FrameReader,
-    /// When we give up waiting for the peer.
+    /// The time at which waiting for the peer times out.
     pub(super) deadline: Option<SimTime>,
-    /// Whether a request was ever answered on it: if so, its loss may only mean that the peer restarted.
+    /// Whether a request has ever been answered on this association. If so, losing it may only mean
+    /// that the peer restarted.
     pub(super) proven: bool,
 }
 
-/// What a start message did.
+/// The effect of a message on the start handshake.
 pub(super) enum Started {
-    /// Not a start message, or one to be ignored.
+    /// The message is not a start message, or must be ignored.
     No,
-    /// A start request: send this answer.
+    /// The message is a start request. The caller must send this response.
     Answer(Message),
-    /// Our start request was accepted.
+    /// The peer accepted the start request.
     Open,
 }
 
@@ -102,12 +105,13 @@ impl Association {
         self.state == AssociationState::Open
     }
 
-    /// Whether notifications 8 and 9 can be sent on it.
+    /// Returns `true` if the peer supports persistent associations, and thus notifications with
+    /// opcodes 8 and 9.
     pub(super) fn is_persistent(&self) -> bool {
         self.peer_minor >= VERSION_MINOR_W2K
     }
 
-    /// Takes a start message; `minor` is our own minor version.
+    /// Handles `message` if it is a start message. `minor` is the local minor version.
     pub(super) fn start(&mut self, message: &Message, minor: u16) -> Started {
         match (&message.body, self.state) {
             (
@@ -137,8 +141,8 @@ impl Association {
         self.deadline = None;
     }
 
-    /// Whether a message that is no start message may be looked at: the association is open and the handle
-    /// is ours.
+    /// Returns `true` if the association is open and `message` carries the local handle. Does not
+    /// apply to start messages.
     pub(super) fn accepts(&self, message: &Message) -> bool {
         self.is_open() && message.handle == self.handle
     }

@@ -1,41 +1,47 @@
-//! What becomes of a replica that meets a stored record of the same name: the decision alone, as tables.
+//! Conflict resolution between an incoming replica and a stored record of the same name, as
+//! decision tables.
 //!
-//! The order of the tests is that of MS-WINSRA figures 3 to 8: the same owner always replaces; then statics;
-//! then a table for a stored replica and one for a stored record of our own. A table has a row for each kind
-//! and state of the stored record and a column for each kind and state of the incoming one. NT 3.5 and 3.51
-//! decide differently (Q136571): there the replica wins against a living holder.
+//! The checks follow the order of MS-WINSRA figures 3 to 8. A record from the same owner always
+//! replaces the stored one. Static records are considered next. Then one of two tables applies,
+//! depending on whether the stored record is a replica or is owned locally. A table has a row for
+//! each kind and state of the stored record, and a column for each kind and state of the incoming
+//! one. NT 3.5 and 3.51 differ (Q136571): there the replica wins against an active holder.
 //!
-//! Nothing here changes a record; `apply` does what is decided, `merge` joins special groups.
+//! This module never changes a record: `apply` carries out the decisions and `merge` combines
+//! special groups.
 
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{NameKind, NameRecord, Origin, Owner, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_wire::Suffix;
 
-/// What to do with an incoming replica.
+/// The action to take for an incoming replica.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ReplicaDecision {
-    /// Store it in place of what is there, owner and version as received.
+    /// Replace the stored record, keeping the replica's owner and version.
     Replace,
-    /// The same, and demand of the old holders that they release the name.
+    /// Replace the stored record and send release demands to its holders.
     ReplaceDemandRelease,
     /// Leave the stored record as it is.
     Keep,
-    /// Leave it, and log that the replica clashed with a static record (event 4155).
+    /// Keep the stored record and log that the replica clashed with a static record (event 4155).
     KeepStatic,
-    /// Leave it, and give it a new version so that the others learn of it.
+    /// Keep the stored record and give it a new version, so that it replicates to other servers.
     KeepNewVersion,
-    /// The same, and notify the partners at once, with propagation (Q216585).
+    /// Keep the stored record with a new version, and notify partners immediately with propagation
+    /// (Q216585).
     KeepNewVersionPush,
-    /// Ask the holders of our record; the answers decide (see [`after_challenge`]).
+    /// Challenge the holders of the stored record and let their responses decide; see
+    /// [`after_challenge`].
     Challenge,
-    /// Join the members of both.
+    /// Merge the member lists of both records.
     Merge,
-    /// It should not have been sent: released and not from its owner, or owned by this server.
+    /// Reject the replica as invalid: this server owns it, or it is released and does not come from
+    /// the stored record's owner.
     Refuse,
 }
 
-/// A cell of a table.
+/// An entry in a [`ConflictTable`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Cell {
     /// Replace.
@@ -48,43 +54,49 @@ pub enum Cell {
     V,
     /// Keep with a new version and notify with propagation.
     P,
-    /// Replace if the incoming record accounts for all our members, else challenge the others.
+    /// Replace if the incoming record accounts for all stored members; otherwise challenge the
+    /// rest.
     C,
     /// Merge.
     M,
 }
 
-/// Rows: kind (unique, normal group, special group, multihomed) times state (active, released, tombstone)
-/// of the stored record. Columns: the same kinds times active and tombstone of the incoming one.
+/// A decision table for conflicts.
+///
+/// Rows are the kind (unique, normal group, special group, multihomed) and state (active, released,
+/// tombstone) of the stored record. Columns are the kind and state (active, tombstone) of the
+/// incoming record.
 pub type ConflictTable = [[Cell; 8]; 12];
 
-/// How a version of WINS resolves conflicts between records of different owners.
+/// The rules by which a WINS version resolves conflicts between records of different owners.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ConflictRules {
-    /// Against a stored replica.
+    /// The table that applies if the stored record is a replica.
     pub replica: &'static ConflictTable,
-    /// Against a stored record of our own.
+    /// The table that applies if the stored record is owned locally.
     pub own: &'static ConflictTable,
-    /// A static 1C and a dynamic 1C are joined instead of one of them being kept (3.5x; fault
-    /// Q219295 of 4.0 SP4).
+    /// Whether a static and a dynamic `<1C>` record are merged rather than one being kept (3.5x,
+    /// and the bug of Q219295 in 4.0 SP4).
     pub static_1c_merges: bool,
-    /// A merging server becomes the owner of the merged record, with a new version (4.0 SP4 on, Q168076);
-    /// before, it stays under the old owner and version and does not travel.
+    /// Whether the merging server takes ownership of a merged record, with a new version (4.0 SP4
+    /// and later, Q168076). Otherwise the record keeps its owner and version and does not
+    /// replicate.
     pub merge_takes_over: bool,
-    /// A silent holder is also sent a release demand (MS-WINSRA); Windows Server 2003 was seen not to.
+    /// Whether a holder that does not respond is also sent a release demand. MS-WINSRA specifies
+    /// this; Windows Server 2003 was observed not to do it.
     pub demand_after_silence: bool,
-    /// Every holder of ours is asked unless the replica lists them all, as Windows Server 2003 was seen to
-    /// do;
-    /// otherwise those whom the replica lists or whom its owner registered are left out (MS-WINSRA, C3, C5).
+    /// Whether all holders are challenged unless the replica lists them all, as observed on Windows
+    /// Server 2003. Otherwise, holders that the replica lists or that were registered at its owner
+    /// are skipped (MS-WINSRA C3, C5).
     pub asks_all_holders: bool,
-    /// A holder that answers with the addresses of both records makes them one multihomed record, as Windows
-    /// Server 2003 was seen to do; otherwise ours is kept.
+    /// Whether a response listing the addresses of both records merges them into one multihomed
+    /// record, as observed on Windows Server 2003. Otherwise the stored record is kept.
     pub answer_may_merge: bool,
 }
 
 use Cell::{C, D, K, M, P, R, V};
 
-/// A stored replica against another owner's replica, from NT 4.0 on.
+/// The table for a stored replica against another owner's replica, in NT 4.0 and later.
 #[rustfmt::skip]
 const REPLICA: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -102,7 +114,7 @@ const REPLICA: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// A record of our own against a replica, with the re-propagation of 4.0 SP5 (Q216585).
+/// The table for an owned record against a replica, with the re-propagation of 4.0 SP5 (Q216585).
 #[rustfmt::skip]
 const OWN_PUSH: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -120,11 +132,15 @@ const OWN_PUSH: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The same before 4.0 SP5: a tombstone met by an own active special group is only kept out.
+/// The table for an owned record before 4.0 SP5: an active special group rejects a tombstone
+/// without notifying partners.
 const OWN_SILENT: ConflictTable = with(OWN_PUSH, 6, 5, K);
 
-/// A stored replica against another owner's replica in NT 3.51 from SP2 on (Q136571). Where the article is
-/// silent on two kinds of group, its general row "active against active: replace" stands.
+/// The table for a stored replica against another owner's replica, in NT 3.51 SP2 and later
+/// (Q136571).
+///
+/// Where the article does not cover two different kinds of group, its general rule "active against
+/// active: replace" applies.
 #[rustfmt::skip]
 const REPLICA_NT351: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -142,10 +158,12 @@ const REPLICA_NT351: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-/// The same with the fault Q135277: an active multihomed replica yields to no unique or multihomed one.
+/// `REPLICA_NT351` with the bug of Q135277: no unique or multihomed replica replaces an active
+/// multihomed one.
 const REPLICA_NT35: ConflictTable = with(with(REPLICA_NT351, 9, 0, K), 9, 6, K);
 
-/// A record of our own against a replica in NT 3.5 and 3.51 (Q136571): the replica wins.
+/// The table for an owned record against a replica in NT 3.5 and 3.51, where the replica wins
+/// (Q136571).
 #[rustfmt::skip]
 const OWN_NT35: ConflictTable = [
     // UA UT  GA GT  SA ST  MA MT    incoming / stored
@@ -169,7 +187,7 @@ const fn with(mut table: ConflictTable, row: usize, column: usize, cell: Cell) -
 }
 
 impl ConflictRules {
-    /// The rules of a server with this profile.
+    /// Returns the rules for a server with `profile`.
     pub fn of(profile: &WinsProfile) -> ConflictRules {
         ConflictRules {
             replica: match (profile.replica_beats_own, profile.multihomed_replicas_stick) {
@@ -191,7 +209,7 @@ impl ConflictRules {
     }
 }
 
-/// The cell for two records of different owners, none of them static.
+/// Looks up the cell for two dynamic records with different owners.
 pub fn cell(
     table: &ConflictTable,
     stored: (NameKind, RecordState),
@@ -203,9 +221,10 @@ pub fn cell(
     table[row][column]
 }
 
-/// Decides about `incoming`, which a partner sent to the server whose address is `own`.
+/// Decides how the server `own` handles the replica `incoming`.
 ///
-/// `migrate_on` is the registry value of that name: a static unique record may be overwritten.
+/// `migrate_on` is the `MigrateOn` registry value, which allows a static unique record to be
+/// overwritten.
 pub fn decide(
     rules: &ConflictRules,
     migrate_on: bool,
@@ -239,14 +258,14 @@ pub fn decide(
     }
 }
 
-/// The state in which a stored record meets a replica: an active special group that nobody is left in
-/// counts as
-/// released.
+/// Returns the state of `stored` for conflict resolution: an active special group without members
+/// counts as released.
 fn state_met(stored: &NameRecord) -> RecordState {
     if stored.is_deserted() { RecordState::Released } else { stored.state }
 }
 
-/// Static on either side (MS-WINSRA figures 3 and 6); `None` means: go on as if both were dynamic.
+/// Decides conflicts in which either record is static (MS-WINSRA figures 3 and 6). Returns `None`
+/// if both should be treated as dynamic.
 fn decide_static(
     rules: &ConflictRules,
     migrate_on: bool,
@@ -278,10 +297,11 @@ fn decide_static(
     }
 }
 
-/// The holders of our record that a challenge must ask; none if the incoming record accounts for all of them.
+/// Returns the addresses of `stored` to challenge. The list is empty if `incoming` accounts for all
+/// of them.
 ///
-/// Members are accounted for by their address and, in MS-WINSRA where either record is multihomed, by their
-/// owner (C3 and C5).
+/// A member is accounted for by its address. Under the MS-WINSRA rules it is also accounted for by
+/// its owner if either record is multihomed (C3 and C5).
 pub fn challenge_targets(
     rules: &ConflictRules,
     stored: &NameRecord,
@@ -301,28 +321,30 @@ pub fn challenge_targets(
         .collect()
 }
 
-/// What an answered or unanswered challenge decides.
+/// The action to take after a challenge.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ChallengeVerdict {
-    /// Store the replica; `demand` asks the old holders to release the name.
+    /// Store the replica.
     Replace {
-        /// Whether to send release demands.
+        /// Whether to send release demands to the previous holders.
         demand: bool,
     },
-    /// Keep ours; `demand` asks the replica's holders to release the name.
+    /// Keep the stored record.
     Keep {
-        /// Whether to send release demands.
+        /// Whether to send release demands to the replica's holders.
         demand: bool,
     },
-    /// Keep those members of ours that the replica does not account for, with a new version; the ones
-    /// registered elsewhere are told to release the name (MS-WINSRA, C5).
+    /// Keep the stored members that the replica does not account for, with a new version. Members
+    /// registered at other servers get a release demand (MS-WINSRA C5).
     KeepNewVersion,
-    /// One multihomed record with all addresses, owner and version of the replica.
+    /// Merge all addresses into one multihomed record with the replica's owner and version.
     Join,
 }
 
-/// Judges a challenge of our record by `incoming`: `answer` holds the addresses of the positive answer, or
-/// `None` for silence or a negative one.
+/// Decides the conflict between `stored` and `incoming` after a challenge.
+///
+/// `answer` holds the addresses in the positive response, or is `None` if the response was negative
+/// or missing.
 pub fn after_challenge(
     rules: &ConflictRules,
     stored: &NameRecord,

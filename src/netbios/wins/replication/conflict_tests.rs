@@ -12,13 +12,14 @@ use winstorm_wire::{NetbiosName, ScopeId};
 const A: Owner = Owner(Ipv4Addr::new(10, 0, 0, 1));
 const B: Owner = Owner(Ipv4Addr::new(10, 0, 0, 2));
 const X: Owner = Owner(Ipv4Addr::new(10, 0, 0, 9));
-/// This server.
+/// The server under test.
 const OWN: Owner = Owner(Ipv4Addr::new(10, 0, 0, 5));
 
 /// Kinds and states in the order of the tables below, typed independently of the tables in the code.
 const STATES: [&str; 12] = ["UA", "UR", "UT", "GA", "GR", "GT", "SA", "SR", "ST", "MA", "MR", "MT"];
 
-/// One string a column: the result for each stored state in the order of `STATES`.
+/// The expected table: for each incoming state, the results for the stored states in the order of
+/// `STATES`.
 type Columns = [(&'static str, &'static str); 8];
 
 #[rustfmt::skip]
@@ -37,7 +38,8 @@ const OWN_W2K3: Columns = [
     ("MA", "CRR KKR KRR CRR"), ("MT", "VRR KKR KRR VRR"),
 ];
 
-/// Q136571: tombstones and released records always give way, active ones as its rows say.
+/// Q136571: tombstones and released records are always replaced; active records follow the
+/// article's rows.
 #[rustfmt::skip]
 const REPLICA_351: Columns = [
     ("UA", "RRR KRR KRR RRR"), ("UT", "KRR KRR KRR KRR"),
@@ -292,7 +294,7 @@ fn special_groups_merge_as_the_table_says() {
     assert_eq!(case(&[a3, a4], &[]), Merge::Keep);
     assert_eq!(case(&[a3, b3], &[b3]), Merge::Keep);
     assert_eq!(case(&[(3, A)], &[(3, B)]), Merge::Replace);
-    // Ours stays ours, with a new version.
+    // An owned record keeps its owner and gets a new version.
     let own = merge(true, OWN, &record("SA", OWN, &[(1, OWN)]), &record("SA", B, &[b3]));
     assert_eq!(own, joined(&[(1, OWN), b3], MergedOwner::Own));
     // Before 4.0 SP4 a third server does not take the merged record over.

@@ -1,8 +1,9 @@
-//! Finding partners by multicast (MS-WINSRA 3.4, Q135922 `McastIntvl`, `McastTtl`, `UseSelfFndPnrs`).
+//! Partner discovery by multicast (MS-WINSRA 3.4; Q135922: `McastIntvl`, `McastTtl`,
+//! `UseSelfFndPnrs`).
 //!
-//! A server announces itself when it starts, every interval, and when it stops. With `UseSelfFndPnrs` each
-//! announced address becomes a push and pull partner; a server that goes down stops being one, if it was
-//! found this way.
+//! A server announces itself when it starts, at every interval, and when it stops. With
+//! `UseSelfFndPnrs`, each announced address becomes a push and pull partner. A partner that was
+//! discovered this way is removed when it announces its shutdown.
 
 use super::{Ctx, PartnerState, Replication};
 use crate::wins::io::WinsOutput;
@@ -11,15 +12,18 @@ use crate::wire::discovery::{Announcement, GROUP, PORT};
 use std::net::SocketAddrV4;
 use winstorm_base::SimDuration;
 
-/// Partners taken up because they announced themselves: anybody can send an announcement, so there has to be
-/// an end; the limit is that of configured partners before 4.0 SP4 (Q191428).
+/// The maximum number of discovered partners.
+///
+/// A limit is needed because any host can send announcements. The value is the limit on configured
+/// partners before 4.0 SP4 (Q191428).
 pub const FOUND_MAX: usize = 30;
-/// How often a partner found is pulled from. Windows' value is not public; half an hour is what its
-/// administration tool suggests for configured ones.
+/// The pull interval for discovered partners. The Windows value is not public; its administration
+/// tool suggests half an hour for configured partners.
 const INTERVAL: SimDuration = SimDuration::from_mins(30);
 
 impl Replication {
-    /// Announces this server, if it does so, and sets the next announcement.
+    /// Announces that this server is up or going down, if multicast is enabled, and schedules the
+    /// next announcement.
     pub(super) fn announce(&mut self, up: bool, ctx: &mut Ctx<'_>) {
         let Some(settings) = ctx.core.profile.multicast else { return };
         let announcement = Announcement { up, addresses: vec![ctx.core.own.address()] };
@@ -30,7 +34,7 @@ impl Replication {
         self.next_announcement = up.then_some(ctx.now.time + every);
     }
 
-    /// Another server announced itself.
+    /// Adds or removes partners in response to another server's announcement.
     pub(super) fn announced(&mut self, announcement: &Announcement, ctx: &mut Ctx<'_>) {
         if !ctx.core.profile.use_found_partners {
             return;

@@ -1,42 +1,44 @@
-//! One pull, waiting or under way: whom it asks for what, and how far it is.
+//! The state of a single pull, queued or in progress: what to request from which partner, and the
+//! progress so far.
 
 use crate::wins::{Owner, StreamId, VersionId};
 use crate::wire::replication::{Notification, OwnerRecord};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 
-/// Why a pull happens.
+/// The reason for a pull.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum JobKind {
-    /// At start, by interval, or by the administrator.
+    /// A start-up, periodic or administrator-requested pull.
     #[default]
     Standard,
-    /// A partner said that it has news.
+    /// A partner sent an update notification.
     Notified { from: Ipv4Addr, propagate: bool, initiator: Ipv4Addr },
     /// Replicas of this owner are due for verification.
     Verify { owner: Owner },
 }
 
-/// A pull, waiting or under way.
+/// A pull that is queued or in progress.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Job {
     pub(super) kind: JobKind,
-    /// Partners whose map is still to be asked for.
+    /// The partners whose owner-version map has yet to be requested.
     pub(super) to_ask: VecDeque<Ipv4Addr>,
-    /// The best offer for each owner: version, and who has it.
+    /// The highest version offered for each owner, and the partner that offers it.
     pub(super) offers: BTreeMap<Owner, (VersionId, Ipv4Addr)>,
-    /// Requests to be made; none before all maps are there.
+    /// The record requests still to be sent, or `None` until all maps have arrived.
     pub(super) plan: Option<VecDeque<Fetch>>,
     pub(super) waiting: Option<PullWait>,
-    /// The notifier's own connection, when its roles are turned.
+    /// The notifier's own connection, if the roles on it are reversed so that this server pulls
+    /// over it.
     pub(super) turned: Option<StreamId>,
-    /// Whether a lost association was opened once more already.
+    /// Whether a lost association has already been reopened once.
     pub(super) reopened: bool,
     pub(super) answered: u32,
-    /// Partners whose map came, and that have not failed since.
+    /// The partners whose map has arrived and that have not failed since.
     pub(super) heard: Vec<Ipv4Addr>,
     pub(super) stored: u32,
-    /// Replicas compared, of a verification.
+    /// The number of replicas compared, in a verification.
     pub(super) compared: usize,
 }
 
@@ -46,7 +48,7 @@ pub(super) struct Fetch {
     pub(super) owner: Owner,
     pub(super) min: VersionId,
     pub(super) max: VersionId,
-    /// Our own records, into an empty database.
+    /// Whether the request recovers this server's own records into an empty database.
     pub(super) refill: bool,
 }
 
@@ -54,7 +56,7 @@ pub(super) struct Fetch {
 pub(super) struct PullWait {
     pub(super) stream: StreamId,
     pub(super) partner: Ipv4Addr,
-    /// Whether for the association to open; otherwise for the answer to a request.
+    /// `true` while waiting for the association to open, `false` while waiting for a response.
     pub(super) opening: bool,
 }
 
@@ -63,8 +65,10 @@ impl Job {
         Job { kind, to_ask: to_ask.into(), ..Job::default() }
     }
 
-    /// Whether this waiting pull can take the notification in: one on our own association, from the same
-    /// partner, that says the same about propagation.
+    /// Returns `true` if this queued pull can absorb `notification`.
+    ///
+    /// The notification must be persistent, come from the same partner, and have the same
+    /// propagation settings.
     pub(super) fn replaces(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
         let kind = JobKind::Notified {
             from: sender,
@@ -74,8 +78,11 @@ impl Job {
         notification.persistent && self.turned.is_none() && self.kind == kind
     }
 
-    /// Takes a map: the highest maximum of each owner counts. Among equals the owner itself is asked, since
-    /// others hold only what won its conflict there; else the first that announced it.
+    /// Merges a partner's owner-version map into the offers, keeping the highest version for each
+    /// owner.
+    ///
+    /// On a tie the owner itself is preferred, because other servers hold only the records that won
+    /// their conflicts. Otherwise the first partner to offer the version is used.
     pub(super) fn offer(&mut self, from: Ipv4Addr, owners: &[OwnerRecord]) {
         for record in owners {
             let best = self.offers.entry(Owner(record.owner)).or_insert((VersionId::ZERO, from));
@@ -86,7 +93,7 @@ impl Job {
         }
     }
 
-    /// Whether it waited for this association to open.
+    /// Stops waiting for `stream` to open. Returns `true` if the pull was waiting for that.
     pub(super) fn opened(&mut self, stream: StreamId) -> bool {
         let waited = self.waiting.is_some_and(|w| w.opening && w.stream == stream);
         if waited {
@@ -95,22 +102,21 @@ impl Job {
         waited
     }
 
-    /// Whether it waits for anything on this stream.
+    /// Returns `true` if the pull is waiting for `stream` to open or to deliver a response.
     pub(super) fn waits_for(&self, stream: StreamId) -> bool {
         self.waiting.is_some_and(|w| w.stream == stream)
     }
 
-    /// Whether it waits for an answer on this stream.
+    /// Returns `true` if the pull is waiting for a response on `stream`.
     pub(super) fn awaits(&self, stream: StreamId) -> bool {
         self.waiting.is_some_and(|w| !w.opening && w.stream == stream)
     }
 
-    /// Whether it is a verification.
     pub(super) fn verifies(&self) -> bool {
         matches!(self.kind, JobKind::Verify { .. })
     }
 
-    /// Asks this partner for nothing any more.
+    /// Cancels all remaining requests to `partner`.
     pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
         self.waiting = None;
         self.to_ask.retain(|&asked| asked != partner);

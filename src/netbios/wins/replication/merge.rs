@@ -1,25 +1,26 @@
-//! Joining two active special groups of different owners (Q168076, Q190506, MS-WINSRA figure 7).
+//! Merging of two active special groups with different owners (Q168076, Q190506, MS-WINSRA figure
+//! 7).
 
 use crate::wins::members::{MEMBERS_MAX, Members};
 use crate::wins::record::{NameRecord, Owner};
 
-/// What joining comes to.
+/// The result of merging two special groups.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Merge {
-    /// The stored record says it all already.
+    /// The stored record already contains all the information.
     Keep,
-    /// The incoming record takes its place.
+    /// The incoming record replaces the stored one.
     Replace,
-    /// The members of both.
+    /// The member lists are combined.
     Joined {
-        /// The list; empty when everybody dropped out.
+        /// The combined list, which is empty if every member was removed.
         members: Members,
-        /// Under whose name the record goes on.
+        /// The owner of the merged record.
         under: MergedOwner,
     },
 }
 
-/// Who owns a merged record.
+/// The owner of a merged record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MergedOwner {
     /// This server, with a new version.
@@ -30,11 +31,11 @@ pub enum MergedOwner {
     Stored,
 }
 
-/// Joins the incoming special group to the stored one of another owner.
+/// Merges the special group `incoming` into `stored`, which has another owner.
 ///
-/// Members that the incoming owner vouched for and no longer lists drop out; for an address in both lists
-/// the incoming member's owner wins. `takes_over` says whether this server may become the owner of a
-/// replica it added to (4.0 SP4 on).
+/// Members that belong to the incoming record's owner and that it no longer lists are removed. For
+/// an address in both lists, the incoming member's owner wins. `takes_over` is `true` if this
+/// server may take ownership of a replica that it added members to (4.0 SP4 and later).
 pub fn merge(takes_over: bool, own: Owner, stored: &NameRecord, incoming: &NameRecord) -> Merge {
     let (ours, theirs) = (stored.members.as_slice(), incoming.members.as_slice());
     let is_own = stored.owner == own;

@@ -1,26 +1,26 @@
 //! Replication with partners (MS-WINSRA 3, Q135922).
 //!
-//! | file | does |
+//! | module | purpose |
 //! | --- | --- |
-//! | `association` | one connection: start, handles, frames |
-//! | `serve` | answers what partners ask: maps, records, notifications |
-//! | `pull` | asks partners: standard, notified and verification pulls, one after another |
-//! | `job` | one such pull: whom it asks for what, and how far it is |
-//! | `schedule` | when partners are pulled from |
-//! | `verify` | compares replicas with what their owner holds, on its own and as a consistency check |
-//! | `recovery` | gets own records back after a lost database |
-//! | `push` | tells partners that something is new: by count, address change, propagation |
-//! | `conflict`, `merge` | the decisions about a replica, as pure functions |
-//! | `apply` | does what is decided |
+//! | `association` | a single connection: start, handles, frames |
+//! | `serve` | answers partners' map requests, record requests and notifications |
+//! | `pull` | runs standard, notified and verification pulls, one at a time |
+//! | `job` | the plan and progress of a single pull |
+//! | `schedule` | decides when to pull from each partner |
+//! | `verify` | compares replicas with their owner's records, automatically or as a consistency check |
+//! | `recovery` | recovers owned records after the database is lost |
+//! | `push` | notifies partners of changes: by update count, address change or propagation |
+//! | `conflict`, `merge` | decide how to handle a replica, as pure functions |
+//! | `apply` | carries out those decisions |
 //! | `discovery` | finds partners by multicast |
 //!
-//! Pulls wait in one queue: a partner that does not answer delays the others by its time-out, as in
-//! Windows, and two pulls never interleave. Everything is driven by the inputs of the server; the
-//! deadlines are those of pulls by interval and of unanswered requests.
+//! Pulls wait in a single queue, so two pulls never interleave. As in Windows, a partner that does
+//! not respond delays the others by its timeout. The server's inputs drive everything; deadlines
+//! come from periodic pulls and unanswered requests.
 //!
-//! Not done: the "raise your version" request of NT 3.5, whose layout is not public (it is logged).
+//! Not implemented: the "raise your version" request of NT 3.5, whose layout is not public. It is
+//! only logged.
 
-// Conflict rules: what becomes of a replica that meets a stored record.
 pub mod conflict;
 
 mod apply;
@@ -56,43 +56,49 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
-/// How long a request, a start or a connection may stay unanswered. Windows' own values are not known;
-/// Samba waits as long for a request.
+/// The timeout for a connection attempt, a start request or any other request.
+///
+/// The values that Windows uses are unknown; this is Samba's request timeout.
 pub const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(60);
-/// How long a peer that was notified may take between two requests on the same connection.
+/// The maximum time between two requests from a notified peer that is pulling over the same
+/// connection.
 pub const TURNED_TIMEOUT: SimDuration = SimDuration::from_mins(10);
-/// Associations at a time; more connections are closed at once (events 4265 and 4266 of 3.5).
+/// The maximum number of simultaneous associations. Further connections are closed immediately
+/// (events 4265 and 4266 in version 3.5).
 pub const ASSOCIATIONS_MAX: usize = 256;
-/// Pulls waiting; further notifications are dropped, the next pull by interval makes up for them.
+/// The maximum number of queued pulls. Further notifications are dropped; the next periodic pull
+/// makes up for them.
 pub const JOBS_MAX: usize = 256;
-/// Replicas waiting for a version id of ours; more are dropped until their next change.
+/// The maximum number of replicas waiting for a local version id. Further ones are dropped until
+/// they change again.
 const DEFERRED_MAX: usize = 10_000;
-/// Intervals that a partner is left alone after the retries are used up. Windows' number is not known.
+/// The number of pull intervals to skip once the retries for a partner are exhausted. The value
+/// that Windows uses is unknown.
 pub const REST_INTERVALS: u32 = 3;
 
-/// What is remembered of a configured partner.
+/// The run-time state of a configured partner.
 #[derive(Clone, Debug, Default)]
 struct PartnerState {
     next_pull: Option<SimTime>,
     last_pull: SimTime,
-    /// Pulls that failed in a row.
+    /// The number of consecutive failed pulls.
     failures: u32,
-    /// Intervals still to be let pass.
+    /// The number of pull intervals still to skip.
     rest: u32,
-    /// The next pull counts from the end of the one under way.
+    /// Whether the interval to the next pull starts when the current pull ends.
     drifts: bool,
-    /// When communication failed lately, oldest first.
+    /// The times of recent communication failures, oldest first.
     failed_at: VecDeque<SimTime>,
-    /// Own version increments since the last notification.
+    /// The number of local version increments since the last notification.
     increments: u32,
     pending: Option<PendingPush>,
 }
 
-/// The replication half of a WINS server.
+/// The replication component of a WINS server.
 #[derive(Clone, Debug, Default)]
 pub struct Replication {
     partners: Vec<Partner>,
-    /// Beside `partners`.
+    /// The state of each partner, parallel to `partners`.
     states: Vec<PartnerState>,
     associations: BTreeMap<StreamId, Association>,
     jobs: VecDeque<Job>,
@@ -100,12 +106,12 @@ pub struct Replication {
     deferred: Vec<NameRecord>,
     recovery: Recovery,
     verification: Verification,
-    /// Which partner each owner's records came from last.
+    /// The partner that last supplied each owner's records.
     sources: BTreeMap<Owner, Ipv4Addr>,
-    /// Partners that announced themselves.
+    /// The partners that were discovered through multicast announcements.
     found: BTreeSet<Ipv4Addr>,
     next_announcement: Option<SimTime>,
-    /// When owners without records are forgotten next.
+    /// The next time at which owners without records are removed.
     next_cleaning: Option<SimTime>,
     streams_opened: u32,
     handles_given: u32,
@@ -117,12 +123,12 @@ impl Ctx<'_> {
         self.out.push(WinsOutput::StreamSend { stream, bytes });
     }
 
-    /// What our clock shows.
+    /// Returns the time since midnight on the local clock.
     fn time_of_day(&self) -> SimDuration {
         SimDuration(self.now.wall.0 % SimDuration::from_days(1).0)
     }
 
-    /// Which records travel between us and this partner (`ReplicationType`, 4.0 on).
+    /// Returns which records are replicated with `partner` (`ReplicationType`, 4.0 and later).
     fn scope(&self, partner: Option<&Partner>) -> ReplicationScope {
         match partner {
             _ if !self.core.profile.knows_replication_type => ReplicationScope::All,
@@ -132,7 +138,7 @@ impl Ctx<'_> {
         }
     }
 
-    /// Our minor version.
+    /// Returns the minor protocol version of this server.
     fn minor(&self) -> u16 {
         match self.core.profile.persistent_associations {
             true => VERSION_MINOR_W2K,
@@ -142,28 +148,28 @@ impl Ctx<'_> {
 }
 
 impl Replication {
-    /// With these partners and nothing under way.
+    /// Creates an idle replication component with the given partners.
     pub fn new(partners: Vec<Partner>) -> Replication {
         let states = partners.iter().map(|_| PartnerState::default()).collect();
         Replication { partners, states, ..Replication::default() }
     }
 
-    /// The configured partners.
     pub fn partners(&self) -> &[Partner] {
         &self.partners
     }
 
-    /// Associations open or being opened.
+    /// Returns the number of associations that are open or being opened.
     pub fn associations(&self) -> usize {
         self.associations.len()
     }
 
-    /// Pulls under way and waiting.
+    /// Returns the number of queued pulls, including the one in progress.
     pub fn pulls_waiting(&self) -> usize {
         self.jobs.len() + usize::from(self.current.is_some())
     }
 
-    /// The service starts: pulls and notifications at start, periodic deadlines.
+    /// Starts replication: begins the start-up pulls and notifications, and sets the periodic
+    /// deadlines.
     pub(super) fn start(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_recovery(ctx);
         self.announce(true, ctx);
@@ -178,7 +184,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// The service stops: connections are closed without further words, as Windows does.
+    /// Stops replication. As in Windows, connections are closed without a stop message.
     pub(super) fn stop(&mut self, ctx: &mut Ctx<'_>) {
         self.announce(false, ctx);
         for &stream in self.associations.keys() {
@@ -190,7 +196,7 @@ impl Replication {
         *self = Replication { streams_opened, handles_given, ..Replication::new(partners) };
     }
 
-    /// A peer connected.
+    /// Accepts an incoming connection, or closes it if there are too many associations.
     pub(super) fn stream_opened(&mut self, stream: StreamId, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
         if self.associations.len() >= ASSOCIATIONS_MAX {
             ctx.log_about(WinsEvent::ConnectionAborted, About::peer(peer));
@@ -201,7 +207,7 @@ impl Replication {
         self.associations.insert(stream, served);
     }
 
-    /// A stream we opened is connected.
+    /// Sends the start request on an outgoing stream that has just connected.
     pub(super) fn stream_connected(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(association) = self.associations.get_mut(&stream) else {
             return ctx.out.push(WinsOutput::StreamClose { stream });
@@ -212,12 +218,12 @@ impl Replication {
         ctx.send(stream, &request);
     }
 
-    /// Bytes arrived.
+    /// Handles bytes received on `stream`.
     pub(super) fn stream_data(&mut self, stream: StreamId, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.reader.feed(bytes);
         }
-        // The association may end while its messages are taken.
+        // Look the association up each time, because handling a message may end it.
         while let Some(association) = self.associations.get_mut(&stream) {
             match association.reader.next_frame() {
                 Ok(None) => return,
@@ -233,7 +239,8 @@ impl Replication {
         }
     }
 
-    /// The administrator wants a pull, from one partner or all.
+    /// Pulls from `partner` at an administrator's request, or from all pull partners if it is
+    /// `None`.
     pub(super) fn pull_now(&mut self, partner: Option<Ipv4Addr>, ctx: &mut Ctx<'_>) {
         ctx.core.counters.last.replication_admin = Some(ctx.now.wall);
         let wanted = |p: &&Partner| p.pull.is_some() && partner.is_none_or(|one| one == p.address);
@@ -242,8 +249,9 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// The administrator wants a notification, to one partner or all. With propagation only our own
-    /// versions are announced (MS-WINSRA 3.3.5.1).
+    /// Notifies `partner` at an administrator's request, or all push partners if it is `None`.
+    ///
+    /// With `propagate`, only this server's own versions are announced (MS-WINSRA 3.3.5.1).
     pub(super) fn push_now(
         &mut self,
         partner: Option<Ipv4Addr>,
@@ -262,8 +270,10 @@ impl Replication {
         }
     }
 
-    /// The partners were changed. Associations with those who are no partners any more end; a pull follows
-    /// from those that ask for one at start (Q135922).
+    /// Replaces the partner list.
+    ///
+    /// Aborts associations with servers that are no longer partners, and pulls from the partners
+    /// that are configured for a pull at start-up (Q135922).
     pub(super) fn set_partners(&mut self, partners: Vec<Partner>, ctx: &mut Ctx<'_>) {
         self.states = partners.iter().map(|_| PartnerState::default()).collect();
         self.partners = partners;
@@ -278,7 +288,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// A challenge asked for by way of [`Core::challenges_wanted`] ended.
+    /// Applies the outcome of a challenge that was requested through [`Core::challenges_wanted`].
     pub(super) fn challenge_ended(
         &mut self,
         challenge: ReplicaChallenge,
@@ -294,8 +304,8 @@ impl Replication {
         ctx.core.settle_maximum(owner, ctx.out);
     }
 
-    /// Called after every input of the server: looks at [`Core::changes`] for push triggers and takes
-    /// [`Core::verifications_wanted`].
+    /// Checks [`Core::changes`] for push triggers, retries deferred replicas and takes
+    /// [`Core::verifications_wanted`]. Called after every server input.
     pub(super) fn after_input(&mut self, ctx: &mut Ctx<'_>) {
         if !self.recovery.is_idle() {
             self.renumber(ctx);
@@ -322,7 +332,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// Acts on every deadline that has come.
+    /// Handles every deadline that is due.
     pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         let due = |a: &&Association| a.deadline.is_some_and(|at| at <= ctx.now.time);
         let silent: Vec<StreamId> =
@@ -341,7 +351,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// The earliest deadline.
+    /// Returns the earliest deadline, if any.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let own = [self.verification.next_check(), self.next_announcement, self.next_cleaning];
         let mut next = earliest(&own);
@@ -354,8 +364,9 @@ impl Replication {
         next
     }
 
-    /// Owners of which no record is left are forgotten, once a verification interval (event 4288). Partners
-    /// are not: their next map would only bring them back.
+    /// Removes owners that have no records left, once per verification interval (event 4288).
+    ///
+    /// Partners are kept, because their next map would only add them again.
     fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
         self.next_cleaning = Some(ctx.now.time + ctx.core.profile.verification_interval);
         let keep = |owner: Owner| owner == ctx.core.own || self.partner(owner.address()).is_some();
@@ -368,26 +379,28 @@ impl Replication {
         }
     }
 
-    /// How many of the partners replicate at all (Q191428).
+    /// Returns the number of partners that take part in replication, which may be capped (Q191428).
     fn used(&self, ctx: &Ctx<'_>) -> usize {
         self.partners.len().min(ctx.core.profile.partners_max)
     }
 
-    /// An administrator wants a consistency check of all owners, without a limit.
+    /// Starts an unlimited consistency check of all owners at an administrator's request.
     pub(super) fn check_now(&mut self, ctx: &mut Ctx<'_>) {
         self.begin_check(None, ctx);
         self.advance(ctx);
     }
 
-    /// A datagram came to UDP port 42. What is no announcement is ignored.
+    /// Handles a datagram received on UDP port 42, ignoring anything but announcements.
     pub(super) fn discovered(&mut self, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Ok(announcement) = Announcement::decode(bytes) {
             self.announced(&announcement, ctx);
         }
     }
 
-    /// Whether members of a 1C list that `owner` registered go before those of other owners: `MemberPrec` of
-    /// the partner that its records came from (Q135922).
+    /// Returns `true` if the `<1C>` members registered at `owner` take precedence over those of
+    /// other owners.
+    ///
+    /// This is the `MemberPrec` setting of the partner that supplied the owner's records (Q135922).
     pub fn members_first(&self, owner: Ipv4Addr) -> bool {
         let from = self.sources.get(&Owner(owner)).copied().unwrap_or(owner);
         let partner = self.partner(from).map(|index| &self.partners[index]);
@@ -418,7 +431,7 @@ impl Replication {
         let Some(association) = self.associations.get_mut(&stream) else { return };
         let about = About::peer(association.peer);
         if !message.is_wins() {
-            // Windows 2000 takes it for a name query about nothing.
+            // Windows 2000 treats such a message as a query for an empty name.
             return match ctx.core.profile.answers_strange_messages {
                 true => ctx.send(stream, &strange_answer()),
                 false => ctx.log_about(WinsEvent::NotWinsMessage, about),
@@ -455,9 +468,11 @@ impl Replication {
         }
     }
 
-    /// A message with another handle is ignored, but for a map request with that of another association of
-    /// the
-    /// same peer: it is answered there, as Windows Server 2003 was seen to do.
+    /// Handles a message that carries the wrong handle.
+    ///
+    /// The message is ignored, unless it is a map request with the handle of another association
+    /// with the same peer. Such a request is answered on that association, as observed on Windows
+    /// Server 2003.
     fn wrong_handle(&mut self, stream: StreamId, message: &Message, ctx: &mut Ctx<'_>) {
         let Some(peer) = self.associations.get(&stream).map(|a| a.peer) else { return };
         let meant = self.associations.values().find(|other| {
@@ -472,7 +487,7 @@ impl Replication {
         }
     }
 
-    /// Our start request was accepted.
+    /// Continues after the peer has accepted the start request.
     fn opened(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(association) = self.associations.get(&stream) else { return };
         let peer = association.peer;
@@ -480,12 +495,13 @@ impl Replication {
         if self.current.as_mut().is_some_and(|job| job.opened(stream)) {
             self.advance(ctx);
         } else if self.current.is_none() {
-            // Opened for a notification only; a peer of NT 4.0 was told on another one.
+            // The association was opened only for a notification, and an NT 4.0 peer was notified
+            // on another one.
             self.close_unless_kept(ctx);
         }
     }
 
-    /// Ends an association from our side because of an error.
+    /// Aborts an association because of an error.
     fn abort(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.get(&stream) {
             if association.is_open() {
@@ -497,7 +513,7 @@ impl Replication {
         self.lose(stream, ctx);
     }
 
-    /// Ends an association in good order.
+    /// Closes an association gracefully.
     fn finish(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.remove(&stream) {
             let stop = Message::stop(association.peer_handle, StopReason::Normal);
@@ -506,7 +522,7 @@ impl Replication {
         }
     }
 
-    /// An association is gone: whoever waited for it learns of it.
+    /// Removes a lost association and informs any pull or notification that was waiting for it.
     pub(super) fn lose(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
@@ -544,9 +560,8 @@ impl Replication {
     }
 }
 
-/// What Windows 2000 answers to a message whose reserved word lacks the bits of WINS: a negative answer of
-/// the
-/// name service, with a header and a length in front.
+/// Returns the Windows 2000 response to a message whose reserved word lacks the WINS bits: a
+/// negative name service response, preceded by a length and a header.
 fn strange_answer() -> Message {
     Message {
         reserved: 0x8583,

@@ -1,14 +1,15 @@
-//! Asking partners: the three pulls (MS-WINSRA 3.2.5.1 to 3.2.5.3), one after another.
+//! Pull replication: the three kinds of pull (MS-WINSRA 3.2.5.1 to 3.2.5.3), run one at a time.
 //!
-//! - **Standard**: the maps of the partners in turn, then for each owner the records that the best informed
-//!   partner has and we have not.
-//! - **Notified**: the same with the map inside the notification, from the notifier alone.
-//! - **Verification**: all records of one owner, to see which of its replicas here are still true
-//!   (`verify`), on an association of its own.
+//! - **Standard**: requests each partner's map, then fetches each owner's missing records from the
+//!   best source.
+//! - **Notified**: like a standard pull, but uses the map in a notification and fetches only from
+//!   the notifier.
+//! - **Verification**: fetches all records of one owner over a dedicated association, to check the
+//!   local replicas.
 //!
-//! Version ranges may have holes; a hole is no error. A partner that fails is left out for the rest of the
-//! pull. An association that had worked before and is lost at its next use is opened once more, since its
-//! peer may only have been restarted.
+//! Gaps in a version range are not an error. A partner that fails is skipped for the rest of the
+//! pull. If an association that worked before is lost on its next use, it is reopened once, because
+//! the peer may only have restarted.
 
 use super::apply::{Applied, admitted, apply, from_wire};
 use super::job::{Fetch, Job, JobKind, PullWait};
@@ -23,17 +24,20 @@ use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 
-/// The longest name field, final zero included, that Windows 2000 and later take (MS-WINSRA <8>).
+/// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
+/// later accept (MS-WINSRA `<8>`).
 pub const NAME_LEN_MAX: usize = 255;
 
 impl Replication {
-    /// When a pull from each pull partner last came to its end, with or without news; zero if none has.
+    /// Returns each pull partner with the time at which the last pull from it finished, whether or
+    /// not it brought records. The time is zero if no pull has finished.
     pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
         let pulled = self.partners.iter().zip(&self.states).filter(|(it, _)| it.pull.is_some());
         pulled.map(|(partner, state)| (partner.address, state.last_pull))
     }
 
-    /// Goes on with the pull under way, or begins the next, until one has to wait.
+    /// Continues the current pull, or starts the next one, until a pull has to wait or none is
+    /// left.
     pub(super) fn advance(&mut self, ctx: &mut Ctx<'_>) {
         loop {
             if self.current.is_none() {
@@ -56,8 +60,10 @@ impl Replication {
         }
     }
 
-    /// Sends the next request to this partner, for its map or for records, or begins to open an
-    /// association for it. Leaves the job waiting, or rid of a partner that cannot be asked.
+    /// Sends `partner` the record request `fetch`, or a map request if it is `None`. Opens an
+    /// association first if necessary.
+    ///
+    /// Afterwards the job is either waiting, or has dropped a partner that cannot be reached.
     fn ask(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
         let turned = self.current.as_ref().and_then(|job| job.turned);
         let purpose = match self.current.as_ref().is_some_and(Job::verifies) {
@@ -98,7 +104,7 @@ impl Replication {
         }
     }
 
-    /// All maps are there: decides what to ask of whom.
+    /// Decides which records to request from which partner, once all maps have arrived.
     fn make_plan(&mut self, ctx: &mut Ctx<'_>) {
         let Some(job) = &mut self.current else { return };
         let mut plan = VecDeque::new();
@@ -143,7 +149,7 @@ impl Replication {
         }
     }
 
-    /// A map came.
+    /// Handles an owner-version map response.
     pub(super) fn take_map(&mut self, stream: StreamId, owners: &[OwnerRecord], ctx: &mut Ctx<'_>) {
         let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
         if let Some(partner) = job.to_ask.pop_front() {
@@ -155,7 +161,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// Records came.
+    /// Handles a name records response.
     pub(super) fn take_records(
         &mut self,
         stream: StreamId,
@@ -164,7 +170,7 @@ impl Replication {
     ) {
         let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
         let verifies = job.verifies();
-        // MS-WINSRA <8>: one name field that is too long, and the whole response is thrown away.
+        // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
         if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
             if let Some(association) = self.associations.get_mut(&stream) {
@@ -223,7 +229,7 @@ impl Replication {
         let mut stored = 0;
         let mut stopped = false;
         for (n, wire) in records.iter().enumerate() {
-            // In a large table each name is a miss of the cache; so they overlap.
+            // In a large table every lookup is a cache miss. Prefetching lets the misses overlap.
             if let Some(soon) = records.get(n + 4) {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
@@ -252,9 +258,10 @@ impl Replication {
         ctx.observe(Observation::CaughtUp { owner, version });
     }
 
-    /// A response as long as responses get may have left records out: asks for the rest. Returns the last
-    /// version
-    /// it held then.
+    /// Queues a request for the remaining versions if `records` has the maximum length and may be
+    /// incomplete.
+    ///
+    /// Returns the last version in `records` in that case, and `None` otherwise.
     fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
         let last = records.iter().map(|record| record.version).max().unwrap_or(0);
         let partial = records.len() >= RESPONSE_RECORDS_MAX && last < fetch.max.0;
@@ -266,7 +273,7 @@ impl Replication {
         Some(VersionId(last))
     }
 
-    /// What an owner holds came: compares it with its replicas here.
+    /// Compares the records received in a verification with the local replicas.
     fn take_verification(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let held: Vec<NameRecord> = records
             .iter()
@@ -280,7 +287,8 @@ impl Replication {
         }
     }
 
-    /// The pull is through: closes what is not kept open, passes the news on.
+    /// Finishes the current pull: closes non-persistent associations and propagates the
+    /// notification if required.
     fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
         let Some(job) = self.current.take() else { return };
         match job.turned {
@@ -319,7 +327,7 @@ impl Replication {
         }
     }
 
-    /// Ends our open associations with partners that do not keep them.
+    /// Closes the open pull and verification associations that are not persistent.
     pub(super) fn close_unless_kept(&mut self, ctx: &mut Ctx<'_>) {
         let keeps = |association: &super::Association| {
             let partner = self.partner(association.peer).map(|index| &self.partners[index]);
@@ -343,7 +351,8 @@ impl Replication {
         }
     }
 
-    /// An association is gone; `proven` says whether it had worked before.
+    /// Updates the current pull after the loss of `stream`. `proven` is `true` if the association
+    /// had worked before.
     pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
@@ -357,7 +366,8 @@ impl Replication {
         self.pull_failed(waiting.partner, standard, ctx);
     }
 
-    /// Counts a failed pull; after the retries the partner is left alone for some intervals.
+    /// Counts a failed standard pull. Once the retries are exhausted, the partner is skipped for
+    /// `REST_INTERVALS` intervals.
     fn pull_failed(&mut self, partner: Ipv4Addr, standard: bool, ctx: &mut Ctx<'_>) {
         let Some(index) = self.partner(partner).filter(|_| standard) else { return };
         let state = &mut self.states[index];

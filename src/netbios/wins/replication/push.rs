@@ -1,13 +1,14 @@
-//! Telling partners that something is new (MS-WINSRA 3.3.5.1).
+//! Push replication: notifying partners of changes (MS-WINSRA 3.3.5.1).
 //!
 //! | trigger | propagates | announces |
 //! | --- | --- | --- |
-//! | `UpdateCount` own versions, service start, administrator | no | every owner |
-//! | own name changed its address, own 1C met a foreign tombstone, administrator with propagation | yes | ourselves |
-//! | a propagating notification that brought something | yes | its initiator |
+//! | `UpdateCount` new local versions; service start; administrator | no | every owner |
+//! | address change of an owned name; owned `<1C>` record met a foreign tombstone; administrator, with propagation | yes | this server |
+//! | a propagating notification that brought new records | yes | its initiator |
 //!
-//! Between servers that keep associations open (Windows 2000 on) a notification is one message on ours; else
-//! a connection is opened for it, and the partner pulls on that.
+//! Between servers with persistent associations (Windows 2000 and later), a notification is a
+//! single message on the notifier's pull association. Otherwise a connection is opened for the
+//! notification, and the partner pulls over it.
 
 use super::{AssociationUse, Ctx, Replication, TURNED_TIMEOUT};
 use crate::wins::core::OwnChanges;
@@ -17,9 +18,10 @@ use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// Failures within [`FAILURES_WINDOW`] that a partner may have and still be notified (MS-WINSRA <11>).
+/// The maximum number of failures within [`FAILURES_WINDOW`] with which a partner is still notified
+/// (MS-WINSRA `<11>`).
 pub const FAILURES_MAX: usize = 2;
-/// See [`FAILURES_MAX`].
+/// The period over which failures count towards [`FAILURES_MAX`].
 pub const FAILURES_WINDOW: SimDuration = SimDuration::from_mins(5);
 
 /// A notification to be sent.
@@ -30,24 +32,24 @@ pub(super) struct PendingPush {
 }
 
 impl PendingPush {
-    /// Announces every owner, not to be passed on.
+    /// Creates a non-propagating notification that announces every owner.
     pub(super) fn whole(ctx: &Ctx<'_>) -> PendingPush {
         PendingPush { propagate: false, initiator: ctx.core.own.address() }
     }
 
-    /// Announces ourselves, to be passed on.
+    /// Creates a propagating notification that announces only this server.
     pub(super) fn own_only(ctx: &Ctx<'_>) -> PendingPush {
         PendingPush { propagate: true, initiator: ctx.core.own.address() }
     }
 
-    /// Passes on what `initiator` began.
+    /// Creates a notification that continues the propagation started by `initiator`.
     pub(super) fn passed_on(initiator: Ipv4Addr) -> PendingPush {
         PendingPush { propagate: true, initiator }
     }
 }
 
 impl Replication {
-    /// Counts own changes and notifies whom they concern.
+    /// Counts local changes and notifies the partners whose push triggers have fired.
     pub(super) fn push_triggers(&mut self, changes: OwnChanges, ctx: &mut Ctx<'_>) {
         for index in 0..self.used(ctx) {
             let Some(push) = &self.partners[index].push else { continue };
@@ -71,7 +73,7 @@ impl Replication {
         }
     }
 
-    /// Notifies every partner that pulls from us, except `sender`.
+    /// Propagates a notification to every push partner except `sender`.
     pub(super) fn pass_on(&mut self, initiator: Ipv4Addr, sender: Ipv4Addr, ctx: &mut Ctx<'_>) {
         let initiator = match ctx.core.profile.propagation_circulates {
             true => ctx.core.own.address(),
@@ -85,7 +87,7 @@ impl Replication {
         }
     }
 
-    /// Notifies a partner, unless communication with it failed too often just now.
+    /// Notifies the partner at `index`, unless communication with it has failed too often recently.
     pub(super) fn notify(&mut self, index: usize, pending: PendingPush, ctx: &mut Ctx<'_>) {
         let state = &mut self.states[index];
         let recent = |&&at: &&winstorm_base::SimTime| ctx.now.time.since(at) <= FAILURES_WINDOW;
@@ -95,7 +97,8 @@ impl Replication {
                 About::peer(self.partners[index].address),
             );
         }
-        // One that is waiting already and propagates says more; the newest initiator is the newest news.
+        // A propagating notification takes precedence over a plain one. Among equals, the newest
+        // wins.
         let passes_on = state.pending.is_some_and(|waiting| waiting.propagate);
         if pending.propagate || !passes_on {
             state.pending = Some(pending);
@@ -103,7 +106,7 @@ impl Replication {
         self.flush_notification(self.partners[index].address, ctx);
     }
 
-    /// Sends what is pending for this partner, or begins to open what it can be sent on.
+    /// Sends the pending notification for `peer`, or starts to open an association for it.
     pub(super) fn flush_notification(&mut self, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
         let Some(index) = self.partner(peer) else { return };
         let Some(pending) = self.states[index].pending else { return };
@@ -115,7 +118,8 @@ impl Replication {
         let usable = match (pull, notify) {
             (Some(pull), _) if keeps_open && !pull.is_open() => return,
             (Some(pull), _) if keeps_open && pull.is_persistent() => Some(pull),
-            // An open one is being pulled on: what is pending goes when it ends.
+            // The peer is still pulling over this association. The pending notification is sent
+            // when it closes.
             (_, Some(notify)) if !notify.is_open() || notify.proven => return,
             (_, Some(notify)) => Some(notify),
             (_, None) => None,

@@ -1,11 +1,14 @@
-//! What partners know of this server and it does not: after a lost database, or an old copy in its place.
+//! Recovery of owned records from partners, after the database was lost or replaced with an old
+//! copy.
 //!
-//! A server asks for records of its own only after a start with an empty database (Q193887). It asks every
-//! pull partner once, at its first map since then, whatever was entered meanwhile: the host's own names and
-//! the static mappings are there before any partner has answered.
+//! A server requests its own records only after starting with an empty database (Q193887). It asks
+//! every pull partner once, on receiving that partner's first map. This happens even if the
+//! database is no longer empty by then, because the host's own names and the static mappings are
+//! entered before any partner responds.
 //!
-//! Records entered before a partner told how far our versions had come stand under versions that it holds
-//! already for something else. They get new ones, or no partner would ever ask for them.
+//! Records entered before a partner reported the highest version it has from this server may reuse
+//! versions that the partner already holds for other records. They get new versions; otherwise no
+//! partner would ever request them.
 
 use super::apply::{admitted, as_own};
 use super::job::{Fetch, Job, JobKind};
@@ -19,26 +22,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// What is still to be learnt from partners, and to be told to them.
+/// The progress of recovering owned records from partners.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
-    /// Pull partners whose records of ours were not asked for since a start with an empty database.
+    /// The pull partners that have not been asked for this server's records since it started with
+    /// an empty database.
     unheard: BTreeSet<Ipv4Addr>,
-    /// How far the maps of some of them go for us.
+    /// The highest version of this server in each pending partner's map, where that map has
+    /// arrived.
     offers: BTreeMap<Ipv4Addr, VersionId>,
-    /// Partners hold own records up to this version as they are here.
+    /// The version up to which the partners' copies of owned records match the local ones.
     known: VersionId,
-    /// Own records that need a new version.
+    /// The owned records that need a new version.
     behind: BTreeSet<(NetbiosName, ScopeId)>,
 }
 
 impl Recovery {
-    /// Whether no record waits for a version.
+    /// Returns `true` if no record is waiting for a new version.
     pub(super) fn is_idle(&self) -> bool {
         self.behind.is_empty()
     }
 
-    /// The map of a partner came.
+    /// Records the highest version of `own` in the map received from the partner `from`.
     pub(super) fn hear(&mut self, from: Ipv4Addr, owners: &[OwnerRecord], own: Owner) {
         if !self.unheard.contains(&from) {
             return;
@@ -53,14 +58,16 @@ impl Recovery {
         }
     }
 
-    /// The partner to ask for records of ours, and up to which version.
+    /// Returns the highest version to recover and the partner that offers it. Returns `None` if
+    /// there is no offer or `job` is not a standard pull.
     pub(super) fn source(&self, job: &Job) -> Option<(VersionId, Ipv4Addr)> {
         let best = self.offers.iter().max_by_key(|&(_, &version)| version);
         let (&from, &version) = best.filter(|_| job.kind == JobKind::Standard)?;
         Some((version, from))
     }
 
-    /// Whoever made an offer has been heard: the best one was taken.
+    /// Marks all partners that made an offer as done, after the best offer has been fetched up to
+    /// `upto`.
     fn heard(&mut self, upto: VersionId) {
         for from in std::mem::take(&mut self.offers).into_keys() {
             self.unheard.remove(&from);
@@ -70,7 +77,7 @@ impl Recovery {
 }
 
 impl Replication {
-    /// The service starts, or has other partners.
+    /// Starts or updates recovery when the service starts or its partners change.
     pub(super) fn begin_recovery(&mut self, ctx: &Ctx<'_>) {
         let pulled = self.partners.iter().filter(|partner| partner.pull.is_some());
         let partners: BTreeSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
@@ -83,8 +90,11 @@ impl Replication {
         }
     }
 
-    /// A partner's map shows `seen` as our maximum. Above our counter, and with no records to be asked for,
-    /// it means that what was entered since the start stands under versions that are taken.
+    /// Compares the version counter with `seen`, the highest version of this server in the map of
+    /// partner `by`.
+    ///
+    /// If `seen` is higher and no owned records are being requested (`asks` is `false`), the
+    /// records entered since start-up reuse versions and are queued for renumbering.
     pub(super) fn compare_counter(
         &mut self,
         seen: VersionId,
@@ -114,8 +124,10 @@ impl Replication {
         entered.map(|record| (record.name, record.scope.clone())).collect()
     }
 
-    /// Records of ours came from a partner, all it holds from `fetch.min` to `upto`. Returns how many were
-    /// lost here.
+    /// Merges this server's own records as returned by a partner, covering versions
+    /// `fetch.min..=upto`.
+    ///
+    /// Returns the number of records recovered.
     pub(super) fn take_own(
         &mut self,
         fetch: Fetch,
@@ -155,7 +167,7 @@ impl Replication {
         stored
     }
 
-    /// Gives records new versions, as far as there are any.
+    /// Assigns new versions to the queued records for as long as versions are available.
     pub(super) fn renumber(&mut self, ctx: &mut Ctx<'_>) {
         while ctx.core.versions_available() > 0
             && let Some((name, scope)) = self.recovery.behind.pop_first()
@@ -173,7 +185,7 @@ impl Replication {
     }
 }
 
-/// Whether a partner holds our record as it is here.
+/// Returns `true` if a partner's copy of an owned record matches the local one.
 fn is_same(ours: &NameRecord, theirs: &NameRecord) -> bool {
     let what = |record: &NameRecord| (record.owner, record.version, record.kind, record.state);
     what(ours) == what(theirs)
@@ -181,8 +193,11 @@ fn is_same(ours: &NameRecord, theirs: &NameRecord) -> bool {
         && ours.addresses().eq(theirs.addresses())
 }
 
-/// What becomes of a record entered anew when the lost one comes back, if not simply what it is: a static
-/// mapping is the administrator's word, and a list lacks the members that have not registered again yet.
+/// Combines a re-registered record with its recovered predecessor `lost`. Returns `None` if `ours`
+/// stays unchanged.
+///
+/// A recovered static mapping takes precedence, because an administrator entered it. A recovered
+/// group supplies the members that have not registered again yet.
 fn joined(ours: &NameRecord, lost: NameRecord, ctx: &Ctx<'_>) -> Option<NameRecord> {
     let own = ctx.core.own;
     if ours.owner != own || ours.is_static() || !lost.is_active() {
@@ -195,7 +210,7 @@ fn joined(ours: &NameRecord, lost: NameRecord, ctx: &Ctx<'_>) -> Option<NameReco
         all.members.join(&other.members);
         return (all.members.len() > ours.members.len() || lost.is_static()).then_some(all);
     }
-    // The server's own name stays (Q226497).
+    // The server's own name is never replaced (Q226497).
     let replaces =
         lost.is_static() && !ctx.core.profile.migrate_on && !ours.has_address(own.address());
     replaces.then_some(lost)

@@ -1,14 +1,14 @@
-//! When partners are pulled from: `TimeInterval`, `SpTime`, retries (Q135922).
+//! The pull schedule: `TimeInterval`, `SpTime` and retries (Q135922).
 //!
 //! | start time | first pull |
 //! | --- | --- |
-//! | still ahead today | then, and every interval after |
-//! | past | the next of start time + n intervals (4.0 SP4 on); an interval from now before (Q171997) |
-//! | none | an interval from now |
+//! | later today | at the start time, then at every interval |
+//! | already past | 4.0 SP4 and later: the next start time + n intervals; earlier: one interval from now (Q171997) |
+//! | none | one interval from now |
 //!
-//! No interval, or one of zero, means no pull but at start and on notification (Q147356). The next pull
-//! counts
-//! from when this one was due, except in 4.0 SP4, where it counts from this one's end (Q196209).
+//! With a missing or zero interval, a partner is pulled only at start-up and on notification
+//! (Q147356). An interval is measured from the time at which the previous pull was due, except in
+//! 4.0 SP4, where it is measured from the end of that pull (Q196209).
 
 use super::{Ctx, Job, JobKind, Replication};
 use crate::wins::io::{About, WinsEvent};
@@ -17,7 +17,8 @@ use crate::wins::profile::WinsProfile;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
-/// How long after `time_of_day` the first pull by interval or start time is due.
+/// Returns the delay from `time_of_day` to the first scheduled pull, or `None` if no pull is
+/// scheduled.
 pub(super) fn first_pull(
     pull: &PullPartner,
     profile: &WinsProfile,
@@ -35,7 +36,7 @@ pub(super) fn first_pull(
 }
 
 impl Replication {
-    /// Sets when each partner is first pulled from, and queues the pulls at start.
+    /// Schedules the first periodic pull from each partner, and queues the start-up pulls.
     pub(super) fn schedule_pulls(&mut self, ctx: &mut Ctx<'_>) {
         let mut at_start = Vec::new();
         let time_of_day = ctx.time_of_day();
@@ -59,7 +60,7 @@ impl Replication {
         self.enqueue_standard(at_start);
     }
 
-    /// Queues the pulls whose interval has passed.
+    /// Queues the periodic pulls that are due.
     pub(super) fn pulls_by_interval(&mut self, ctx: &mut Ctx<'_>) {
         let mut due = Vec::new();
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
@@ -84,7 +85,8 @@ impl Replication {
         self.enqueue_standard(due);
     }
 
-    /// A standard pull is through: what counts from its end is set now.
+    /// Schedules the pulls whose interval is measured from the end of the standard pull that has
+    /// just finished.
     pub(super) fn reschedule_drifting(&mut self, ctx: &mut Ctx<'_>) {
         for (partner, state) in self.partners.iter().zip(&mut self.states) {
             if std::mem::take(&mut state.drifts) {
@@ -94,7 +96,7 @@ impl Replication {
         }
     }
 
-    /// Queues a standard pull, or adds to the one that waits.
+    /// Queues a standard pull from the given partners, or adds them to one that is already queued.
     pub(super) fn enqueue_standard(&mut self, from: Vec<Ipv4Addr>) {
         if from.is_empty() {
             return;

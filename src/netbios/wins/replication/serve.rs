@@ -1,7 +1,7 @@
-//! Answering partners: maps, records, notifications (MS-WINSRA 3.2.5, 3.3.5).
+//! Handling of partners' map requests, record requests and notifications (MS-WINSRA 3.2.5, 3.3.5).
 //!
-//! Strangers are refused unless the profile says otherwise (`RplOnlyWCnfPnrs`). A configured partner may
-//! pull whichever way it is configured; a server that is not configured at all is turned away (Q137849).
+//! A configured partner may pull, whether it is a push or a pull partner. Any other server is
+//! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
 
 use super::apply::{in_scope, to_wire};
 use super::{AssociationUse, Ctx, JOBS_MAX, Job, JobKind, Replication};
@@ -11,19 +11,22 @@ use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
-/// Records in one response; a puller that gets as many asks again for the rest. Keeps a message below the
-/// longest one that is accepted, whatever the records.
+/// The maximum number of records in a response. A peer that receives this many requests the rest.
+///
+/// The limit keeps a response below the maximum accepted message size, whatever the records
+/// contain.
 pub const RESPONSE_RECORDS_MAX: usize = 30_000;
 
 impl Replication {
-    /// The map as announced: every owner known, with its highest version.
+    /// Returns the owner-version map to announce: every known owner with its highest version.
     pub(super) fn announced_map(ctx: &Ctx<'_>) -> Vec<OwnerRecord> {
         let record =
             |(owner, version): (Owner, VersionId)| OwnerRecord::new(owner.address(), 0, version.0);
         ctx.core.owner_versions().map(record).collect()
     }
 
-    /// Whether the peer of this association may be served; if not, the association ends.
+    /// Returns the peer's address if it may be served. Otherwise logs `event`, aborts the
+    /// association and returns `None`.
     fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
         let peer = self.associations.get(&stream)?.peer;
         if self.partner(peer).is_some() || !ctx.core.profile.only_configured_partners {
@@ -56,10 +59,11 @@ impl Replication {
             None => ctx.core.profile.statics_to_strangers,
         };
         let scope = ctx.scope(partner);
-        // A maximum of zero asks for everything, as Samba reads it.
+        // A maximum of zero requests all versions, as Samba interprets it.
         let max = if wanted.version_max == 0 { u64::MAX } else { wanted.version_max };
         let range = VersionId(wanted.version_min)..=VersionId(max);
-        // Before the fix of Q190506 a list without members is sent as it stands, and stops who pulls it.
+        // Before the fix for Q190506, a group without members is sent as is, and halts the
+        // receiver's pull.
         let deserted_too = ctx.core.profile.bad_replica_stops_pull;
         let visible = |record: &Cow<'_, NameRecord>| {
             record.state != RecordState::Released
@@ -85,7 +89,7 @@ impl Replication {
         ctx.send(stream, &response);
     }
 
-    /// A partner says that something is new.
+    /// Handles an update notification by queuing a pull from its sender.
     pub(super) fn notified(
         &mut self,
         stream: StreamId,

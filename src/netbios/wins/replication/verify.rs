@@ -1,13 +1,14 @@
-//! Verification: are replicas still what their owner holds (MS-WINSRA 3.2.5.3, Q167704, Q154410)?
+//! Verification of replicas against their owner's records (MS-WINSRA 3.2.5.3, Q167704, Q154410).
 //!
-//! A run goes through owners one after another: those whose replicas passed their stamp when the scavenger
-//! calls, all of them in a consistency check. Each owner costs one pull of everything it holds, on an
-//! association of its own that is never kept. Once an owner is done and more records than the limit have been
-//! compared, the run ends; a consistency check goes on with the next owner next time. A run that an
-//! administrator starts has no limit.
+//! A run processes owners one at a time: those with expired replicas if the scavenger started it,
+//! or all owners in a consistency check. Each owner takes one pull of all its records, over a
+//! dedicated association that is closed afterwards. The run ends early if, after an owner, more
+//! records than the limit have been compared; the next consistency check then resumes with the next
+//! owner. A run started by an administrator has no limit.
 //!
-//! The server to ask is the owner if we pull from it anyway; else the owner itself all the same, or with
-//! `UseRplPnrs` a server we do pull from. Windows picks that one at random; here they take turns.
+//! The records are requested from the owner. With `UseRplPnrs`, an owner that is not a pull partner
+//! is replaced by one that is. Windows picks that partner at random; this implementation uses
+//! round-robin.
 
 use super::job::Fetch;
 use super::{Ctx, Job, JobKind, Replication};
@@ -18,44 +19,45 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 
-/// Owners being verified.
+/// A verification run over a list of owners.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Run {
-    /// Those still to come.
+    /// The owners still to be verified.
     owners: VecDeque<Owner>,
-    /// Records compared so far.
+    /// The number of records compared so far.
     compared: usize,
-    /// After how many the run ends; `None` for all.
+    /// The number of compared records above which the run ends, or `None` for no limit.
     limit: Option<usize>,
-    /// A consistency check, not the scavenger's call.
+    /// `true` for a consistency check, `false` for a run started by the scavenger.
     is_check: bool,
 }
 
-/// The run under way and when checks happen.
+/// The current verification run and the schedule of consistency checks.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verification {
     run: Option<Run>,
     next_check: Option<SimTime>,
     /// The last owner of a check that ended early.
     resume_after: Option<Owner>,
-    /// Whose turn it is to be asked about owners we do not pull from.
+    /// The round-robin counter that selects a partner for owners that are not pull partners.
     turn: usize,
 }
 
 impl Verification {
-    /// When the next consistency check is due.
+    /// Returns the time at which the next consistency check is due, if one is scheduled.
     pub(super) fn next_check(&self) -> Option<SimTime> {
         self.next_check
     }
 
-    /// Whether the run under way is a consistency check, which looks at static replicas too.
+    /// Returns `true` if the current run is a consistency check, which also covers static replicas.
     pub(super) fn is_check(&self) -> bool {
         self.run.as_ref().is_some_and(|run| run.is_check)
     }
 }
 
 impl Replication {
-    /// Sets the first consistency check: the next time the clock shows its `SpTime`.
+    /// Schedules the first consistency check for the next time that the local clock reaches its
+    /// `SpTime`.
     pub(super) fn schedule_check(&mut self, ctx: &mut Ctx<'_>) {
         let profile = &ctx.core.profile;
         let day = SimDuration::from_days(1);
@@ -64,7 +66,7 @@ impl Replication {
         self.verification.next_check = wait.map(|wait| ctx.now.time + wait);
     }
 
-    /// Begins the consistency check that is due.
+    /// Starts the scheduled consistency check if it is due.
     pub(super) fn check_by_schedule(&mut self, ctx: &mut Ctx<'_>) {
         let Some(at) = self.verification.next_check.filter(|&at| at <= ctx.now.time) else {
             return;
@@ -78,7 +80,8 @@ impl Replication {
         self.begin_check(Some(ctx.core.profile.verify_records_max as usize), ctx);
     }
 
-    /// Begins a consistency check, unless a run is under way: that one then becomes it.
+    /// Starts a consistency check that ends early after `limit` records. It replaces any run in
+    /// progress.
     pub(super) fn begin_check(&mut self, limit: Option<usize>, ctx: &mut Ctx<'_>) {
         let own = ctx.core.own;
         let owners = ctx.core.names.owners().map(|(owner, _)| owner).filter(|&o| o != own);
@@ -93,13 +96,13 @@ impl Replication {
         }
     }
 
-    /// The scavenger found replicas of these owners past their stamp.
+    /// Verifies `owners`, for which the scavenger found expired replicas.
     pub(super) fn begin_verification(&mut self, owners: Vec<Owner>, ctx: &mut Ctx<'_>) {
         if owners.is_empty() {
             return;
         }
         if let Some(run) = &mut self.verification.run {
-            // A check asks everybody anyway.
+            // A consistency check covers every owner anyway.
             for owner in owners {
                 if !run.is_check && !run.owners.contains(&owner) {
                     run.owners.push_back(owner);
@@ -132,7 +135,7 @@ impl Replication {
         }
     }
 
-    /// An owner is through, whether it answered or not.
+    /// Continues the run after `owner` has been processed, whether or not it responded.
     pub(super) fn owner_verified(&mut self, owner: Owner, compared: usize, ctx: &mut Ctx<'_>) {
         let Some(run) = &mut self.verification.run else { return };
         run.compared += compared;
@@ -146,8 +149,10 @@ impl Replication {
         }
     }
 
-    /// Whom to ask about the replicas of this owner, and for which versions: from the first up to the highest
-    /// among its active replicas here.
+    /// Plans the request that verifies `owner`: all versions up to that of its newest active
+    /// replica.
+    ///
+    /// Returns `None` if the owner has no active replica or there is no server to ask.
     pub(super) fn plan_verification(&mut self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {
         let all = VersionId::ZERO..=VersionId(u64::MAX);
         let newest = ctx.core.names.of_owner(owner, all).rev().find(|record| record.is_active());
@@ -163,9 +168,11 @@ impl Replication {
     }
 }
 
-/// Compares the active replicas of `owner` within the versions with what it holds there, static ones only
-/// when
-/// told. Returns how many.
+/// Reconciles the active replicas of `owner` in `versions` with `held`, the records that the owner
+/// returned.
+///
+/// Static replicas are included only if `statics` is `true`. Returns the number of replicas
+/// compared.
 pub(super) fn compare(
     owner: Owner,
     versions: std::ops::RangeInclusive<VersionId>,
@@ -184,10 +191,11 @@ pub(super) fn compare(
     let count = local.len();
     for record in local {
         match by_name.get(&(record.name, &record.scope)) {
-            // The owner holds the same: a new stamp.
+            // The owner holds the same version: renew the time stamp.
             Some(found) if found.version == record.version => {
                 let mut kept = NameRecord { stamp: found.stamp, ..record };
-                // Q187555: a version of ours under the owner's name; the owner seems to be behind.
+                // Q187555: the replica gets a local version but keeps its owner, which then appears
+                // to be out of date.
                 if ctx.core.profile.checks_renumber
                     && let Some(version) = ctx.core.assign_version(kept.name, ctx.out)
                 {
@@ -195,9 +203,10 @@ pub(super) fn compare(
                 }
                 ctx.core.put(kept, ctx.out);
             }
-            // It holds another version, which is stored instead.
+            // The owner holds another version, which replaces the replica.
             Some(&found) => ctx.core.put(found.clone(), ctx.out),
-            // It does not hold it: deleted. What it holds under that version is stored.
+            // The owner no longer holds the name: delete it, and store any other record with that
+            // version.
             None => {
                 ctx.core.delete(&record.name, &record.scope, ctx.out);
                 if let Some(&other) = by_version.get(&record.version) {

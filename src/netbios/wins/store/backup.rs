@@ -1,5 +1,5 @@
-//! A consistent copy of a database that goes on being used (Q142273: a file copy of an open database is no
-//! copy).
+//! Consistent backups of a database that is in use. A plain file copy of an open database is not
+//! usable (Q142273).
 
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_io, from_redb};
@@ -9,7 +9,8 @@ use crate::wins::record::{Owner, VersionId};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use std::collections::BTreeMap;
 
-/// A copy under way: what was committed when it began. It may run on another thread.
+/// A backup in progress: a snapshot of the data committed when it began. It may run on another
+/// thread.
 pub struct Backup {
     snapshot: ReadTransaction,
     newer: Vec<Changes>,
@@ -26,11 +27,16 @@ impl Backup {
         Ok(Backup { snapshot, newer, meta })
     }
 
-    /// Writes the copy to an empty file, durable when it returns. The caller writes under another name and
-    /// renames it then: a backup that exists is complete. Returns how many records it holds.
+    /// Writes the backup durably to the empty file `target` and returns the number of records in
+    /// it.
+    ///
+    /// The caller should write under a temporary name and then rename the file, so that any backup
+    /// that exists is complete.
     ///
     /// # Errors
-    /// Either disk is full or failed.
+    ///
+    /// Returns an error if `target` is not empty, a record is damaged, or either disk is full or
+    /// fails.
     pub fn write(self, target: impl StorageBackend) -> Result<usize, StoreError> {
         let mut records = BTreeMap::new();
         for changes in &self.newer {
@@ -76,13 +82,13 @@ impl std::fmt::Debug for Backup {
     }
 }
 
-/// Fills a new database file.
+/// A writer that fills a new database file.
 #[derive(Debug)]
 pub(super) struct BackupWriter {
     database: Database,
 }
 
-/// Stores a record: key, sequence, body.
+/// A callback that stores a record, given its key, sequence number and body.
 pub(super) type Put<'a> = dyn FnMut(&[u8], u64, &[u8]) -> Result<(), StoreError> + 'a;
 
 impl BackupWriter {
@@ -97,7 +103,8 @@ impl BackupWriter {
         Ok(BackupWriter { database })
     }
 
-    /// Stores every record that `fill` gives to the function it is given.
+    /// Calls `fill` with a callback and stores every record passed to that callback, in one
+    /// transaction.
     pub(super) fn records(
         &mut self,
         fill: &mut dyn FnMut(&mut Put<'_>) -> Result<(), StoreError>,
@@ -116,7 +123,7 @@ impl BackupWriter {
         transaction.commit().map_err(|error| from_redb(error.into()))
     }
 
-    /// Adds owners and numbers: only now the file is a database.
+    /// Writes the owners and the metadata. Only then is the file a valid database.
     pub(super) fn finish(
         self,
         owners: &BTreeMap<Owner, VersionId>,

@@ -1,4 +1,4 @@
-//! Changes on their way into the database: gathered, then written together.
+//! Buffers for changes that are collected and then written to the database together.
 
 use super::super::io::StoreOp;
 use super::super::record::{NameRecord, Owner, VersionId};
@@ -6,16 +6,17 @@ use super::super::{RecordBytesError, WinsOutput};
 use std::collections::BTreeMap;
 use winstorm_base::{BigEndian, Outbox};
 
-/// Room that stays between commits, bytes: some thousand changes.
+/// The buffer capacity in bytes that is retained between commits, enough for a few thousand
+/// changes.
 const GATHERED_KEPT: usize = 256 << 10;
 
-/// Changes as they come: appended to one buffer, sorted out when they are written.
+/// Changes in arrival order, appended to a single buffer and deduplicated when they are written.
 ///
-/// A server hands over a change for most requests, and a commit follows after many: so a request pays for a
-/// copy of a record, and the commit for the order.
+/// Most requests produce a change, and one commit covers many requests. A request therefore pays
+/// only for copying a record, and the commit pays for sorting.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gathered {
-    /// In the journal's form.
+    /// The changes, in the journal's encoding.
     bytes: Vec<u8>,
     changes: usize,
 }
@@ -23,15 +24,15 @@ pub(super) struct Gathered {
 /// A set of changes. A later change of the same record, owner or reserve replaces the earlier one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
-    /// By key: the rest of the record, `None` for a deleted one.
+    /// The body of each changed record by key, or `None` for a deleted record.
     pub records: BTreeMap<Box<[u8]>, Option<Box<[u8]>>>,
-    /// Maxima of other owners, `None` for a forgotten owner.
+    /// The highest version of each changed owner, or `None` for a removed owner.
     pub owners: BTreeMap<Owner, Option<VersionId>>,
-    /// The end of the last reserve of own versions.
+    /// The end of the last reserved block of local versions.
     pub reserved: Option<VersionId>,
 }
 
-/// What a change begins with in the journal.
+/// The first byte of a change in the journal.
 #[derive(Copy, Clone)]
 enum Tag {
     Put = 1,
@@ -46,12 +47,12 @@ impl Gathered {
         self.changes == 0
     }
 
-    /// How many changes, with those that a later one replaces.
+    /// Returns the number of changes, including those that a later one supersedes.
     pub(super) fn len(&self) -> usize {
         self.changes
     }
 
-    /// Takes one operation in; its bytes are in `out`.
+    /// Appends `op`, whose bytes are in `out`.
     pub(super) fn gather(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         self.changes += 1;
         let buf = &mut self.bytes;
@@ -69,12 +70,12 @@ impl Gathered {
         }
     }
 
-    /// Lets everything gathered follow what is in `changes`; nothing is gathered any more.
+    /// Applies the buffered changes on top of `changes` and empties the buffer.
     pub(super) fn settle(&mut self, changes: &mut Changes) {
         let decoded = changes.decode(&self.bytes);
         decoded.expect("what was gathered is in the journal's form");
         self.bytes.clear();
-        // A flood's worth of room is not kept for ever.
+        // Release the capacity that a burst of requests left behind.
         self.bytes.shrink_to(GATHERED_KEPT);
         self.changes = 0;
     }
@@ -116,17 +117,19 @@ impl Changes {
         Ok(())
     }
 
-    /// Lets `later` follow; it is empty afterwards.
+    /// Applies `later` on top of these changes, leaving `later` empty.
     pub(super) fn append(&mut self, later: &mut Changes) {
-        // One by one: `BTreeMap::append` goes through both maps, and behind a commit of a few records stands
-        // a journal of many thousands.
+        // Insert one by one: `BTreeMap::append` traverses both maps, and a commit of a few records
+        // is added to a journal of many thousands.
         self.records.extend(std::mem::take(&mut later.records));
         self.owners.extend(std::mem::take(&mut later.owners));
         self.reserved = later.reserved.take().or(self.reserved);
     }
 
-    /// Appends the changes in the journal's form: per change a tag, then 2 bytes of length and a record or a
-    /// key, or numbers. All big-endian.
+    /// Appends the changes to `buf` in the journal's encoding.
+    ///
+    /// Each change is a tag followed either by a 2-byte length and a record or key, or by numbers.
+    /// All numbers are big-endian.
     pub(super) fn encode(&self, buf: &mut Vec<u8>) {
         for (key, body) in &self.records {
             let tag = if body.is_some() { Tag::Put } else { Tag::Delete };
@@ -140,7 +143,7 @@ impl Changes {
         }
     }
 
-    /// Takes in what [`Changes::encode`] wrote. `None` if the bytes are something else.
+    /// Adds the changes that [`Changes::encode`] wrote. Returns `None` if the bytes are malformed.
     pub(super) fn decode(&mut self, bytes: &[u8]) -> Option<()> {
         let mut reader = BigEndian::new(bytes);
         while let Ok(tag) = reader.u8() {

@@ -1,17 +1,17 @@
-//! Why a database cannot be used, in words for the person who has to do something about it.
+//! Database errors, with messages written for the administrator who has to resolve them.
 
 use super::FORMAT;
 use std::io;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 
-/// Why the database cannot be used.
+/// An error that prevents a database from being used.
 #[derive(Debug, Error)]
 pub enum StoreError {
-    /// The file is something else.
+    /// The file is not a winstorm WINS database.
     #[error("this file is no WINS database of winstorm")]
     Foreign,
-    /// What lies in the place of its journal is something else.
+    /// The file at the journal's path is not a winstorm journal.
     #[error("what lies beside it under the name of its journal is no journal of winstorm")]
     ForeignJournal,
     /// The file is from another version of this program.
@@ -23,27 +23,28 @@ pub enum StoreError {
     /// The database belongs to a server with another address (Q140971).
     #[error("the database belongs to the WINS server {found}, this server is {own}")]
     OtherServer {
-        /// Whose it is.
+        /// The address stored in the database.
         found: Ipv4Addr,
-        /// Who asked.
+        /// The address of the server that tried to open it.
         own: Ipv4Addr,
     },
-    /// The file was one of ours, but is damaged.
+    /// The file is a winstorm WINS database, but is damaged.
     #[error("the database is damaged: {0}")]
     Damaged(String),
-    /// No room on the disk.
+    /// The disk is full or a quota is exceeded.
     #[error("the disk is full")]
     Full,
     /// The disk or the file system failed.
     #[error("the database cannot be read or written: {0}")]
     Io(String),
-    /// Another program has it open.
+    /// Another program has the database open.
     #[error("the database is open in another program")]
     InUse,
 }
 
 impl StoreError {
-    /// Whether the file is somebody else's: another one has to be named.
+    /// Returns `true` if the database or journal file belongs to another program, so that a
+    /// different path is needed.
     pub fn is_foreign(&self) -> bool {
         matches!(self, StoreError::Foreign | StoreError::ForeignJournal)
     }

@@ -1,8 +1,9 @@
-//! A look at a database without touching it: what is written goes to memory, what is read comes from there
-//! or from the file.
+//! A copy-on-write overlay for inspecting a database without modifying it. Writes go to memory;
+//! reads come from memory or from the file.
 //!
-//! `redb` repairs what it opens, and finds out only then whether the file can be repaired. So a file is
-//! opened through here first, and for good only when everything in it was read and found whole.
+//! `redb` repairs a file as it opens it, and only then finds out whether the repair is possible. A
+//! file is therefore opened through the overlay first, and opened directly only after all of it has
+//! been read and found intact.
 
 use redb::StorageBackend;
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use std::sync::{Mutex, MutexGuard};
 
 const PAGE: u64 = 4096;
 
-/// A file below, changes above.
+/// A storage backend that reads from an underlying file and keeps all writes in memory.
 #[derive(Debug)]
 pub(super) struct Overlay<B> {
     below: B,
@@ -21,7 +22,8 @@ pub(super) struct Overlay<B> {
 #[derive(Debug)]
 struct Above {
     len: u64,
-    /// Where the file below ends, or was once cut: what is not in `pages` is zero from here on.
+    /// The length of the underlying file, or the shortest length it was truncated to. Beyond it,
+    /// bytes not in `pages` are zero.
     below_len: u64,
     pages: BTreeMap<u64, Box<[u8]>>,
 }
@@ -34,11 +36,12 @@ impl<B: StorageBackend> Overlay<B> {
     }
 
     fn above(&self) -> MutexGuard<'_, Above> {
-        // Nobody panics with the lock held; if somebody did, the overlay is thrown away anyway.
+        // Nothing panics while holding the lock. If something did, the overlay would be discarded
+        // anyway.
         self.above.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// The page as it is below.
+    /// Reads `page` from the underlying file, padded with zeros beyond `below_len`.
     fn load(&self, page: u64, below_len: u64) -> io::Result<Box<[u8]>> {
         let mut bytes = vec![0; PAGE as usize].into_boxed_slice();
         let start = page * PAGE;
@@ -110,7 +113,8 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
     }
 }
 
-/// Cuts a stretch at page boundaries: page, where in it, which part of the stretch.
+/// Splits a byte range at page boundaries. Yields the page number, the offset within the page, and
+/// the matching part of `0..len`.
 fn parts(offset: u64, len: usize) -> impl Iterator<Item = (u64, usize, std::ops::Range<usize>)> {
     let mut done = 0;
     std::iter::from_fn(move || {

@@ -1,21 +1,21 @@
-//! The journal beside the database: what was committed since the database itself was last written.
+//! The write-ahead journal: the commits made since the database file was last written.
 //!
-//! A commit is one frame, written and synced once, wherever the records lie in the database's tree; that is
-//! what makes a strict commit cheap. A frame begins at a multiple of 512 bytes, so that it never shares a
-//! sector with an older one:
+//! A commit is a single frame, written and synced once regardless of where its records lie in the
+//! database's tree. This makes strict commits cheap. Each frame starts at a multiple of 512 bytes,
+//! so it never shares a sector with an older frame:
 //!
 //! ```text
 //! 0   4 magic   4 length of the changes   8 sequence   8 last reserved version   4 checksum (CRC-32)
 //! 28  the changes, as `changes` encodes them
 //! ```
 //!
-//! The checksum covers everything but itself. Sequence numbers rise by one from commit to commit and are
-//! never used twice, so a frame says by itself whether it is old or new, and its place in the file means
-//! nothing: space is used again once the database holds what stood there. The file grows in large steps of
-//! zeros, because a sync that need not also write the file's length is much cheaper.
+//! The checksum covers everything except itself. Sequence numbers increase by one per commit and
+//! are never reused, so a frame's age does not depend on its position, and space is reused once the
+//! database holds its contents. The file grows in large zero-filled steps, because a sync is much
+//! cheaper if the file's length is unchanged.
 //!
-//! Promised: a frame missing between two others is noticed. A damaged *last* frame cannot be told from one
-//! that a power cut tore before it was acknowledged.
+//! Guarantee: a frame that is missing between two others is detected. A damaged *last* frame cannot
+//! be distinguished from one that a power cut tore before it was acknowledged.
 
 use super::super::record::VersionId;
 use super::changes::Changes;
@@ -24,7 +24,7 @@ use redb::StorageBackend;
 use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::BigEndian;
 
-/// Frames begin at its multiples: the unit in which disks write.
+/// The size of a disk sector in bytes. Frames start at multiples of it.
 const SECTOR: usize = 512;
 const HEADER: usize = 28;
 const MAGIC: [u8; 4] = *b"WSJ2";
@@ -33,26 +33,26 @@ const MAGIC: [u8; 4] = *b"WSJ2";
 #[derive(Copy, Clone, Debug)]
 struct JournalFrame {
     at: u64,
-    /// With header, without padding.
+    /// The length in bytes, including the header but not the padding.
     len: usize,
     reserved: VersionId,
 }
 
 impl JournalFrame {
-    /// Where it stands, with its padding: the next frame begins at a sector again.
+    /// Returns the byte range of the frame, including the padding up to the next sector.
     fn sectors(&self) -> std::ops::Range<u64> {
         self.at..self.at + self.len.next_multiple_of(SECTOR) as u64
     }
 }
 
-/// Everything found in a journal.
+/// The bytes of a journal file and the valid frames in it, by sequence number.
 #[derive(Debug, Default)]
 pub(super) struct JournalContents {
     bytes: Vec<u8>,
     frames: BTreeMap<u64, JournalFrame>,
 }
 
-/// A stretch of the file that holds frames not yet in the database.
+/// A contiguous range of the file that holds frames not yet in the database.
 #[derive(Debug)]
 struct JournalPiece {
     start: u64,
@@ -65,20 +65,21 @@ struct JournalPiece {
 pub(super) struct StoreJournal {
     backend: Box<dyn StorageBackend>,
     len: u64,
-    /// The file grows by this much at once.
+    /// The number of bytes by which the file grows.
     step: u64,
-    /// The sequence of the last frame written.
+    /// The sequence number of the last frame written.
     last: u64,
     pieces: VecDeque<JournalPiece>,
-    /// The next frame begins a new piece.
+    /// Whether the next frame starts a new segment.
     cut: bool,
-    /// Where the last frame stands. It stays until a later one is durable: a journal in use is never empty.
+    /// The byte range of the last frame. It is preserved until a later frame is durable, so a
+    /// journal in use is never empty.
     last_frame: std::ops::Range<u64>,
     buf: Vec<u8>,
 }
 
 impl JournalContents {
-    /// Reads the whole journal and changes nothing.
+    /// Reads the whole journal without modifying it.
     pub(super) fn read(backend: &impl StorageBackend) -> Result<JournalContents, StoreError> {
         let len = backend.len().map_err(from_io)?;
         let mut found = JournalContents { bytes: vec![0; len as usize], frames: BTreeMap::new() };
@@ -95,27 +96,29 @@ impl JournalContents {
         Ok(found)
     }
 
-    /// Whether the file holds something else: a journal begins with a frame, or with room for one.
+    /// Returns `true` if the file is not a journal. A journal starts with a frame or with zeros.
     pub(super) fn is_foreign(&self) -> bool {
         self.frames.is_empty()
             && !self.bytes.starts_with(&MAGIC)
             && self.bytes.iter().take(MAGIC.len()).any(|&byte| byte != 0)
     }
 
-    /// The highest sequence.
+    /// Returns the highest sequence number, or `None` if there are no frames.
     pub(super) fn last(&self) -> Option<u64> {
         self.frames.last_key_value().map(|(&sequence, _)| sequence)
     }
 
-    /// The highest reserve that any frame, however old, tells of.
+    /// Returns the highest version reservation in any frame, however old.
     pub(super) fn reserved(&self) -> VersionId {
         self.frames.values().map(|frame| frame.reserved).max().unwrap_or_default()
     }
 
-    /// The changes after `base`, in order, and the sequence they end with.
+    /// Returns the combined changes of all frames after sequence number `base`, and the last
+    /// sequence number.
     ///
     /// # Errors
-    /// One of the frames is missing.
+    ///
+    /// Returns an error if a frame is missing or cannot be decoded.
     pub(super) fn after(&self, base: u64) -> Result<(Changes, u64), StoreError> {
         let (mut changes, mut last) = (Changes::default(), base);
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
@@ -132,7 +135,7 @@ impl JournalContents {
         Ok((changes, last))
     }
 
-    /// Every commit after `base` that is there, oldest first, and how many are missing.
+    /// Returns every readable commit after `base`, oldest first, and the number of missing commits.
     pub(super) fn salvage(&self, base: u64) -> (Vec<(u64, Changes)>, u64) {
         let (mut commits, mut last, mut missing) = (Vec::new(), base, 0);
         for (&sequence, frame) in self.frames.range(base.saturating_add(1)..) {
@@ -147,8 +150,8 @@ impl JournalContents {
         (commits, missing)
     }
 
-    /// Every commit up to `base` that still stands there, oldest first: the database holds them, but it
-    /// may be damaged.
+    /// Returns the commits up to `base` that are still in the journal, oldest first. The database
+    /// should hold them too, but may be damaged.
     pub(super) fn upto(&self, base: u64) -> impl Iterator<Item = (u64, Changes)> + '_ {
         self.frames.range(..=base).filter_map(|(&sequence, frame)| {
             let mut changes = Changes::default();
@@ -172,7 +175,8 @@ fn parse(bytes: &[u8], at: usize) -> Option<(u64, JournalFrame)> {
     }
     let payload = head.u32().ok()? as usize;
     let len = HEADER + payload;
-    // Whatever was written and fits is believed if its checksum says so: a frame may be as long as a commit.
+    // There is no length limit other than the file's, since a frame is as long as its commit. The
+    // checksum decides.
     if len > bytes.len() {
         return None;
     }
@@ -191,11 +195,11 @@ fn checksum(frame: &[u8]) -> u32 {
 }
 
 impl StoreJournal {
-    /// Takes the journal into use after `last`, up to which the database holds everything: writes an empty
-    /// frame, durable when this returns. The file grows in multiples of `step` bytes.
+    /// Opens the journal for writing after sequence number `last`, up to which the database is
+    /// complete. The file grows in multiples of `step` bytes.
     ///
-    /// The empty frame is a commit like any other: the database does not know its number yet, so it has to
-    /// stand there until a checkpoint has written a later one.
+    /// Writes an empty frame durably. That frame counts as a commit: the database does not know its
+    /// sequence number yet, so it must remain until a checkpoint has written a later one.
     pub(super) fn begin(
         backend: Box<dyn StorageBackend>,
         found: &JournalContents,
@@ -221,17 +225,17 @@ impl StoreJournal {
         Ok(journal)
     }
 
-    /// The sequence of the last frame.
+    /// Returns the sequence number of the last frame.
     pub(super) fn last(&self) -> u64 {
         self.last
     }
 
-    /// Bytes of frames that the database does not hold yet.
+    /// Returns the size in bytes of the frames that the database does not hold yet.
     pub(super) fn used(&self) -> u64 {
         self.pieces.iter().map(|piece| piece.end - piece.start).sum()
     }
 
-    /// Writes one frame, durable when this returns.
+    /// Writes `changes` durably as one frame.
     pub(super) fn append(
         &mut self,
         changes: &Changes,
@@ -279,7 +283,8 @@ impl StoreJournal {
         let end = at + frame.len() as u64;
         if end > self.len {
             let len = end.next_multiple_of(self.step);
-            // Zeros, not a hole: the blocks must be there before the first frame needs them.
+            // Write zeros rather than leave a hole, so that the blocks are allocated before a frame
+            // needs them.
             let zeros = vec![0; (len - self.len) as usize];
             self.backend.set_len(len)?;
             self.backend.write(self.len, &zeros)?;
@@ -289,14 +294,15 @@ impl StoreJournal {
         self.backend.sync_data()
     }
 
-    /// Where a frame of this size goes: behind the last one, or at the start if that is free again.
+    /// Returns the offset for a frame of `size` bytes: after the last frame, or at the start of the
+    /// file if that is free again.
     fn place(&self, size: u64) -> u64 {
         let behind = self.last_frame.end;
         let in_use = self.pieces.iter().map(|piece| piece.start..piece.end);
         let in_use: Vec<_> = in_use.chain([self.last_frame.clone()]).collect();
         let free = |at: u64| in_use.iter().all(|used| at + size <= used.start || at >= used.end);
-        // Back to the start only when nothing is kept and a worthwhile part has been filled, or when the
-        // file would have to grow.
+        // Prefer the start of the file only if no segment is in use or the file would otherwise
+        // have to grow.
         let candidates = match self.pieces.is_empty() || behind + size > self.len {
             true => [0, behind],
             false => [behind, 0],
@@ -305,19 +311,19 @@ impl StoreJournal {
         candidates.into_iter().find(|&at| free(at)).unwrap_or(end)
     }
 
-    /// The database holds everything up to `sequence`.
+    /// Frees the segments up to `sequence`, which the database now holds.
     pub(super) fn free(&mut self, sequence: u64) {
         self.pieces.retain(|piece| piece.last > sequence);
     }
 
-    /// Begins a new piece, so that what is there now can be freed before what follows. Returns the last
-    /// sequence of the old one.
+    /// Ends the current segment, so that it can be freed independently of later frames. Returns its
+    /// last sequence number.
     pub(super) fn cut(&mut self) -> u64 {
         self.cut = true;
         self.last
     }
 
-    /// Empties the file: the database holds everything.
+    /// Truncates the file. The database must already hold every commit.
     pub(super) fn clear(&mut self) -> Result<(), StoreError> {
         self.backend.set_len(0).and_then(|()| self.backend.sync_data()).map_err(from_io)?;
         (self.len, self.last_frame) = (0, 0..0);

@@ -1,4 +1,5 @@
-//! Tests of the journaled store: what survives, what is refused, and that what is refused stays as it was.
+//! Tests of the journaled store: which data survives, which files are refused, and that refused
+//! files stay unchanged.
 
 use super::tests::{Memory, put, record};
 use super::*;
@@ -7,7 +8,7 @@ use winstorm_base::Streams;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
 
-/// A database of two files.
+/// A database file and its journal.
 #[derive(Clone, Default)]
 pub(super) struct Pair {
     pub file: Memory,
@@ -23,7 +24,7 @@ impl Pair {
         WinsStore::open_journaled(self.file.clone(), self.journal.clone(), &options())
     }
 
-    /// The same bytes in other files: what a program that is killed now would leave.
+    /// Copies both files as they are now, which is the state that a killed process would leave.
     pub(super) fn image(&self) -> Pair {
         let copy = |memory: &Memory| Memory(Arc::new(std::sync::Mutex::new(memory.bytes())));
         Pair { file: copy(&self.file), journal: copy(&self.journal) }
@@ -138,7 +139,7 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
         assert!(matches!(&error, StoreError::Damaged(text) if text.contains(what)), "{error}");
         assert_eq!(damaged.digest(), before);
     }
-    // A torn last frame is what a power cut leaves of a commit that nobody was told of.
+    // A power cut during an unacknowledged commit leaves a torn last frame.
     let torn = whole.image();
     torn.journal.0.lock().unwrap()[6 * 512 + 40] ^= 1;
     assert_eq!(records(&torn.open().unwrap()).len(), 5);
@@ -186,7 +187,8 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
     assert_eq!(backup.write(copy.file.clone()).unwrap(), 290);
     let identity = |pair: &Pair| identify(&pair.file).unwrap().unwrap();
     assert_eq!(identity(&copy), StoreIdentity { address: Some(ADDRESS), is_backup: true });
-    // Nobody has to say that it is one; once it is in use, the counter stays.
+    // A backup is recognized without any option. Once it is in use, the counter does not jump
+    // again.
     for _ in 0..2 {
         let store = copy.open().unwrap();
         assert_eq!(records(&store), expected);
@@ -224,7 +226,8 @@ fn foreign_files_and_other_formats_stay_as_they_are() {
 fn a_database_killed_right_after_its_start_or_soon_keeps_everything() {
     let mut pair = Pair::default();
     for life in 0..6 {
-        // Lives without a commit, with one, with two: then the last frame is the journal's first, or not.
+        // Run with zero, one or two commits, so that the last frame is sometimes the first in the
+        // journal.
         let mut store = pair.open().unwrap();
         for commit in 0..life % 3 {
             put(&mut store, &record(life * 3 + commit, 1));

@@ -1,31 +1,36 @@
-//! The WINS database: name records, owners' maxima and the reserved version counter in a `redb` file
-//! ([`tables`]), for a served database with a journal beside it ([`journal`]).
+//! The WINS database: name records, each owner's highest version and the version reservation,
+//! stored in a `redb` file ([`tables`]). A served database also has a [`journal`].
 //!
-//! What is promised, by mode of commit:
+//! The guarantees depend on the commit mode:
 //!
-//! | mode | promise |
+//! | mode | guarantee |
 //! | --- | --- |
-//! | strict | an answer leaves after its change is durable: a power cut takes nothing that was answered |
-//! | lazy | as the original did: an answer leaves at once, and a power cut takes what was changed since the last commit, all of a commit or nothing |
+//! | strict | A response is sent once its change is durable, so a power cut loses no acknowledged change. |
+//! | lazy | As in Windows, a response is sent at once. A power cut loses the changes since the last commit; each commit is atomic. |
 //!
-//! In both modes a power cut leaves a database that opens, no version id is ever given out twice (they are
-//! reserved ahead), and partners miss nothing for ever.
+//! In both modes the database opens after a power cut, no version id is assigned twice (versions
+//! are reserved in advance), and partners miss no change permanently.
 //!
-//! Changes gather in memory and reach the disk with [`WinsStore::commit`], durable when it returns (in
-//! simulation: when the simulated disk says so). A change made twice between two commits is written once.
+//! Changes are buffered in memory until [`WinsStore::commit`], and are durable when it returns (in
+//! a simulation, when the simulated disk reports completion). A record that changes twice between
+//! commits is written once.
 //!
-//! Two ways to keep a database:
+//! There are two ways to open a database:
 //!
-//! * [`WinsStore::open`]: one file, each commit one `redb` transaction. For simulated disks.
-//! * [`WinsStore::open_journaled`]: a commit is one frame in the journal and one sync, wherever its records
-//!   lie in the tree. Now and then a [`StoreCheckpoint`] writes what gathered into the `redb` file; it can
-//!   run on another thread meanwhile. After [`WinsStore::close`] the `redb` file is complete by itself.
+//! * [`WinsStore::open`] uses a single file and one `redb` transaction per commit. It is meant for
+//!   simulated disks.
+//! * [`WinsStore::open_journaled`] commits with one journal frame and one sync, wherever the
+//!   records lie in the tree.
 //!
-//! A file that is damaged, foreign or of another format is left as it was, byte for byte: it is first
-//! opened and read as a whole through an overlay in memory ([`guard`]). What is intact in a damaged one is
-//! brought to safety by [`salvage`], record by record; [`Backup`] copies the database while it is in use.
+//! With a journal, an occasional [`StoreCheckpoint`] writes the accumulated changes to the `redb`
+//! file, and may run on another thread. After [`WinsStore::close`] the `redb` file is complete by
+//! itself.
 //!
-//! Not done: compaction (space of deleted records is reused; a backup is compact).
+//! A file that is damaged, foreign or in another format is left unchanged, because it is first read
+//! completely through an in-memory overlay ([`guard`]). [`salvage`] recovers the intact records of
+//! a damaged file, and [`Backup`] copies a database while it is in use.
+//!
+//! Not implemented: compaction. The space of deleted records is reused, and a backup is compact.
 
 mod backup;
 mod changes;
@@ -54,58 +59,67 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::Outbox;
 
-/// The format this program writes; a file of another one is refused.
+/// The file format version that this program writes. Files in any other format are refused.
 pub const FORMAT: u64 = 2;
 
-/// Memory for pages of one database. The server holds every record itself and reads the file only at start,
-/// so a few pages of the tree's upper levels suffice.
+/// The page cache size of a simulated database. The server keeps every record in memory and reads
+/// the file only at start-up, so a few pages for the upper levels of the tree suffice.
 const CACHE_BYTES: usize = 64 * 1024;
-/// The same for a served database, of which there is only one, and whose checkpoints touch much of the tree.
+/// The page cache size of a served database. There is only one, and its checkpoints touch much of
+/// the tree.
 const SERVED_CACHE_BYTES: usize = 32 << 20;
-/// When a checkpoint is due: long enough that one pass over the tree serves many commits, short enough
-/// that its changes fit easily in memory and are replayed within a second.
+/// The journal size at which a checkpoint is due.
+///
+/// Large enough that one pass over the tree covers many commits, and small enough that the changes
+/// fit easily in memory and replay within a second.
 const JOURNAL_BYTES: u64 = 16 << 20;
-/// By how much the journal grows at once: its length is written once for a thousand commits.
+/// The number of bytes by which the journal grows, so that its length is written only once per
+/// thousand commits.
 const JOURNAL_STEP: u64 = 1 << 19;
-/// A commit makes the checkpoint itself when the journal is this many times longer than that.
+/// The multiple of the checkpoint threshold above which a commit runs the checkpoint itself.
 const JOURNAL_LIMIT: u64 = 4;
 
-/// How far the version counter jumps when it is not known what was given out: far more than a server
-/// assigns in a year, and nothing out of 2^64.
+/// The amount by which the version counter advances when the versions already assigned are unknown.
+///
+/// This is far more than a server assigns in a year, yet negligible out of 2^64.
 pub const VERSION_JUMP: u64 = 1 << 32;
 
-/// What a finished `redb` file begins with; zeros instead mean that its creation was cut off.
+/// The length of the magic number that starts a complete `redb` file. Zeros there mean that its
+/// creation was interrupted.
 const MAGIC_BYTES: usize = 9;
 
-/// What one commit wrote.
+/// A summary of what a commit wrote.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Committed {
-    /// The last change it made durable, for [`super::WinsInput::Durable`].
+    /// The ticket of the last change that the commit made durable, for
+    /// [`super::WinsInput::Durable`].
     pub ticket: u64,
-    /// Records stored or removed.
+    /// The number of records stored or removed.
     pub records: usize,
-    /// Owners whose maximum was written.
+    /// The number of owners whose highest version was written.
     pub owners: usize,
-    /// The reserved version written, if it was.
+    /// The version reservation that was written, if any.
     pub reserved: Option<VersionId>,
 }
 
-/// How a served database is opened.
+/// Options for opening a served database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StoreOptions {
-    /// The server's address. The database of a server with another address is refused (Q140971).
+    /// The server's address. A database that belongs to another address is refused (Q140971).
     pub address: Option<Ipv4Addr>,
-    /// Take over the database of another address all the same: from now on it is this server's.
+    /// Whether to take over a database that belongs to another address instead of refusing it.
     pub adopt: bool,
-    /// The database is an older copy of itself, such as one restored with the whole disk: versions given out
-    /// since are unknown, so the counter jumps by [`VERSION_JUMP`]. A [`Backup`] is known for one without it.
+    /// Whether the database is an older copy, for example from a restored disk image.
+    ///
+    /// The versions assigned since are unknown, so the counter advances by [`VERSION_JUMP`]. A
+    /// [`Backup`] is recognized without this flag.
     pub restored: bool,
-    /// Memory for pages.
+    /// The size of the page cache.
     pub cache_bytes: usize,
-    /// Length of the journal from which on a checkpoint is due.
+    /// The journal size at which a checkpoint is due.
     pub journal_bytes: u64,
-    /// Bytes by which the journal grows at once, at least 1. Before it grows, free space at its beginning is
-    /// used again.
+    /// The number of bytes by which the journal grows, at least 1. Free space at its start is
+    /// reused first.
     pub journal_step: u64,
 }
 
@@ -126,30 +140,31 @@ impl Default for StoreOptions {
 #[derive(Debug)]
 pub struct WinsStore {
     database: Arc<Database>,
-    /// Not committed, in the order in which it came.
+    /// Uncommitted changes, in arrival order.
     incoming: Gathered,
-    /// Not committed: what a failed commit has sorted out.
+    /// Uncommitted changes that a failed commit has already deduplicated.
     gathered: Changes,
     applied: u64,
     meta: Meta,
     journaled: Option<Journaled>,
 }
 
-/// The half of a store that only a journaled one has.
+/// The additional state of a store that has a journal.
 #[derive(Debug)]
 struct Journaled {
     journal: StoreJournal,
     checkpoint_at: u64,
-    /// Committed, and neither in the database nor on the way to it.
+    /// Committed changes that are neither in the database file nor part of a running checkpoint.
     newer: Changes,
-    /// On the way into the database.
+    /// The changes that the running checkpoint is writing to the database file.
     on_the_way: Option<Arc<Changes>>,
-    /// A write failed: what the files hold is not known any more.
+    /// Whether a write has failed, leaving the contents of the files unknown.
     failed: bool,
 }
 
-/// Changes on their way from the journal into the database. It may run on another thread while the store
-/// goes on committing.
+/// A batch of journaled changes to be written to the database file.
+///
+/// A checkpoint may run on another thread while the store continues to commit.
 #[derive(Debug)]
 pub struct StoreCheckpoint {
     database: Arc<Database>,
@@ -158,32 +173,37 @@ pub struct StoreCheckpoint {
 }
 
 impl StoreCheckpoint {
-    /// Writes the changes, durable when it returns. Then give it back: [`WinsStore::end_checkpoint`].
+    /// Writes the changes durably. Afterwards, pass the checkpoint to
+    /// [`WinsStore::end_checkpoint`].
     ///
     /// # Errors
-    /// The disk is full or failed. Nothing is lost: the journal still holds the changes.
+    ///
+    /// Returns an error if the disk is full or fails. No data is lost, because the journal still
+    /// holds the changes.
     pub fn run(&self) -> Result<(), StoreError> {
         let written =
             tables::write(&self.database, &self.changes, Some(&self.meta), self.meta.sequence);
         written.map(drop).map_err(from_redb)
     }
 
-    /// How many changes it writes.
+    /// Returns the number of changes in the checkpoint.
     pub fn len(&self) -> usize {
         self.changes.len()
     }
 
-    /// Whether there is nothing to write.
+    /// Returns `true` if there is nothing to write.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty()
     }
 }
 
 impl WinsStore {
-    /// Opens the database, or makes an empty one if the file is empty or its creation was once cut off.
+    /// Opens a database without a journal. Creates an empty one if the file is empty or its
+    /// creation was interrupted.
     ///
     /// # Errors
-    /// See [`StoreError`]; the file is left as it was, except for what `redb` repairs.
+    ///
+    /// See [`StoreError`]. The file is left unchanged, except for repairs made by `redb`.
     pub fn open(backend: impl StorageBackend) -> Result<WinsStore, StoreError> {
         start_over_if_unfinished(&backend).map_err(from_io)?;
         let (database, meta) = open_tables(backend, CACHE_BYTES)?;
@@ -199,12 +219,13 @@ impl WinsStore {
         WinsStore { database, incoming, gathered, applied: 0, meta, journaled }
     }
 
-    /// Opens a served database and its journal, or makes an empty one. What the journal holds beyond the
-    /// database is written into the database.
+    /// Opens a served database and its journal, or creates an empty one. Changes that are only in
+    /// the journal are replayed into the database.
     ///
     /// # Errors
-    /// See [`StoreError`]. Unless it is `Full` or `Io`, both files are byte for byte as they were: they
-    /// were read as a whole before the first write.
+    ///
+    /// See [`StoreError`]. For errors other than `Full` and `Io`, both files are unchanged, because
+    /// they are read completely before the first write.
     pub fn open_journaled<B, J>(
         file: B,
         journal: J,
@@ -231,8 +252,8 @@ impl WinsStore {
         meta.reserved = newer.reserved.unwrap_or_default().max(meta.reserved);
         meta.address = options.address.or(meta.address);
         meta = meta.in_use(options.restored);
-        // The journal's beginning may overwrite every frame but the last: the database has to hold them, and
-        // to know that it does, even if there was no change in them.
+        // Starting the journal may overwrite every frame but the last. The database must therefore
+        // contain those frames and record their sequence number, even if they held no changes.
         if last != before.sequence {
             tables::write(&database, &newer, Some(&meta), last).map_err(from_redb)?;
         }
@@ -252,15 +273,16 @@ impl WinsStore {
         Ok(WinsStore::new(database, meta, Some(journaled)))
     }
 
-    /// Gathers one change for the next commit; its bytes are in `out`. Returns its ticket: changes are
-    /// counted from 1 since the database was opened.
+    /// Buffers a change, whose bytes are in `out`, for the next commit.
+    ///
+    /// Returns the change's ticket. Tickets count from 1 each time the database is opened.
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) -> u64 {
         self.applied += 1;
         self.incoming.gather(op, out);
         self.applied
     }
 
-    /// Gathers every change among the outputs of a server.
+    /// Buffers every store operation among a server's outputs.
     pub fn apply_all(&mut self, out: &Outbox<WinsOutput>) {
         for item in &out.items {
             if let WinsOutput::Store(op) = item {
@@ -269,21 +291,22 @@ impl WinsStore {
         }
     }
 
-    /// Whether there is nothing to commit.
+    /// Returns `true` if there is nothing to commit.
     pub fn is_clean(&self) -> bool {
         self.gathered.is_empty() && self.incoming.is_empty()
     }
 
-    /// Changes gathered since the last commit, repeated ones counted each time.
+    /// Returns the number of changes buffered since the last commit, including repeated ones.
     pub fn pending(&self) -> usize {
         self.gathered.len() + self.incoming.len()
     }
 
-    /// Makes everything gathered durable, all of it or nothing. Does nothing if nothing changed.
+    /// Makes all buffered changes durable, atomically. Does nothing if there are none.
     ///
     /// # Errors
-    /// The disk is full or failed. The changes stay gathered, so that a commit on a reopened database is
-    /// the caller's choice; this one refuses further writes after a failed one.
+    ///
+    /// Returns an error if the disk is full or fails. The changes stay buffered, so the caller may
+    /// choose to commit them to a reopened database. This store refuses further writes.
     pub fn commit(&mut self) -> Result<Committed, StoreError> {
         if self.is_clean() {
             return Ok(Committed { ticket: self.applied, ..Committed::default() });
@@ -311,16 +334,21 @@ impl WinsStore {
         Ok(committed)
     }
 
-    /// Whether the journal has become so long that [`WinsStore::begin_checkpoint`] should be called. A
-    /// commit does the work itself, and takes its time for it, when that is put off too long.
+    /// Returns `true` if the journal is long enough that [`WinsStore::begin_checkpoint`] should be
+    /// called.
+    ///
+    /// If the call is put off for too long, a commit runs the checkpoint itself and blocks until it
+    /// is done.
     pub fn checkpoint_due(&self) -> bool {
         self.journaled.as_ref().is_some_and(|journaled| {
             journaled.on_the_way.is_none() && journaled.journal.used() >= journaled.checkpoint_at
         })
     }
 
-    /// Begins to move what was committed from the journal into the database. `None` if there is nothing to
-    /// move, or it is already being moved.
+    /// Prepares to move the committed changes from the journal to the database file.
+    ///
+    /// Returns `None` if there is nothing to move, a checkpoint is already running, or a write has
+    /// failed.
     pub fn begin_checkpoint(&mut self) -> Option<StoreCheckpoint> {
         let journaled = self.journaled.as_mut()?;
         if journaled.on_the_way.is_some() || journaled.newer.is_empty() || journaled.failed {
@@ -332,7 +360,7 @@ impl WinsStore {
         Some(StoreCheckpoint { database: self.database.clone(), changes, meta })
     }
 
-    /// The checkpoint has run without an error: its space in the journal is free again.
+    /// Frees the journal space of a checkpoint that has run successfully.
     pub fn end_checkpoint(&mut self, checkpoint: StoreCheckpoint) {
         self.meta.sequence = checkpoint.meta.sequence;
         if let Some(journaled) = &mut self.journaled {
@@ -349,11 +377,13 @@ impl WinsStore {
         Ok(())
     }
 
-    /// Commits what is gathered and ends in order: the database file is complete without its journal,
-    /// which is empty afterwards.
+    /// Commits the buffered changes and closes the store gracefully. Afterwards the database file
+    /// is complete and the journal is empty.
     ///
     /// # Errors
-    /// The disk is full or failed; the files are then as after a power cut.
+    ///
+    /// Returns an error if the disk is full or fails. The files are then in the same state as after
+    /// a power cut.
     pub fn close(mut self) -> Result<(), StoreError> {
         self.commit()?;
         let Some(mut journaled) = self.journaled.take() else { return Ok(()) };
@@ -367,31 +397,34 @@ impl WinsStore {
         journaled.journal.clear()
     }
 
-    /// Reads everything. What is gathered but not committed is not in it.
+    /// Reads all committed data. Buffered changes are not included.
     ///
     /// # Errors
-    /// The disk failed, or a record does not decode.
+    ///
+    /// Returns an error if the disk fails or a record cannot be decoded.
     pub fn load(&self) -> Result<LoadedStore, StoreError> {
         let mut loaded = tables::load(&self.database, &self.newer())?;
         loaded.reserve = self.meta.reserved;
         Ok(loaded)
     }
 
-    /// Begins a copy of what is committed, while the store goes on.
+    /// Starts a backup of the committed data. The store remains usable.
     ///
     /// # Errors
-    /// The disk failed.
+    ///
+    /// Returns an error if the disk fails.
     pub fn begin_backup(&self) -> Result<Backup, StoreError> {
         let newer = self.newer().into_iter().cloned().collect();
         Backup::begin(&self.database, newer, self.meta)
     }
 
-    /// The address of the server this database belongs to, once one has claimed it.
+    /// Returns the address of the server that owns this database, or `None` if no server has
+    /// claimed it.
     pub fn address(&self) -> Option<Ipv4Addr> {
         self.meta.address
     }
 
-    /// Committed changes that are not in the database, oldest first.
+    /// Returns the committed changes that are not yet in the database file, oldest first.
     fn newer(&self) -> Vec<&Changes> {
         let Some(journaled) = &self.journaled else { return Vec::new() };
         journaled.on_the_way.as_deref().into_iter().chain([&journaled.newer]).collect()
@@ -399,11 +432,12 @@ impl WinsStore {
 }
 
 impl Journaled {
-    /// Writes the changes to the journal; they are then in `newer`, and `changes` is empty.
+    /// Writes `changes` to the journal and moves them to `newer`, leaving `changes` empty.
     fn append(&mut self, changes: &mut Changes, reserved: VersionId) -> Result<(), StoreError> {
         if self.failed {
             return Err(StoreError::Io("an earlier write failed".into()));
         }
+        // Set first, so that the flag stays set if the write returns early with an error.
         self.failed = true;
         self.journal.append(changes, reserved)?;
         self.failed = false;
@@ -430,7 +464,7 @@ fn open_tables(
     Ok((database, meta))
 }
 
-/// Reads everything in the database and its journal without touching either.
+/// Validates the database and its journal by reading both completely, without modifying them.
 fn check_whole(
     file: impl StorageBackend + Clone,
     found: &JournalContents,
@@ -449,7 +483,7 @@ fn check_whole(
         database => database?,
     };
     let Some(meta) = tables::read_meta(&database)? else {
-        // Its creation was cut off between the file and its tables.
+        // Creation was interrupted after the file was initialized but before its tables were.
         return found.last().map_or(Ok(()), |_| Err(damaged("its tables are gone")));
     };
     meta.check_owner(options)?;
@@ -460,7 +494,8 @@ fn check_whole(
     tables::load(&database, &[&newer]).map(drop)
 }
 
-/// Whether the file is still to be made: empty, or its creation was cut off before anything was in it.
+/// Returns `true` if the database has yet to be created: the file is empty, or its creation was
+/// interrupted before it held any data.
 fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, StoreError> {
     let len = file.len().map_err(from_io)?;
     if len > 0 && !has_zero_magic(file).map_err(from_io)? {
@@ -472,10 +507,11 @@ fn is_new(file: &impl StorageBackend, found: &JournalContents) -> Result<bool, S
     Ok(true)
 }
 
-/// Whether a file is a WINS database of this program, be it damaged. Nothing is written.
+/// Returns `true` if `file` is a winstorm WINS database, even a damaged one. Writes nothing.
 ///
 /// # Errors
-/// It cannot be read.
+///
+/// Returns an error if the file cannot be read.
 pub fn is_database(file: &impl StorageBackend) -> Result<bool, StoreError> {
     let slots = pages::Pages::new(file)?.tables();
     let ours = [tables::META.name(), tables::RECORDS.name()];
@@ -490,7 +526,7 @@ fn has_zero_magic(backend: &impl StorageBackend) -> io::Result<bool> {
     Ok(magic == [0; MAGIC_BYTES])
 }
 
-/// Empties a file in which `redb` had not yet finished its header: it writes its mark last.
+/// Truncates a file whose header `redb` had not finished. `redb` writes its magic number last.
 fn start_over_if_unfinished(backend: &impl StorageBackend) -> io::Result<()> {
     if backend.len()? > 0 && has_zero_magic(backend)? {
         backend.set_len(0)?;

@@ -1,8 +1,8 @@
-//! The pages of a `redb` file (format 3), read without `redb`: for files it refuses.
+//! A reader for the pages of a `redb` file (format 3), for files that `redb` itself refuses.
 //!
-//! The layout is that of redb's `docs/design.md`. Nothing read here is believed: offsets, lengths and page
-//! numbers of a damaged file may be anything, and what a page says counts only when its records fit their
-//! own checksums.
+//! The layout is described in redb's `docs/design.md`. Nothing in the file is trusted: offsets,
+//! lengths and page numbers may be arbitrary in a damaged file, and a page counts only if its
+//! records match their own checksums.
 
 use super::error::{StoreError, from_io};
 use super::tables::unseal;
@@ -10,53 +10,57 @@ use redb::StorageBackend;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Size of a page, and where pages begin.
+/// The size and alignment of a page, in bytes.
 pub(super) const PAGE: u64 = 4096;
-/// What is read of a page at most: leaves are one page long unless a single record needs more.
+/// The maximum number of bytes read for a page. A leaf is one page long unless a single record
+/// needs more.
 const WINDOW: u64 = 8 * PAGE;
 const LEAF: u8 = 1;
 const BRANCH: u8 = 2;
-/// Bytes of a checksum and of a page number in a branch page.
+/// The sizes in bytes of a checksum and of a page number in a branch page.
 const CHECKSUM: usize = 16;
 const NUMBER: usize = 8;
-/// No tree of a billion records is deeper.
+/// The maximum tree depth to follow. Even a tree of a billion records is no deeper.
 const DEPTH_MAX: u32 = 24;
 
-/// The stretches of the two commit slots, and what the header says of regions.
+/// The offsets of the two commit slots in the file header.
 const SLOTS: [usize; 2] = [64, 192];
 const HEADER: usize = 320;
 
-/// A range of keys, above the first and up to the second; `None` is unbounded.
+/// A range of keys that excludes `above` and includes `upto`. `None` means unbounded.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct KeyRange {
     pub above: Option<Vec<u8>>,
     pub upto: Option<Vec<u8>>,
 }
 
-/// What a walk through a tree finds.
+/// A visitor of the leaves and the damaged parts of a tree.
 pub(super) trait Visitor {
-    /// A page of entries. Returns whether they are all right; if not, its range counts as missing.
+    /// Visits the entries of a leaf page; `whole` is `true` if the page is structurally intact.
+    ///
+    /// Returns `true` if all entries are valid. Otherwise the page's key range is reported as
+    /// missing.
     fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool;
-    /// Keys of this range should be there, but their page is damaged.
+    /// Reports a range of keys whose page is damaged.
     fn missing(&mut self, range: KeyRange);
 }
 
-/// Widths of keys and values where they are fixed.
+/// The widths of keys and values in bytes, or `None` if variable.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Widths {
     pub key: Option<usize>,
     pub value: Option<usize>,
 }
 
-/// A table's tree.
+/// The root of a table's tree.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Root {
     page: Option<u64>,
-    /// Entries it should hold.
+    /// The number of entries that the table should hold.
     pub entries: u64,
 }
 
-/// A file seen as pages.
+/// A view of a file as `redb` pages.
 #[derive(Debug)]
 pub(super) struct Pages<'a, B> {
     file: &'a B,
@@ -73,19 +77,19 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         Ok(Pages { file, len, header })
     }
 
-    /// Places of all pages that may hold records.
+    /// Returns the offsets of all pages that may hold records.
     pub(super) fn all(&self) -> impl Iterator<Item = u64> + use<B> {
         (1..self.len.div_ceil(PAGE)).map(|page| page * PAGE)
     }
 
-    /// The bytes from there on, as many as a page can have.
+    /// Reads from offset `at` up to the maximum page length or the end of the file.
     pub(super) fn read(&self, at: u64) -> Result<Vec<u8>, StoreError> {
         let mut bytes = vec![0; self.len.saturating_sub(at).min(WINDOW) as usize];
         self.file.read(at, &mut bytes).map_err(from_io)?;
         Ok(bytes)
     }
 
-    /// The tables by name, as each of the two commit slots tells, the current one first.
+    /// Returns the tables, by name, of each readable commit slot. The current slot comes first.
     pub(super) fn tables(&self) -> Vec<BTreeMap<String, Root>> {
         let current = usize::from(self.header[9] & 1);
         let slots = [SLOTS[current], SLOTS[1 - current]];
@@ -114,10 +118,12 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         (!tables.0.is_empty()).then_some(tables.0)
     }
 
-    /// Goes through a tree in the order of its keys.
+    /// Visits a tree in key order.
     ///
     /// # Errors
-    /// The file cannot be read. Damage is no error: the visitor is told.
+    ///
+    /// Returns an error if the file cannot be read. Damage is not an error; it is reported to
+    /// `visitor`.
     pub(super) fn walk(
         &self,
         root: Root,
@@ -161,8 +167,10 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         Ok(())
     }
 
-    /// Where the page with this number lies: 20 bits of index, 20 of region, and the 5 highest bits are the
-    /// exponent of its size.
+    /// Returns the byte range of page `number`, or `None` if it lies outside the file.
+    ///
+    /// A page number holds a 20-bit index, a 20-bit region and, in its top 5 bits, the size
+    /// exponent.
     fn place(&self, number: u64) -> Option<Range<u64>> {
         let field = |at: usize| self.header[at..].first_chunk().map(|b| u32::from_le_bytes(*b));
         let (header_pages, data_pages) = (u64::from(field(16)?), u64::from(field(20)?));
@@ -189,7 +197,7 @@ impl KeyRange {
     }
 }
 
-/// Whether any page holds a record, current or old.
+/// Returns `true` if any page, current or stale, holds a valid record.
 pub(super) fn holds_records(file: &impl StorageBackend) -> Result<bool, StoreError> {
     let pages = Pages::new(file)?;
     for at in pages.all() {
@@ -202,7 +210,8 @@ pub(super) fn holds_records(file: &impl StorageBackend) -> Result<bool, StoreErr
     Ok(false)
 }
 
-/// The root in a table's definition: kind, entries, whether there is a root, its page.
+/// Extracts the root from a table definition, whose fields are the kind, the entry count, a
+/// has-root flag and the root page.
 fn root_of(definition: &[u8]) -> Option<Root> {
     let entries = u64::from_le_bytes(*definition.get(1..)?.first_chunk()?);
     let page = u64::from_le_bytes(*definition.get(10..)?.first_chunk()?);
@@ -212,7 +221,7 @@ fn root_of(definition: &[u8]) -> Option<Root> {
 /// A key and its value.
 pub(super) type PageEntry<'a> = (&'a [u8], &'a [u8]);
 
-/// The entries of a leaf page that are in bounds, and whether these are all it says it has.
+/// Returns the in-bounds entries of a leaf page, and `true` if they are complete and sorted.
 pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     let mut entries = Vec::new();
     if bytes.len() < 4 || bytes[0] != LEAF {
@@ -245,7 +254,8 @@ pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     (entries, whole)
 }
 
-/// The children of a branch page with the keys below each, if the page makes sense.
+/// Returns the page number and key range of each child of a branch page, or `None` if the page is
+/// malformed.
 fn branch(
     bytes: &[u8],
     range: &KeyRange,

@@ -1,17 +1,17 @@
-//! Bringing what is intact in a damaged database to safety, record by record.
+//! Record-by-record recovery of the intact parts of a damaged database.
 //!
-//! The tree is followed from its root as far as it holds; every record on the way must fit its own
-//! checksum. Where a page is damaged, the whole file is searched for copies of the records that belong
-//! there: pages that the tree gave up are not erased at once, below a damaged branch the leaves are still
-//! what they were, and the journal keeps commits until their space is needed. Of several copies the newest
-//! counts. Such a copy may be older than what was lost. Then the journal follows.
+//! The tree is followed from its root as far as it is intact, and every record must match its own
+//! checksum. If a page is damaged, the whole file is searched for copies of the records that belong
+//! in it. Such copies exist because freed pages are not erased immediately, leaves below a damaged
+//! branch are unaffected, and the journal keeps commits until their space is needed. The newest
+//! copy is used, but may be older than the lost record. Finally the journal is replayed.
 //!
-//! Promised: only records that were stored are returned, and all that stand in undamaged pages. The version
-//! counter starts above everything that can have been given out. Of other servers' records everything is
-//! asked for again: what was lost comes back with the next pull.
+//! Guarantees: only records that were once stored are returned, including all records in undamaged
+//! pages. The version counter starts above every version that may have been assigned. All records
+//! of other servers are requested again, so lost replicas return with the next pull.
 //!
-//! With a backup ([`restore`]) the same is done on top of it: a backup is older than the journal, and what
-//! was answered since stands there.
+//! [`restore`] does the same on top of a backup. The backup is older than the journal, which holds
+//! the changes acknowledged since.
 
 use super::backup::BackupWriter;
 use super::changes::Changes;
@@ -26,33 +26,35 @@ use redb::{ReadableDatabase, StorageBackend, TableHandle};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// What a salvage found.
+/// A report of what [`salvage`] recovered and what was lost.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Salvaged {
-    /// Records in the new database.
+    /// The number of records in the new database.
     pub recovered: u64,
-    /// How many of them are copies from pages or journal frames that may no longer be in use, and so older
-    /// than what was lost.
+    /// The number of recovered records that come from possibly stale pages or journal frames, and
+    /// so may be older than what was lost.
     pub from_old_pages: u64,
-    /// Records that were in the database and are lost; `None` if nothing tells how many there were. Those of
-    /// missing commits come on top.
+    /// The number of records lost from the database file, or `None` if unknown. Records in missing
+    /// commits are not included.
     pub lost: Option<u64>,
-    /// Commits that are missing in the journal; `None` if nothing tells how many there were.
+    /// The number of commits missing from the journal, or `None` if unknown.
     pub lost_commits: Option<u64>,
-    /// Damaged pages, or parts of the tree, found on the way.
+    /// The number of damaged pages or subtrees found.
     pub damaged_pages: u64,
-    /// The version counter could not be read and was raised far above everything seen.
+    /// Whether the version counter was unreadable and was raised far above every version seen.
     pub counter_jumped: bool,
 }
 
-/// Records by key, with the sequence that wrote them.
+/// Records by key, each with the sequence number of the commit that wrote it.
 type Records = BTreeMap<Vec<u8>, (u64, Vec<u8>)>;
 
-/// Copies everything intact in a damaged database and its journal into `target`, an empty file; both
-/// originals stay as they are.
+/// Copies everything intact in a damaged database and its journal to the empty file `target`. The
+/// originals are not modified.
 ///
 /// # Errors
-/// A file cannot be read or written, or there is nothing of ours in it.
+///
+/// Returns an error if a file cannot be read or written, or if `file` is not a WINS database in the
+/// current format.
 pub fn salvage(
     file: &impl StorageBackend,
     journal: &impl StorageBackend,
@@ -78,7 +80,7 @@ pub fn salvage(
     salvaged.lost = expected.map(|expected| expected.saturating_sub(in_tables));
     let (newer, lost_commits) = found.salvage(base);
     follow(newer, &mut walk.records);
-    // Where the tables end, or that a journal is missing, only their numbers tell.
+    // Only the metadata shows which commit the tables end with, and whether a journal should exist.
     let has_end = meta.is_some_and(|meta| !meta.journal || found.last() >= Some(base));
     salvaged.lost_commits = has_end.then_some(lost_commits);
     if meta.is_none() && in_tables == 0 && found.last().is_none() {
@@ -101,33 +103,39 @@ pub fn salvage(
     .map(|recovered| Salvaged { recovered, ..salvaged })
 }
 
-/// Whose a database is.
+/// The owner of a database file, and whether the file is a backup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StoreIdentity {
-    /// The server it belongs to, once one has claimed it.
+    /// The address of the owning server, or `None` if no server has claimed the database.
     pub address: Option<Ipv4Addr>,
-    /// Whether it is a copy that nobody has used since.
+    /// Whether the file is a backup that has not been opened for use.
     pub is_backup: bool,
 }
 
-/// Whose database a file is; `None` if it does not say so any more. Nothing is written.
+/// Reads the identity of a database file without modifying it. Returns `None` if the metadata is
+/// missing or damaged.
 ///
 /// # Errors
-/// It cannot be read.
+///
+/// Returns an error if the file cannot be read or is in another format.
 pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
     let pages = Pages::new(file)?;
     let meta = read_meta(&pages, choose(pages.tables()).get(META.name()))?;
     Ok(meta.map(|meta| StoreIdentity { address: meta.address, is_backup: meta.backup }))
 }
 
-/// Makes a new database in `target`, an empty file, from a backup and everything newer that is intact in a
-/// damaged database and its journal; all three stay as they are. Returns how many records it has.
+/// Creates a database in the empty file `target` from a backup plus all newer intact data in a
+/// damaged database and its journal. Returns the number of records. The three inputs are not
+/// modified.
 ///
-/// Where the tables are whole and newer than the backup, the backup adds nothing: names deleted since would
-/// come back. The version counter starts above everything that can have been given out.
+/// If the tables are intact and newer than the backup, the backup's records are not used, because
+/// deleted names would reappear. The version counter starts above every version that may have been
+/// assigned.
 ///
 /// # Errors
-/// The backup is none, damaged or of another server, or a file cannot be read or written.
+///
+/// Returns an error if the backup is not a WINS database, is damaged or belongs to another server,
+/// or if a file cannot be read or written.
 pub fn restore(
     file: &impl StorageBackend,
     journal: &impl StorageBackend,
@@ -144,14 +152,15 @@ pub fn restore(
     let pages = Pages::new(file)?;
     let mut walk = Walk::default();
     let tables = choose(pages.tables());
-    // Numbers of another format are as good as none.
+    // Treat metadata in another format as missing.
     let meta = read_meta(&pages, tables.get(META.name())).unwrap_or_default();
     let root = tables.get(RECORDS.name());
     if let Some(&root) = root {
         pages.walk(root, UNFIXED, &mut walk)?;
     }
     let last = found.last().max(meta.map(|meta| meta.sequence)).unwrap_or(0);
-    // A backup of another life of this database says nothing about the order of both.
+    // If the backup is ahead, it comes from another incarnation of the database and sequence
+    // numbers cannot be compared.
     let comparable = last >= copied.sequence;
     let later = |meta: &Meta| !comparable || meta.sequence > copied.sequence;
     let whole = root.is_some() && walk.missing.is_empty() && meta.as_ref().is_some_and(later);
@@ -178,7 +187,7 @@ pub fn restore(
         Meta {
             reserved: VersionId(known.0.saturating_add(VERSION_JUMP)),
             address: options.address.or(copied.address),
-            // Above every frame that may still stand beside the new database.
+            // Start above every frame that may remain in the old journal.
             sequence: last.max(copied.sequence),
             journal: false,
             backup: false,
@@ -212,14 +221,15 @@ impl Visitor for Walk {
     }
 }
 
-/// A stored record that fits its checksum and makes sense.
+/// Returns the sequence number and body of a stored record if it matches its checksum and decodes.
 fn believe<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (sequence, body) = unseal(key, sealed)?;
     NameRecord::decode(&[key, body].concat()).ok()?;
     Some((sequence, body))
 }
 
-/// The tables of the current commit, or of the one before if the current one leads nowhere.
+/// Returns the tables of the current commit, or those of the previous commit if the current one has
+/// no records table.
 fn choose(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Root> {
     let good = slots.iter().position(|tables| tables.contains_key(RECORDS.name()));
     good.map_or_else(BTreeMap::new, |slot| slots.swap_remove(slot))
@@ -246,7 +256,7 @@ fn read_meta(
     let mut numbers = Numbers::default();
     pages.walk(root, Widths { key: None, value: Some(8) }, &mut numbers)?;
     let meta = Meta::from_numbers(&numbers.0);
-    // A whole table of another format is no damage.
+    // An intact table in another format is not damage.
     match numbers.0.get(FORMAT_KEY) {
         Some(&found) if found != FORMAT && !numbers.0.contains_key(CHECK_KEY) => {
             Err(StoreError::OtherFormat { found })
@@ -255,8 +265,8 @@ fn read_meta(
     }
 }
 
-/// Looks through every page, and the older part of the journal, for copies of what is missing. Returns how
-/// many were found.
+/// Searches every page, and the journal up to `base`, for copies of missing records. Returns the
+/// number found.
 fn search(
     pages: &Pages<'_, impl StorageBackend>,
     found: &JournalContents,
@@ -301,8 +311,9 @@ fn search(
     Ok(copied)
 }
 
-/// Lets commits follow what is in `records`. Each is compared with what is there: where nobody knows how far
-/// the tables had come, they may be further than a commit that still stands in the journal.
+/// Replays `commits` onto `records`, skipping changes that are not newer than the stored record.
+///
+/// If the metadata is lost, the tables may be ahead of a commit that is still in the journal.
 fn follow(commits: Vec<(u64, Changes)>, records: &mut Records) {
     for (sequence, changes) in commits {
         for (key, body) in changes.records {
@@ -317,7 +328,8 @@ fn follow(commits: Vec<(u64, Changes)>, records: &mut Records) {
     }
 }
 
-/// Writes the new database; `meta` is told the highest version of any record. Returns how many records.
+/// Writes the new database and returns the number of records. `meta` builds the metadata from the
+/// highest version of any record.
 fn write(
     target: impl StorageBackend,
     records: &Records,
@@ -327,7 +339,7 @@ fn write(
     for (key, (_, body)) in records {
         if let Ok(record) = NameRecord::decode(&[&**key, &**body].concat()) {
             highest = highest.max(record.version);
-            // From zero on: whatever was lost is pulled again.
+            // Reset each owner's highest version to zero, so that lost replicas are pulled again.
             owners.insert(record.owner, VersionId::ZERO);
         }
     }

@@ -1,4 +1,5 @@
-//! Damage at every page of a database: nothing panics, nothing wrong is believed, what is intact comes back.
+//! Tests that damage every page of a database: nothing panics, no invalid record is accepted, and
+//! intact records are recovered.
 
 use super::journal_tests::{Pair, options, records};
 use super::pages::{Pages, Widths, leaf};
@@ -12,7 +13,8 @@ use winstorm_base::{Stream, Streams};
 const RECORDS: u32 = 2000;
 const PAGE: usize = 4096;
 
-/// A used database of 2,000 records, everything that was ever stored in it, and its last content.
+/// A database of 2,000 records, with every record that was ever stored in it and its final
+/// contents.
 struct Used {
     pair: Pair,
     stored: BTreeSet<Vec<u8>>,
@@ -50,13 +52,13 @@ fn used(close: bool) -> Used {
             store.close().unwrap();
             pair
         }
-        // As if it had been killed.
+        // Take the files as a killed process would leave them.
         false => pair.image(),
     };
     Used { pair, stored, content }
 }
 
-/// For each record the pages in which its last form stands.
+/// Returns, for each record, the pages that hold its latest revision.
 fn places(used: &Used) -> BTreeMap<Vec<u8>, BTreeSet<usize>> {
     let mut places: BTreeMap<Vec<u8>, BTreeSet<usize>> = BTreeMap::new();
     let pages = Pages::new(&used.pair.file).unwrap();
@@ -84,7 +86,7 @@ fn harm(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut Stream) {
     let range = page * PAGE..((page + 1) * PAGE).min(image.len());
     match damage {
         Damage::Flip => {
-            // Where something is written, if there is anything.
+            // Choose a non-zero byte, if there is one.
             let used: Vec<usize> = range.clone().filter(|&at| image[at] != 0).collect();
             let at = match used.len() {
                 0 => range.start,
@@ -98,7 +100,7 @@ fn harm(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut Stream) {
     }
 }
 
-/// Opens and salvages the damaged files. Returns whether the damage was noticed.
+/// Opens and salvages the damaged files. Returns `true` if the damage was detected.
 fn judge(used: &Used, damaged: &Pair, lost: &BTreeSet<Vec<u8>>, what: &str) -> bool {
     let before = (damaged.file.bytes(), damaged.journal.bytes());
     let target = Memory::default();
@@ -146,7 +148,7 @@ fn every_page_damaged_in_every_way() {
         for page in 0..image.len() / PAGE {
             let blank = image[page * PAGE..(page + 1) * PAGE].iter().all(|&byte| byte == 0);
             let ways = [Damage::Flip, Damage::Zero, Damage::Random, Damage::Truncate];
-            // Each page in one way where there is no time for all.
+            // Debug builds are too slow for all kinds of damage, so they apply one kind per page.
             let mine = if cfg!(debug_assertions) { &ways[page % 4..=page % 4] } else { &ways[..] };
             for damage in mine.iter().copied().filter(|way| !blank || *way == Damage::Truncate) {
                 // Blank pages at the end are all alike.

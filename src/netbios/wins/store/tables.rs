@@ -1,10 +1,10 @@
-//! The tables in the `redb` file, read and written.
+//! Reading and writing the tables in the `redb` file.
 //!
 //! | table | key | value |
 //! | --- | --- | --- |
-//! | `meta` | text | numbers: see the constants; `check` is a checksum over all the others |
+//! | `meta` | one of the `*_KEY` constants | a number; `check` is a checksum of all the others |
 //! | `records` | the record's key | a sealed record: see [`seal`] |
-//! | `owners` | owner's address as a number | highest version ever seen of it |
+//! | `owners` | the owner's address as a number | the highest version seen from that owner |
 
 use super::super::record::{NameRecord, Owner, VersionId};
 use super::super::server::LoadedStore;
@@ -19,27 +19,28 @@ pub(super) const META: TableDefinition<&str, u64> = TableDefinition::new("meta")
 pub(super) const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
 pub(super) const OWNERS: TableDefinition<u32, u64> = TableDefinition::new("owners");
 
-/// The format of the file.
+/// The key of the file format version.
 pub(super) const FORMAT_KEY: &str = "winstorm-wins-format";
-/// No own version above it was ever given out.
+/// The key of the version reservation. No higher local version has ever been assigned.
 pub(super) const RESERVED_KEY: &str = "reserved-version";
-/// The address of the server it belongs to.
+/// The key of the owning server's address.
 pub(super) const ADDRESS_KEY: &str = "server-address";
-/// The sequence of the last commit that is in these tables.
+/// The key of the sequence number of the last commit in these tables.
 pub(super) const SEQUENCE_KEY: &str = "sequence";
-/// 1 while later commits may stand in a journal, 2 in a backup, 0 in a database that is complete by itself.
+/// The key of the journal state: 1 if a journal may hold later commits, 2 in a backup, and 0 if the
+/// file is complete by itself.
 pub(super) const JOURNAL_KEY: &str = "journal";
-/// CRC-32 over all the others.
+/// The key of the CRC-32 of all other entries.
 pub(super) const CHECK_KEY: &str = "check";
 
-/// The numbers about the database as a whole.
+/// The metadata of a database.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Meta {
     pub reserved: VersionId,
     pub address: Option<Ipv4Addr>,
     pub sequence: u64,
     pub journal: bool,
-    /// It is a backup: the database it was made of went on, and gave out versions that nobody knows here.
+    /// Whether the file is a backup. The original may have assigned further versions since.
     pub backup: bool,
 }
 
@@ -58,7 +59,8 @@ impl Meta {
         numbers
     }
 
-    /// The numbers of a `meta` table, if its checksum fits.
+    /// Parses the entries of a `meta` table. Returns `None` if they are incomplete, fail the
+    /// checksum or are in another format.
     pub(super) fn from_numbers(numbers: &BTreeMap<String, u64>) -> Option<Meta> {
         let number = |key: &str| numbers.get(key).copied();
         let address = number(ADDRESS_KEY).map(|bits| Ipv4Addr::from_bits(bits as u32));
@@ -73,15 +75,17 @@ impl Meta {
         (whole && number(FORMAT_KEY)? == FORMAT).then_some(meta)
     }
 
-    /// The numbers of a database that is taken into use. From a backup the version counter jumps, so that
-    /// nothing is given out twice.
+    /// Returns the metadata for a database that is being opened for use.
+    ///
+    /// For a backup or a restored copy the version counter jumps, so that no version is assigned
+    /// twice.
     pub(super) fn in_use(self, restored: bool) -> Meta {
         let jump = if self.backup || restored { VERSION_JUMP } else { 0 };
         let reserved = VersionId(self.reserved.0.saturating_add(jump));
         Meta { reserved, backup: false, ..self }
     }
 
-    /// Refuses the database of another server, unless it is to be taken over.
+    /// Refuses a database that belongs to another server, unless `options` allow adopting it.
     pub(super) fn check_owner(&self, options: &StoreOptions) -> Result<(), StoreError> {
         match (options.address, self.address) {
             (Some(own), Some(found)) if own != found && !options.adopt => {
@@ -110,13 +114,14 @@ fn checksum(numbers: &[(&str, u64)]) -> u64 {
     u64::from(hasher.finalize())
 }
 
-/// The stored form of what follows a record's key: 4 bytes of CRC-32 over the key and everything after
-/// these four, the sequence of the commit that wrote it (7 bits a byte, the last one first bit clear), the
-/// rest of the record.
+/// Writes the stored form of a record's value to `buf`.
 ///
-/// So each record can be recognised and believed by itself wherever in a damaged file it is found, and an
-/// older copy of it is known as older. The cost is 7 bytes a record as long as there are fewer than two
-/// million commits.
+/// The form is a 4-byte CRC-32 of the key and of everything that follows, then the sequence number
+/// of the commit (7 bits per byte, with the top bit clear in the last byte), then `body`.
+///
+/// Each record can thus be recognized and validated on its own anywhere in a damaged file, and
+/// older copies can be identified. The overhead is 7 bytes per record for the first two million
+/// commits.
 pub(super) fn seal(key: &[u8], sequence: u64, body: &[u8], buf: &mut Vec<u8>) {
     buf.clear();
     buf.extend_from_slice(&[0; 4]);
@@ -131,7 +136,7 @@ pub(super) fn seal(key: &[u8], sequence: u64, body: &[u8], buf: &mut Vec<u8>) {
     buf[..4].copy_from_slice(&crc.to_be_bytes());
 }
 
-/// The sequence and the body of a sealed record, if it is one and whole.
+/// Returns the sequence number and body of a sealed record, or `None` if it is invalid.
 pub(super) fn unseal<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (crc, rest) = sealed.split_first_chunk::<4>()?;
     if u32::from_be_bytes(*crc) != seal_checksum(key, rest) {
@@ -155,7 +160,7 @@ fn seal_checksum(key: &[u8], rest: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-/// Writes a new database's tables.
+/// Creates the tables of a new database.
 pub(super) fn create(database: &Database, meta: &Meta) -> Result<(), redb::Error> {
     let transaction = database.begin_write()?;
     meta.write(&mut transaction.open_table(META)?)?;
@@ -165,7 +170,7 @@ pub(super) fn create(database: &Database, meta: &Meta) -> Result<(), redb::Error
     Ok(())
 }
 
-/// Writes changes and, if it is given, everything in `meta`, in one transaction.
+/// Writes `changes` and, if given, `meta` in one transaction.
 pub(super) fn write(
     database: &Database,
     changes: &Changes,
@@ -214,10 +219,12 @@ fn write_owners(
     Ok(())
 }
 
-/// The database's numbers, `None` if it has no tables at all.
+/// Reads the metadata. Returns `None` if the database has no tables.
 ///
 /// # Errors
-/// It is no database of this program, of another format, or its numbers contradict their checksum.
+///
+/// Returns an error if the file is not a WINS database, is in another format, or its metadata fails
+/// the checksum.
 pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError> {
     let numbers = || -> Result<Option<BTreeMap<String, u64>>, redb::Error> {
         let transaction = database.begin_read()?;
@@ -247,7 +254,7 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
     }
 }
 
-/// Everything in the tables, except records that `newer` knows better.
+/// Loads all records and owners from the tables, with the changes in `newer` applied on top.
 pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStore, StoreError> {
     let mut loaded = LoadedStore::default();
     let transaction = database.begin_read().map_err(|error| from_redb(error.into()))?;
@@ -293,10 +300,10 @@ pub(super) fn load(database: &Database, newer: &[&Changes]) -> Result<LoadedStor
     Ok(loaded)
 }
 
-/// What is done with a key and its sealed record.
+/// A callback that receives a key and its sealed record.
 pub(super) type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), StoreError> + 'a;
 
-/// Shows every record to `visit`.
+/// Calls `visit` for every record.
 pub(super) fn each_record(
     transaction: &redb::ReadTransaction,
     visit: &mut Visit<'_>,

@@ -1,4 +1,4 @@
-//! Tests of the store: what a reopened database holds, and what it refuses to open.
+//! Tests of the store: the contents of a reopened database, and the files that it refuses to open.
 
 use super::super::{Member, Members, NameKind, NameRecord, Origin, RecordState, WinsServer};
 use super::tables::{FORMAT_KEY, META};
@@ -11,7 +11,7 @@ use winstorm_base::WallTime;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// A file in memory that outlives the database on it.
+/// An in-memory file that outlives the database opened on it.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Memory(pub(super) Arc<Mutex<Vec<u8>>>);
 
@@ -140,7 +140,7 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
     let mut refused = 0;
     for round in 0..150 {
         let mut bytes = image.clone();
-        // Half of the flips in the header, where they hurt most.
+        // Flip half of the bytes in the header, where they do the most damage.
         let at = match round % 2 {
             0 => chance.below(400) as usize,
             _ => written[chance.below(written.len() as u64) as usize],

@@ -1,11 +1,12 @@
-//! Challenges: timing, outcomes, and what happens at their edges.
+//! Tests of challenges: timing, outcomes and edge cases.
 
 use super::*;
 use NameKind::*;
 use Origin::*;
 use RecordState::*;
 
-/// A name held by `holders` that host 2 wants; the version counter before.
+/// Sets up a name that `holders` hold and host 2 claims. Also returns the version counter before
+/// the claim.
 fn contested(profile: WinsProfile, kind: NameKind, holders: &[u8]) -> (Bench, VersionId) {
     let mut bench = Bench::new(profile);
     let addresses: Vec<Ipv4Addr> = holders.iter().map(|&n| host(n)).collect();
@@ -131,7 +132,7 @@ fn outcome_held_with_the_address_becomes_multihomed() {
     let (mut bench, before) = contested(nt40(), Multihomed, &[1, 5]);
     bench.register(2, "A", Unique);
     let sent = bench.sent.len();
-    // The host answers that it is at 1 and 2: 5 is gone.
+    // The host responds with addresses 1 and 2, so address 5 is removed.
     bench.holder_answers("A", Some(&[host(1), host(2)]));
     assert_eq!(bench.reply_since(sent, host(2)), Reply::Positive);
     assert_eq!(bench.describe("A", before), "Multihomed Active own new renewed [1, 2]");
@@ -149,7 +150,7 @@ fn outcome_changed_meanwhile_refuses() {
     bench.register(2, "A", Unique);
     bench.register(3, "A", Unique);
     let before = bench.sent.len();
-    // Both challenges end in silence, in the order in which they began: the first to ask wins.
+    // Both challenges time out in the order in which they began, so the first requester wins.
     bench.wait(SimDuration::from_secs(4));
     assert_eq!(bench.reply_since(before, host(2)), Reply::Positive);
     assert_eq!(bench.reply_since(before, host(3)), Reply::Negative(Rcode::Active));

@@ -1,4 +1,5 @@
-//! Bugs of single versions that are no row of a rule's table: each is there with its switch, gone without.
+//! Tests of version-specific bugs that no rule table covers. Each bug appears only when its switch
+//! is on.
 
 use super::*;
 

@@ -1,6 +1,8 @@
-//! A WINS server on the bench: real packets in, decoded answers and stored records out.
+//! A test bench for the WINS server: tests send real packets and inspect decoded responses and
+//! stored records.
 //!
-//! The comment `rule:` above a test names the documented rules it shows (`tests/wins_rules.txt`).
+//! A `rule:` comment above a test names the documented rules that it demonstrates
+//! (`tests/wins_rules.txt`).
 
 mod challenges;
 mod documented_bugs;
@@ -28,15 +30,15 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// This server.
+/// The address of the server under test.
 const OWN: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 1);
-/// Another server.
+/// The address of another WINS server.
 const OTHER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 2);
 
-/// What its clock shows at the start.
+/// The server's wall-clock time at the start of a test.
 pub(super) const WALL: WallTime = WallTime(1_000_000_000_000_000);
 
-/// A client's address.
+/// Returns the address of client number `n`.
 pub(super) fn host(n: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, n)
 }
@@ -49,7 +51,7 @@ fn nt40() -> WinsProfile {
     WinsProfile::new(WinsVersion::Nt40, 6)
 }
 
-/// What came back.
+/// The server's response to a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Reply {
     Positive,
@@ -76,19 +78,19 @@ pub(super) struct Bench {
     connects: Vec<(SimTime, StreamId, Ipv4Addr)>,
     streamed: Vec<(StreamId, Message)>,
     multicast: Vec<(SimTime, u8, Vec<u8>)>,
-    /// Connections that peers have opened.
+    /// The number of connections that peers have opened.
     accepted: u32,
-    /// Connections the server opened, with the handles it gave out on them.
+    /// The connections that the server opened, with the handles it assigned to them.
     opened: Vec<played_partners::Conn>,
     closed: Vec<StreamId>,
     tickets: u64,
-    /// Whether the disk makes everything durable at once.
+    /// Whether writes become durable immediately.
     pub(super) disk_works: bool,
     last_id: u16,
 }
 
 impl Bench {
-    /// A started server whose disk works.
+    /// Creates a started server with a working disk.
     pub(super) fn new(profile: WinsProfile) -> Bench {
         let mut bench = Bench::stopped(profile);
         bench.give(WinsInput::Start);
@@ -99,7 +101,7 @@ impl Bench {
         let config = WinsConfig { address: OWN, profile, partners: Vec::new() };
         Bench {
             server: WinsServer::new(config, Streams::new(1).stream("host/wins/wins")),
-            // The host's clock is not the run's clock.
+            // The host's wall clock deliberately differs from simulated time.
             now: Now { time: SimTime(0), wall: WALL },
             out: Outbox::default(),
             sent: Vec::new(),
@@ -148,7 +150,7 @@ impl Bench {
                     self.tickets += 1;
                     self.stored.push(op);
                     if let StoreOp::Put { record } = op {
-                        // What is stored is what the table holds.
+                        // The stored record must match the one in the name table.
                         let stored = NameRecord::decode(out.bytes(record)).unwrap();
                         let key_len = 17 + stored.scope.as_bytes().len();
                         assert_eq!(NameRecord::key_len(out.bytes(record)), Some(key_len));
@@ -165,13 +167,13 @@ impl Bench {
         }
     }
 
-    /// The disk has done all it was given.
+    /// Reports all writes so far as durable.
     fn durable(&mut self) {
         let ticket = self.tickets;
         self.give(WinsInput::Durable { ticket });
     }
 
-    /// Lets time pass, with every deadline on its way.
+    /// Advances time by `duration`, handling every deadline on the way.
     fn wait(&mut self, duration: SimDuration) {
         let end = self.now.time + duration;
         while let Some(at) = self.server.next_deadline()
@@ -186,7 +188,7 @@ impl Bench {
         self.now = Now { time: end, wall: self.now.wall + step };
     }
 
-    /// Sends a request from a client and returns what came back to it at once.
+    /// Sends a request from a client and returns the immediate response.
     fn request(&mut self, from: Ipv4Addr, bytes: &[u8]) -> Reply {
         let before = self.sent.len();
         self.give(WinsInput::Datagram { from: SocketAddrV4::new(from, PORT), bytes });
@@ -252,7 +254,7 @@ impl Bench {
         self.request(host(from), &bytes)
     }
 
-    /// The addresses a query brings, with the group bit; `None` for a negative answer.
+    /// Queries a name. Returns the group bit and the addresses, or `None` for a negative response.
     fn query(&mut self, text: &str) -> Option<(bool, Vec<Ipv4Addr>)> {
         let mut bytes = Vec::new();
         compose::query(self.next_id(), &name(text), &ScopeId::none(), false, &mut bytes);
@@ -277,8 +279,7 @@ impl Bench {
         }
     }
 
-    /// Puts a record where it should be, without asking for permission; version 7 if it is another
-    /// owner's.
+    /// Inserts a record directly, bypassing registration. A record of another owner gets version 7.
     fn seed(
         &mut self,
         text: &str,
@@ -313,7 +314,8 @@ impl Bench {
         self.collect();
     }
 
-    /// The queries sent to a holder since `before`, with their times and ids.
+    /// Returns the time, destination and transaction id of each challenge sent from index `before`
+    /// on.
     fn challenges(&self, before: usize) -> Vec<(SimTime, Ipv4Addr, u16)> {
         let is_query = |sent: &&Sent| {
             peek(&sent.bytes).is_some_and(|(_, f)| !f.is_response() && f.opcode() == Opcode::Query)
@@ -322,7 +324,7 @@ impl Bench {
         queries.map(|sent| (sent.time, *sent.to.ip(), peek(&sent.bytes).unwrap().0)).collect()
     }
 
-    /// A holder answers the last challenge: with its addresses, or that it does not hold the name.
+    /// Responds to the last challenge: positively with `addresses`, or negatively if it is `None`.
     fn holder_answers(&mut self, text: &str, addresses: Option<&[Ipv4Addr]>) {
         let &(_, holder, id) = self.challenges(0).last().expect("a challenge is under way");
         let (mut bytes, name, scope) = (Vec::new(), name(text), ScopeId::none());
@@ -346,7 +348,8 @@ impl Bench {
         self.give(WinsInput::Datagram { from: SocketAddrV4::new(holder, PORT), bytes: &bytes });
     }
 
-    /// What the table holds about a name, in words, compared with the version counter before.
+    /// Describes the record for a name as text. `before` is an earlier value of the version
+    /// counter, used to detect a new version.
     fn describe(&self, text: &str, before: VersionId) -> String {
         let Some(record) = self.get(text) else { return "nothing".to_string() };
         let owner = if record.owner == Owner(OWN) { "own" } else { "other" };

@@ -1,4 +1,4 @@
-//! What administrators do to records by hand.
+//! Tests of the manual changes that administrators make to records.
 
 use super::*;
 use NameKind::*;
@@ -55,7 +55,8 @@ fn a_record_of_another_owner_is_put_in_as_it_is_and_goes_with_its_owner() {
     assert!(bench.get("DOM#1C").is_none() && bench.get("OURS").is_some());
     assert_eq!(bench.server.core.names.maximum(Owner(OTHER)), VersionId::ZERO);
     assert!(bench.saw(WinsEvent::OwnerRemoved));
-    // Our own records can be deleted so, our own place in the map cannot.
+    // Deleting the server itself as an owner removes its records, but not its entry in the
+    // owner-version map.
     operate(&mut bench, OperatorAction::DeleteOwner { owner: OWN });
     assert!(bench.get("OURS").is_none());
     assert!(bench.own_maximum() > VersionId::ZERO);
@@ -68,7 +69,7 @@ fn the_name_of_the_servers_own_host_stays_static_whatever_migrate_on_says() {
     operate(&mut bench, OperatorAction::PutRecord(with(vec![host(7)])));
     let claim = bench.claim(1, &name("WINS"), Unique, false);
     let mut own = claim.clone();
-    // The claimed address stands at the end of the packet.
+    // The claimed address is at the end of the packet.
     let at = own.len() - 4;
     own[at..].copy_from_slice(&OWN.octets());
     bench.request(OWN, &own);

@@ -1,4 +1,4 @@
-//! A peer at the replication port, byte by byte: what it is told, and what it is refused.
+//! Byte-level tests of the replication port: what a peer is sent, and what it is refused.
 
 use super::*;
 use crate::wins::replication::Replication;
@@ -10,7 +10,7 @@ use NameKind::*;
 use Origin::*;
 use RecordState::*;
 
-/// The stream of the peer, and the handle it gives.
+/// The stream on which the peer is connected.
 const STREAM: StreamId = StreamId(3);
 const HANDLE: u32 = 99;
 
@@ -18,7 +18,7 @@ fn partner() -> Partner {
     Partner::both_ways(OTHER, SimDuration::from_hours(1))
 }
 
-/// A server with records of every kind, a partner, and that partner (or a stranger) connected.
+/// Creates a server with records of every kind and the given partners, and connects a peer to it.
 fn connected(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
     let mut bench = Bench::stopped(profile);
     bench.server.replication = Replication::new(partners);
@@ -31,7 +31,7 @@ fn connected(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
     bench
 }
 
-/// Sends a message and returns what comes back on the stream.
+/// Sends `message` and returns the responses on the stream.
 fn say(bench: &mut Bench, message: &Message) -> Vec<Message> {
     let (mut bytes, before) = (Vec::new(), bench.streamed.len());
     message.encode(&mut bytes);
@@ -55,7 +55,7 @@ fn everything(owner: Ipv4Addr) -> OwnerRecord {
     OwnerRecord::new(owner, 1, 0)
 }
 
-/// The names in the answer to a request for everything of ours.
+/// Requests all of the server's own records and returns the names in the response.
 fn pulled(bench: &mut Bench) -> Option<Vec<String>> {
     let handle = open(bench, 5);
     let answers = say(bench, &Message::records_request(handle, everything(OWN)));
@@ -95,7 +95,7 @@ fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
             row("S<20>", ReplicaState::Active, 4),
         ]
     );
-    // A range, and a replica, which is marked as one.
+    // Request a range, and then a replica, which must carry the replica flag.
     let range = OwnerRecord::new(OWN, 2, 3);
     let answers = say(&mut bench, &Message::records_request(handle, range));
     let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
@@ -174,7 +174,7 @@ fn an_open_house_serves_strangers_and_keeps_statics_back_from_2003_on() {
         let names = pulled(&mut bench).unwrap();
         assert_eq!(names.contains(&"S<20>".to_string()), statics, "{version:?}");
         assert!(names.contains(&"A<20>".to_string()));
-        // What is kept back is said.
+        // Withholding static records is reported.
         let kept = |seen: &Observation| matches!(seen, Observation::StaticsKept { .. });
         assert_eq!(bench.seen.iter().any(kept), !statics, "{version:?}");
         let handle = open(&mut bench, 5);
@@ -227,7 +227,7 @@ fn after_a_plain_notification_the_roles_turn_on_its_connection() {
     let answers = say(&mut bench, &Message::records_response(handle, Vec::new()));
     assert!(matches!(answers[0].body, ReplicationBody::Stop(StopReason::Normal)), "{answers:?}");
     assert!(closed(&bench) && bench.saw(WinsEvent::NoRecordsInRange));
-    // The same news again: nothing is asked for.
+    // Repeating the notification causes no further request.
     bench.closed.clear();
     bench.give(WinsInput::StreamOpened { stream: STREAM, peer: OTHER });
     let handle = open(&mut bench, 1);
@@ -265,7 +265,8 @@ fn a_peer_that_does_not_answer_is_given_up() {
     assert!(bench.closed.contains(&stream));
 }
 
-/// A server whose replicas of `OTHER` are due: A, B, C and D under the versions 1 to 4.
+/// Creates a server whose replicas of `OTHER` are due for verification: A, B, C and D, with
+/// versions 1 to 4.
 fn due(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
     let mut bench = Bench::stopped(profile);
     bench.server.replication = Replication::new(partners);
@@ -312,7 +313,7 @@ fn replicas_are_compared_with_what_their_owner_holds() {
     let asked = tell(&mut bench, Message::start_response(sender_handle, HANDLE, 5));
     let ReplicationBody::RecordsRequest(wanted) = asked[0].body else { panic!("{asked:?}") };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (OTHER, 1, 4));
-    // A is as it was, B has changed, under C's version there is another name, D is gone.
+    // A is unchanged, B has changed, another name has C's version, and D is gone.
     let held = vec![replica("A", 1, 1), replica("B", 9, 20), replica("E", 3, 30)];
     tell(&mut bench, Message::records_response(sender_handle, held));
     let verify = bench.now.wall + bench.server.core().profile.verification_interval;

@@ -1,4 +1,5 @@
-//! The partners of the server on the bench, played by hand: every message in and out is a value.
+//! Scripted replication partners for the server under test. Tests send and inspect every message as
+//! a value.
 
 use super::*;
 use crate::wire::replication::{
@@ -6,13 +7,13 @@ use crate::wire::replication::{
     VERSION_MINOR_W2K,
 };
 
-/// Its partners.
+/// The first partner of the server under test.
 pub const A: Ipv4Addr = OTHER;
 pub const B: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 3);
-/// Nobody's partner.
+/// A server that is not a partner.
 pub const STRANGER: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
 pub const INTERVAL: SimDuration = SimDuration::from_mins(30);
-/// The handle that hand-played peers give out.
+/// The association handle that scripted peers use.
 pub const PEER_HANDLE: u32 = 0x77;
 
 pub fn profile(version: WinsVersion, sp: u8) -> WinsProfile {
@@ -23,14 +24,14 @@ pub fn w2k3() -> WinsProfile {
     profile(WinsVersion::W2k3, 0)
 }
 
-/// A partner both ways that is not asked before its interval.
+/// Returns a push and pull partner with no pull at start-up.
 pub fn partner(address: Ipv4Addr) -> Partner {
     let mut partner = Partner::both_ways(address, INTERVAL);
     partner.pull.as_mut().unwrap().at_start = false;
     partner
 }
 
-/// An active unique record of one host.
+/// Returns an active unique record for host `n`.
 pub fn unique(text: &str, version: u64, n: u8) -> ReplicaRecord {
     let address = ReplicaAddresses::Unique(host(n));
     ReplicaRecord::new(name(text), ScopeId::none(), version, address)
@@ -40,12 +41,12 @@ pub fn tombstone(text: &str, version: u64, n: u8) -> ReplicaRecord {
     ReplicaRecord { state: ReplicaState::Tombstone, ..unique(text, version, n) }
 }
 
-/// An owner with its highest version, as in a map.
+/// Returns an owner-version map entry with the given highest version.
 pub fn up_to(owner: Ipv4Addr, version: u64) -> OwnerRecord {
     OwnerRecord::new(owner, 0, version)
 }
 
-/// One connection as the peer sees it: the stream and the handle to send.
+/// A connection from the peer's point of view: the stream, and the handle to put in messages.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Conn {
     pub stream: StreamId,
@@ -53,7 +54,7 @@ pub struct Conn {
 }
 
 impl Bench {
-    /// A server with these partners, started at ten in the morning.
+    /// Creates a server with the given partners, started at 10:00.
     pub fn with_partners(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
         let mut bench = Bench::stopped(profile);
         bench.server.replication = replication::Replication::new(partners);
@@ -63,7 +64,7 @@ impl Bench {
         bench
     }
 
-    /// How far pulls of an owner came, as the database has it.
+    /// Returns the highest version of owner `of` that was written to the store.
     pub fn stored_maximum(&self, of: Ipv4Addr) -> u64 {
         let last = self.stored.iter().rev().find_map(|op| match op {
             StoreOp::OwnerMaximum { owner, version } if owner.0 == of => Some(version.0),
@@ -76,7 +77,8 @@ impl Bench {
         self.give(WinsInput::Operator(action));
     }
 
-    /// How long until the server does something by itself that opens a connection.
+    /// Advances time until the server opens a connection. Returns the time waited, or `None` if
+    /// `limit` passes first.
     pub fn wait_for_connect(&mut self, limit: SimDuration) -> Option<SimDuration> {
         let start = self.now.time;
         let end = start + limit;
@@ -93,7 +95,7 @@ impl Bench {
         self.give(WinsInput::StreamData { stream, bytes: &bytes });
     }
 
-    /// What was sent on this stream since last asked, in order.
+    /// Removes and returns the messages sent on `stream` since the last call, in order.
     pub fn heard(&mut self, stream: StreamId) -> Vec<Message> {
         let (mine, others) = self.streamed.drain(..).partition(|(on, _)| *on == stream);
         self.streamed = others;
@@ -107,7 +109,7 @@ impl Bench {
         all.remove(0)
     }
 
-    /// A peer connects, without a start request.
+    /// Connects `peer` without sending a start request.
     pub fn connect_from(&mut self, peer: Ipv4Addr) -> StreamId {
         self.accepted += 1;
         let stream = StreamId(self.accepted);
@@ -115,7 +117,7 @@ impl Bench {
         stream
     }
 
-    /// A peer connects and starts an association.
+    /// Connects `peer` and starts an association.
     pub fn associate(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
         let stream = self.connect_from(peer);
         self.say(stream, &Message::start_request(PEER_HANDLE, minor));
@@ -125,7 +127,7 @@ impl Bench {
         Conn { stream, handle: start.sender_handle }
     }
 
-    /// The connection the server asked for comes about, and the peer answers its start.
+    /// Accepts the server's connection to `peer` and responds to its start request.
     pub fn take_connect(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
         let at = self.connects.iter().position(|(.., to)| *to == peer);
         let (_, stream, _) = self.connects.remove(at.expect("the server connects to this peer"));
@@ -140,7 +142,7 @@ impl Bench {
         conn
     }
 
-    /// The server pulls: gets this map, and these records for whatever it asks. Returns what it asked for.
+    /// Serves a pull with the given map and records. Returns the ranges that the server requested.
     pub fn pulled(
         &mut self,
         peer: Ipv4Addr,
@@ -151,7 +153,7 @@ impl Bench {
         self.pulled_on(conn, map, records)
     }
 
-    /// The same on an open connection, whose map request is waiting.
+    /// Serves a pull on an open connection whose map request is pending.
     pub fn pulled_on(
         &mut self,
         conn: Conn,
@@ -181,7 +183,7 @@ impl Bench {
         asked
     }
 
-    /// The server pulls now, and gets these records of this owner from `peer`.
+    /// Triggers a pull from `peer` and supplies `records` for `owner`.
     pub fn feed(&mut self, peer: Ipv4Addr, owner: Ipv4Addr, records: &[ReplicaRecord]) {
         let top = records.iter().map(|record| record.version).max().unwrap_or(0);
         self.operate(OperatorAction::PullNow { partner: Some(peer) });
@@ -201,7 +203,7 @@ impl Bench {
         self.server.core().names.maximum(Owner(owner)).0
     }
 
-    /// What the first entry of this kind is about.
+    /// Returns the subject of the first log entry for `event`.
     pub fn about(&self, event: WinsEvent) -> Option<About> {
         self.seen.iter().find_map(|seen| match seen {
             Observation::Logged(logged, about) if *logged == event => Some(*about),

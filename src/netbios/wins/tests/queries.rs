@@ -1,4 +1,4 @@
-//! Queries, row by row, and the order of the 1C list.
+//! Tests of each row of the query table, and of the order of the `<1C>` list.
 
 use super::*;
 use NameKind::*;
@@ -152,7 +152,7 @@ fn the_local_member_that_is_the_domain_master_is_the_first_of_all() {
     assert_eq!(hosts(bench.query("D#1C")), [5, 4, 3, 1, 2]);
     bench.register(4, "D#1B", Unique);
     assert_eq!(hosts(bench.query("D#1C")), [4, 5, 3, 1, 2]);
-    // A member of another server is none of ours, even as the holder of the 1B name.
+    // A member registered at another server is not local, even if it holds the `<1B>` name.
     bench.release(4, "D#1B", false);
     bench.register(2, "D#1B", Unique);
     assert_eq!(hosts(bench.query("D#1C")), [5, 4, 3, 1, 2]);

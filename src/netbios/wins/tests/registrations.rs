@@ -1,4 +1,4 @@
-//! The registration decision table, the screening before it, and the 1C list.
+//! Tests of the registration decision table, the checks that precede it, and the `<1C>` list.
 
 use super::*;
 use NameKind::*;
@@ -8,7 +8,7 @@ use RecordState::*;
 const POSITIVE: &str = "Positive";
 const ACT_ERR: &str = "Negative(Active)";
 
-/// A request of this kind from `from` against a stored record: reply, and what is stored then.
+/// Sends one request against a stored record, and returns the response and the resulting record.
 fn row(
     profile: WinsProfile,
     text: &str,
@@ -23,7 +23,7 @@ fn row(
     format!("{reply:?}: {}", bench.describe(text, before))
 }
 
-/// The same for each requested kind, with NT 4.0 SP6.
+/// Calls `row` for each kind of request, with the NT 4.0 SP6 profile.
 fn rows(
     text: &str,
     stored: (NameKind, RecordState, Origin),
@@ -89,7 +89,8 @@ fn static_unique_with_migrate_on_is_challenged_and_becomes_dynamic() {
     assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
     bench.holder_answers("A", None);
     assert_eq!(bench.describe("A", before), "Unique Active own new renewed [2]");
-    // The same address needs no challenge; groups are refused; the server's own name stays (Q226497).
+    // A request from the stored address needs no challenge, groups are refused, and the server's
+    // own name is never replaced (Q226497).
     let fixed = (Unique, Active, Static);
     let same = row(profile.clone(), "A", fixed, OWN, (Unique, 1));
     assert_eq!(same, "Positive: Unique Active own new renewed [1]");
@@ -115,7 +116,7 @@ fn static_1c_is_acknowledged_and_the_member_not_added() {
     let fixed = (InternetGroup, Active, Static);
     let expected = "Positive: static InternetGroup Active own kept [1]";
     rows("D#1C", fixed, OWN, 2, &[InternetGroup], expected);
-    // MigrateOn reaches 1C from 4.0 SP4 on, and at its owner only (Q171794).
+    // MigrateOn applies to <1C> names from 4.0 SP4 on, and only at their owner (Q171794).
     let with = |pack, owner| {
         let row4 = WinsProfile::new(WinsVersion::Nt40, pack);
         let profile = WinsProfile { migrate_on: true, ..row4 };
@@ -140,7 +141,7 @@ fn static_internet_group_takes_members_but_never_evicts_a_static_one() {
         &[Unique],
         "Negative(Active): static InternetGroup Active own kept [1]",
     );
-    // 24 static members and a dynamic one: the dynamic one gives way.
+    // With 24 static members and a dynamic one, the dynamic one is evicted.
     let mut bench = Bench::new(nt40());
     let members: Vec<Ipv4Addr> = (1..=24).map(host).collect();
     bench.seed("FARM", fixed, OWN, &members);
@@ -148,7 +149,7 @@ fn static_internet_group_takes_members_but_never_evicts_a_static_one() {
     assert_eq!(bench.register(51, "FARM", Group), Reply::Positive);
     let stored: Vec<u8> = bench.get("FARM").unwrap().addresses().map(|a| a.octets()[3]).collect();
     assert_eq!(stored, (1..=24).chain([51]).collect::<Vec<u8>>());
-    // 25 static members: nobody gives way.
+    // With 25 static members, none is evicted.
     let mut bench = Bench::new(nt40());
     bench.seed("FARM", fixed, OWN, &(1..=25).map(host).collect::<Vec<_>>());
     assert_eq!(bench.register(50, "FARM", Group), Reply::Positive);
@@ -190,7 +191,7 @@ fn special_group_same_member_is_restamped_or_taken_over() {
     let kinds = &[InternetGroup];
     rows("D#1C", dynamic, OWN, 1, kinds, "Positive: InternetGroup Active own kept renewed [1]");
     rows("D#1C", dynamic, OTHER, 1, kinds, "Positive: InternetGroup Active own new renewed [1]");
-    // Our record, but the member was registered elsewhere.
+    // The record is owned locally, but the member was registered elsewhere.
     let mut bench = Bench::new(nt40());
     bench.seed("D#1C", dynamic, OWN, &[host(1)]);
     let mut record = bench.get("D#1C").unwrap().clone();
@@ -348,7 +349,7 @@ fn a_request_that_waits_is_dropped_when_repeated() {
     assert_eq!(bench.request(host(2), &bytes), Reply::Wack);
     assert_eq!(bench.request(host(2), &bytes), Reply::Silence);
     assert_eq!(bench.challenges(0).len(), 1);
-    // Another transaction of the same client is another request.
+    // A different transaction id from the same client is a new request.
     assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
 }
 
@@ -376,7 +377,7 @@ fn special_suffixes_at_registration() {
     assert_eq!(bench.server.core().names.len(), 4);
 }
 
-/// A domain with controllers 1 to `count`, registered a second apart.
+/// Creates a domain with controllers 1 to `count`, registered one second apart.
 fn domain(count: u8) -> Bench {
     let mut bench = Bench::new(nt40());
     for n in 1..=count {
@@ -411,7 +412,7 @@ fn the_26th_and_27th_member_displace_the_oldest_local_ones() {
 fn a_replica_member_is_displaced_before_any_local_one() {
     let mut bench = domain(24);
     let mut record = bench.get("D#1C").unwrap().clone();
-    // The replica member is the youngest of all, and still it goes.
+    // The replica member is evicted even though it is the newest.
     let stamp = bench.now.wall + SimDuration::from_days(90);
     record.members.push(Member { address: host(99), owner: Owner(OTHER), stamp });
     bench.server.core.put(record, &mut Outbox::default());
@@ -427,7 +428,7 @@ fn a_member_that_does_not_renew_drops_out() {
     bench.register(2, "D#1C", InternetGroup);
     bench.wait(SimDuration::from_hours(2));
     assert_eq!(bench.query("D#1C"), Some((true, vec![host(2)])));
-    // When the last one is past its stamp the name is as good as released, scavenged or not.
+    // Once the last member has expired, the name behaves as released, even before scavenging.
     bench.wait(SimDuration::from_hours(143));
     assert_eq!(bench.query("D#1C"), None);
     let before = bench.own_maximum();
@@ -476,7 +477,7 @@ fn a_multihomed_host_sends_its_addresses_one_by_one() {
     assert_eq!(bench.register(2, "A", Multihomed), Reply::Wack);
     bench.holder_answers("A", Some(&[host(1), host(2)]));
     assert_eq!(bench.query("A"), Some((false, vec![host(1), host(2)])));
-    // From then on each address is renewed by itself.
+    // From now on, each address is renewed separately.
     let before = bench.own_maximum();
     assert_eq!(bench.refresh(2, "A", Multihomed), Reply::Positive);
     assert_eq!(bench.own_maximum(), before);

@@ -1,4 +1,4 @@
-//! Release, row by row.
+//! Tests of each row of the release table.
 
 use super::*;
 use NameKind::*;
@@ -47,7 +47,7 @@ fn a_stranger_is_ignored_by_its_source_address() {
     let (mut bench, before) = seeded("A", (Unique, Active, Dynamic), OWN, &[1]);
     assert_eq!(bench.release(2, "A", false), Reply::Positive);
     assert!(bench.saw(WinsEvent::ReleaseAddressMismatch));
-    // The packet says 10.0.0.1, the datagram came from 10.0.0.3.
+    // The packet contains 10.0.0.1, but the datagram comes from 10.0.0.3.
     let (id, name, scope) = (77, name("A"), ScopeId::none());
     let nb_flags = NbFlags::new(false, NodeType::H);
     let (address, broadcast) = (host(1), false);
@@ -103,7 +103,7 @@ fn one_of_several_addresses_goes_under_the_same_version() {
         let (mut bench, before) = seeded("A", (kind, Active, Dynamic), OWN, &[1, 2]);
         assert_eq!(bench.release(1, "A", group), Reply::Positive);
         assert_eq!(bench.describe("A", before), format!("{kind:?} Active own kept renewed [2]"));
-        // The last one: as a unique record.
+        // Releasing the last address works as for a unique record.
         assert_eq!(bench.release(2, "A", group), Reply::Positive);
         assert_eq!(bench.describe("A", before), format!("{kind:?} Released own kept renewed [2]"));
     }

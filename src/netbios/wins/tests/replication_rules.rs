@@ -1,4 +1,5 @@
-//! What partners see of a WINS server: triggers, pulls, associations, verification, discovery, rule by rule.
+//! Rule-by-rule tests of a WINS server as its partners see it: triggers, pulls, associations,
+//! verification and discovery.
 
 use super::played_partners::*;
 use super::{Bench, OWN, host, name, nt40};
@@ -28,7 +29,7 @@ fn notification(conn: Conn, persistent: bool, propagate: bool, owners: &[OwnerRe
     Message::notification(conn.handle, Notification { propagate, persistent, owners, initiator })
 }
 
-/// Only what is asked for leaves the connection: maps and records.
+/// Requests the server's owner-version map over `conn` and returns it.
 fn map_of(bench: &mut Bench, conn: Conn) -> Vec<OwnerRecord> {
     bench.say(conn.stream, &Message::map_request(conn.handle));
     let ReplicationBody::MapResponse { owners, .. } = bench.heard_one(conn.stream).body else {
@@ -54,7 +55,8 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
     bench.say(one.stream, &Message::start_request(PEER_HANDLE, 5));
     let ReplicationBody::StartResponse(start) = bench.heard_one(one.stream).body else { panic!() };
     assert_eq!(start.sender_handle, one.handle, "a second start gets the same handle");
-    // The handle of the other connection: answered there, and only for maps.
+    // With the other connection's handle, only map requests are answered, and on that other
+    // connection.
     bench.say(two.stream, &Message::map_request(one.handle));
     assert!(bench.heard(two.stream).is_empty());
     assert!(matches!(bench.heard_one(one.stream).body, ReplicationBody::MapResponse { .. }));
@@ -104,7 +106,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
         bench.operate(OperatorAction::PushNow { partner: None, propagate: false });
         let mut conn = bench.take_connect(A, minor);
         if !persistent {
-            // Told on a connection of its own, on which the peer then pulls.
+            // The notification uses a dedicated connection, over which the peer then pulls.
             conn = bench.take_connect(A, minor);
         }
         let told = bench.heard(conn.stream);
@@ -219,7 +221,7 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
         assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
         assert!(bench.closed.contains(&conn.stream));
     }
-    // Nothing new: nothing is asked.
+    // With no new versions, no records are requested.
     bench.operate(OperatorAction::PullNow { partner: Some(A) });
     assert_eq!(bench.pulled(A, &[up_to(A, 3), up_to(STRANGER, 8)], &[]), []);
 }
@@ -271,10 +273,11 @@ fn a_start_without_records_asks_each_partner_once_whatever_was_entered_before_it
     };
     assert_eq!(seen(&bench, "SAME#20"), (1, host(1)), "the partner holds it as it is here");
     assert_eq!(seen(&bench, "OLD#20"), (2, host(9)), "it came back");
-    // What the partner takes for something else gets versions that it will ask for.
+    // Records whose versions the partner already holds for other records get new versions, which it
+    // will request.
     assert!(seen(&bench, "NEW#20").0 > 3 && seen(&bench, "MOVED#20").0 > 3);
     assert_eq!(seen(&bench, "MOVED#20").1, host(3), "what was registered last counts");
-    // The other partner knows more, and is asked too; then nobody is any more.
+    // The other partner holds more and is asked too. After that, no partner is asked again.
     bench.operate(OperatorAction::PullNow { partner: Some(B) });
     let asked = bench.pulled(B, &[up_to(OWN, 40)], &[unique("OLDER#20", 33, 7)]);
     assert_eq!((asked[0].version_min, asked[0].version_max), (1, 40));
@@ -296,7 +299,7 @@ fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
             bench.give(WinsInput::StreamRefused { stream });
         }
     }
-    // A client is served meanwhile: the entry is about the partner all the same.
+    // The log entry names the partner even though a client is served in the meantime.
     assert_eq!(bench.about(WinsEvent::NotificationSkipped), Some(About::peer(A)));
     bench.register(1, "HELD#20", NameKind::Unique);
     bench.release(2, "HELD#20", false);
@@ -338,7 +341,7 @@ fn a_partner_that_failed_three_times_in_five_minutes_is_not_notified() {
     assert!(!bench.connects.is_empty());
 }
 
-/// Registers names until the server connects to notify; at most `limit`.
+/// Registers up to `limit` names, stopping when the server connects to send a notification.
 fn changes_until_notified(
     profile: WinsProfile,
     update_count: Option<u32>,
@@ -381,7 +384,7 @@ fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
     let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
     assert!(told.propagate && told.owners.len() == 1 && told.owners[0].owner == OWN);
-    // And the other way: only the notifier is asked, and only for what is newer.
+    // In the other direction, only the notifier is asked, and only for newer versions.
     let conn = bench.associate(A, VERSION_MINOR_NT4);
     bench.say(conn.stream, &notification(conn, false, false, &[up_to(A, 2), up_to(B, 4)]));
     let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
@@ -403,7 +406,7 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
         bench.feed(B, B, &[unique("B#20", 4, 4)]);
         bench.register(1, "MOVER#20", NameKind::Unique);
         assert!(bench.connects.is_empty(), "a new name is no new address");
-        // The old holder is asked and stays silent: the name moves.
+        // The old holder does not respond to the challenge, so the name moves.
         bench.register(2, "MOVER#20", NameKind::Unique);
         bench.wait(SECOND * 20);
         let moved = bench.get("MOVER#20").expect("a record");
@@ -420,7 +423,8 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
     }
 }
 
-/// What the server passes on after a propagating notification of A's that brought `records`.
+/// Returns the notifications that the server forwards after a propagating notification from A
+/// yields `records`.
 fn passed_on(profile: WinsProfile, records: &[ReplicaRecord]) -> Vec<(Ipv4Addr, Vec<Ipv4Addr>)> {
     let mut bench = Bench::with_partners(profile, vec![partner(A), partner(B)]);
     let conn = bench.associate(A, VERSION_MINOR_NT4);
@@ -443,7 +447,7 @@ fn propagation_goes_on_only_with_news_and_names_where_it_began() {
     let news = [unique("A#20", 2, 2)];
     assert_eq!(passed_on(nt40(), &news), [(A, vec![A])]);
     assert_eq!(passed_on(nt40(), &[]), [], "nothing was pulled");
-    // Q129816: 3.5 forgets who began, and so can go round for ever.
+    // Q129816: version 3.5 loses the initiator, so a notification can circulate forever.
     let circulating = passed_on(profile(WinsVersion::Nt35, 0), &news);
     assert_eq!(circulating, [(OWN, vec![OWN, A])]);
 }
@@ -469,9 +473,9 @@ fn banned_owners_are_not_asked_for_and_leave_no_members_behind() {
         (owners, members, known)
     };
     assert_eq!(pull(ban(w2k3())), (vec![A], 1, false));
-    // Q312141: the members' owners are not looked at, and the banned one is known again.
+    // Q312141: the members' owners are not checked, so the banned owner reappears.
     assert_eq!(pull(ban(nt40())), (vec![A], 2, true));
-    // Q312964: with a list of the only owners wanted, lists still carry others' members.
+    // Q312964: with a list of allowed owners, groups still contain members of other owners.
     let only = WinsProfile { persona_grata: Some(vec![A]), ..w2k3() };
     assert_eq!(pull(only), (vec![A], 2, false));
 }
@@ -497,7 +501,7 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
     assert_eq!(pull(w2k3()), (false, 0));
 }
 
-/// The replicas of A's that a verification starts from: three names, of which A still holds what `held` says.
+/// Replicates three names from A, then runs a verification in which A returns only `held`.
 fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
     let mut quiet = partner(A);
     quiet.pull.as_mut().unwrap().interval = None;
@@ -532,7 +536,7 @@ fn verification_restamps_replaces_and_deletes() {
     assert!(bench.get("GONE#20").is_none() && bench.get("OTHER#20").is_some());
     assert!(bench.saw(WinsEvent::SameVersionOtherName));
     assert!(bench.saw(WinsEvent::ConsistencyChecked));
-    // Q187555: our own number under the owner's name.
+    // Q187555: the replica keeps its owner but gets a local version.
     let faulty = verified(profile(WinsVersion::Nt40, 3), &held);
     assert_ne!(faulty.get("SAME#20").unwrap().version.0, 0);
     assert!(faulty.own_maximum().0 > 0, "a version of ours was spent on a replica");
@@ -755,7 +759,7 @@ fn a_partnership_known_on_one_side_only_is_logged() {
     assert!(bench.saw(WinsEvent::ConnectionAborted));
 }
 
-/// The map names every owner; it is what partners plan their pulls by.
+/// The map must list every owner, because partners plan their pulls from it.
 #[test]
 fn the_map_holds_every_owner_with_its_maximum() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
@@ -767,15 +771,15 @@ fn the_map_holds_every_owner_with_its_maximum() {
     assert_eq!(map, [(OWN, 1), (STRANGER, 9)]);
 }
 
-/// While a holder is asked whether it keeps a name that a replica wants, the replica is nowhere but in
-/// memory. How far pulls came is stored without it, so that a restart pulls it again.
+/// During a challenge, the conflicting replica exists only in memory. The stored pull progress
+/// excludes it, so that it is pulled again after a restart.
 #[test]
 fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     bench.register(7, "DESK", NameKind::Unique);
     bench.feed(A, A, &[unique("OTHER", 5, 5), unique("DESK", 6, 8), unique("THIRD", 7, 9)]);
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (7, 5));
-    // The next pull does not ask for it again, and does not forget it either.
+    // The next pull neither requests the replica again nor forgets that it is undecided.
     bench.feed(A, A, &[unique("FOURTH", 8, 10)]);
     assert_eq!((bench.maximum(A), bench.stored_maximum(A)), (8, 5));
     bench.wait(SimDuration::from_secs(30));
@@ -784,7 +788,8 @@ fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     assert_eq!(bench.stored_maximum(A), 8);
 }
 
-/// Old memory in the second word, a start without padding, tombstones without addresses, "up to version 0".
+/// Covers stale memory in the second word, a start message without padding, tombstones without
+/// addresses, and a maximum version of 0.
 #[test]
 fn what_captured_partners_send_is_taken_and_answered_in_kind() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A), partner(B)]);

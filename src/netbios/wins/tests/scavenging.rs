@@ -1,4 +1,5 @@
-//! The life cycle with its exact times, chunks, and what a pass leaves alone.
+//! Tests of scavenging: the exact timing of the record lifecycle, chunking, and the records that a
+//! pass leaves alone.
 
 use super::*;
 use NameKind::*;
@@ -18,7 +19,7 @@ fn life_cycle_of_a_silent_name_with_nt40_defaults() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
     let version = bench.get("A").unwrap().version;
-    // Passes come every 72 h; the stamp has come at the pass of hour 144.
+    // Passes run every 72 hours. The record has expired by the pass at hour 144.
     let mut changes = Vec::new();
     let mut last = state(&bench, "A");
     for hour in 1..=600 {
@@ -176,7 +177,7 @@ fn a_pass_waits_for_versions_and_loses_nothing() {
         bench.register(1, &format!("N{n}"), Unique);
     }
     bench.wait(HOUR * 200);
-    // The disk stops; versions run out; the pass stands still until the disk works again.
+    // The disk stops and versions run out, so the pass stalls until the disk works again.
     bench.disk_works = false;
     while bench.server.core().versions_available() > 1 {
         bench.server.core.assign_version(name("X"), &mut Outbox::default());
@@ -197,7 +198,7 @@ fn a_pass_waits_for_versions_and_loses_nothing() {
 // rule: replica/clock-step
 #[test]
 fn a_clock_step_moves_every_expiry() {
-    // Q246568: stamps are absolute.
+    // Q246568: time stamps are absolute.
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
     bench.wait(HOUR);
@@ -213,7 +214,7 @@ fn a_pass_goes_through_own_records_by_ascending_version() {
     for text in ["E", "D", "C", "B", "A"] {
         bench.register(1, text, Unique);
     }
-    // The first one is refreshed: its stamp is the latest, its version the lowest.
+    // Refresh the first record, so that it has the latest time stamp but the lowest version.
     bench.wait(SimDuration::from_secs(1));
     bench.refresh(1, "E", Unique);
     bench.seen.clear();
@@ -236,7 +237,7 @@ fn a_pass_goes_through_own_records_by_ascending_version() {
         })
         .collect();
     assert_eq!(ranges[..2], [(2, 3), (4, 5)]);
-    // What became a tombstone got its versions in the same order.
+    // The tombstones received their new versions in the same order.
     let version = |text: &str| bench.get(text).unwrap().version;
     assert!(
         version("D") < version("C") && version("B") < version("D"),
@@ -284,13 +285,13 @@ fn what_an_administrator_asks_for_during_a_pass_waits_for_its_end() {
     let passes = |bench: &Bench| {
         bench.seen.iter().filter(|seen| matches!(seen, Observation::Scavenged { .. })).count()
     };
-    // Verification only: nothing else is touched.
+    // A verification-only pass changes nothing else.
     bench.give(WinsInput::Operator(OperatorAction::VerifyNow));
     bench.wait(SimDuration::from_secs(1));
     assert_eq!((passes(&bench), state(&bench, "N0")), (1, Some(Active)));
     let verified = Observation::Scavenged { released: 0, tombstoned: 0, deleted: 0, verified: 1 };
     assert!(bench.seen.contains(&verified));
-    // A pass, and a forced one asked for before it has ended.
+    // Request a pass, then a forced pass before the first has ended.
     bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: false }));
     bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: true }));
     assert_eq!((state(&bench, "N0"), state(&bench, "N5")), (Some(Released), Some(Active)));

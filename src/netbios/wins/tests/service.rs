@@ -1,4 +1,5 @@
-//! The service as a whole: start, stop, the store's tickets, versions over restarts, hostile bytes.
+//! Tests of the service as a whole: start, stop, store tickets, versions across restarts, and
+//! hostile input.
 
 use super::*;
 use NameKind::*;
@@ -57,7 +58,7 @@ fn versions_go_on_above_the_reserve_after_a_restart() {
     bench.register(1, "A", Unique);
     let records: Vec<NameRecord> =
         bench.server.core().names.iter().map(|it| it.into_owned()).collect();
-    // A power cut: what was stored last is lost, the reserve is not.
+    // A power cut loses the latest writes but not the version reservation.
     let mut bench = Bench::stopped(nt40());
     let reserve = VersionId(VERSION_RESERVE);
     let maxima = vec![(Owner(OTHER), VersionId(9))];

@@ -1,4 +1,4 @@
-//! What a running service does beside answering: counters, backups, pauses, owners it forgets.
+//! Tests of a running service's housekeeping: counters, backups, pausing and owner cleanup.
 
 use super::*;
 use crate::wins::replication::Replication;
@@ -12,7 +12,7 @@ fn backed_up(every: SimDuration, at_stop: bool) -> WinsProfile {
     WinsProfile { backup: Some(BackupSettings { every, at_stop }), ..nt40() }
 }
 
-/// The backups asked for since the bench began, with their hours.
+/// Returns the hour and reason of each backup requested so far.
 fn backups(bench: &Bench) -> Vec<(u64, BackupReason)> {
     bench.backups.iter().map(|(at, reason)| (at.0 / HOUR.0, *reason)).collect()
 }
@@ -45,7 +45,7 @@ fn requests_are_counted_by_kind_and_outcome() {
     assert_eq!(counters.releases, ByOutcome { ok: 1, failed: 1 });
     assert_eq!((counters.registrations.all(), counters.queries.all()), (4, 3));
     assert_eq!(counters.last.initialisation, Some(WallTime(1_000_000_000_000_000)));
-    // A new start counts anew.
+    // A restart resets the counters.
     bench.give(WinsInput::Stop);
     bench.wait(HOUR);
     bench.give(WinsInput::Start);
@@ -85,7 +85,8 @@ fn a_backup_comes_a_day_after_the_end_of_the_last_one() {
     assert_eq!(backups(&bench), []);
     bench.wait(HOUR);
     assert_eq!(backups(&bench), [(24, BackupReason::Periodic)]);
-    // It takes an hour and a half: the next one is as much later, and none begins meanwhile.
+    // The backup takes 90 minutes. The next one is delayed by as much, and none starts in the
+    // meantime.
     bench.wait(HOUR + HOUR / 2);
     bench.give(WinsInput::Operator(OperatorAction::Backup));
     bench.give(WinsInput::BackupDone { ok: true });
@@ -107,7 +108,7 @@ fn a_backup_needs_a_path_and_logging() {
     assert!(bench.saw(WinsEvent::BackupFailed) && bench.backups.is_empty());
     assert_eq!(WinsEvent::BackupFailed.number(WinsVersion::Nt35), Some(4281));
     assert_eq!(WinsEvent::BackupFailed.number(WinsVersion::Nt40), Some(4288));
-    // With both it is made; one that fails is tried again a day later.
+    // With both settings the backup is made. A failed backup is retried a day later.
     let mut bench = Bench::new(backed_up(HOUR * 24, false));
     bench.give(WinsInput::Operator(OperatorAction::Backup));
     assert_eq!(backups(&bench), [(0, BackupReason::Operator)]);
@@ -186,11 +187,11 @@ fn a_paused_server_answers_nothing_before_its_first_replication() {
     let mut bytes = Vec::new();
     compose::query(7, &name("A"), &ScopeId::none(), false, &mut bytes);
     assert_eq!(bench.request(host(3), &bytes), Reply::Silence);
-    // An administrator is heard all the same.
+    // Administrator commands still work while the server is paused.
     let mapping = StaticMapping::new(name("S"), StaticType::Unique, vec![host(4)]);
     bench.give(WinsInput::Operator(OperatorAction::AddStatic(mapping)));
     assert!(bench.get("S").is_some());
-    // Without the switch the old database answers at once.
+    // Without the switch, the server answers from the old database immediately.
     let mut bench = with_partner(nt40(), HOUR);
     bench.give(WinsInput::Start);
     assert_eq!(bench.register(1, "B", Unique), Reply::Positive);
@@ -234,7 +235,7 @@ fn a_stop_is_logged_under_its_number() {
     assert_eq!(WinsEvent::ShuttingDown.number(WinsVersion::Nt40), Some(4165));
 }
 
-/// Gives a request that found `queued` others waiting.
+/// Delivers a request that arrived with `queued` others ahead of it.
 fn overflow(bench: &mut Bench, from: u8, bytes: &[u8], queued: u32) -> Reply {
     let before = bench.sent.len();
     let source = SocketAddrV4::new(host(from), PORT);
@@ -254,7 +255,7 @@ fn an_early_answer_stores_nothing_and_asks_nobody() {
     assert_eq!(overflow(&mut bench, 3, &fresh, 600), Reply::Positive);
     assert_eq!(bench.query("B"), None, "not stored yet");
     assert_eq!(bench.server.counters().burst_answers, 2);
-    // The client comes back and is stored; the duplicate is found out.
+    // When the clients retry, the new name is stored and the duplicate is detected.
     bench.wait(SimDuration::from_secs(300));
     assert_eq!(bench.refresh(3, "B", Unique), Reply::Positive);
     assert_eq!(bench.query("B"), Some((false, vec![host(3)])));
@@ -303,7 +304,7 @@ fn the_last_replication_of_each_kind_is_dated() {
     assert_eq!(last(&bench).replication_network, None);
 }
 
-/// A server that checks consistency each day, with one replica of each owner.
+/// Creates a server that runs a daily consistency check and holds one replica of each owner.
 fn checked(profile: WinsProfile, owners: &[Ipv4Addr]) -> Bench {
     let mut bench = Bench::new(WinsProfile { consistency_check: Some(HOUR * 24), ..profile });
     for (n, &owner) in (1..).zip(owners) {
@@ -312,7 +313,7 @@ fn checked(profile: WinsProfile, owners: &[Ipv4Addr]) -> Bench {
     bench
 }
 
-/// The peer of the newest connection does not answer.
+/// Refuses the connection that the server opened last.
 fn refuse(bench: &mut Bench) {
     let &(_, stream, _) = bench.connects.last().expect("a connection is being opened");
     bench.give(WinsInput::StreamRefused { stream });
@@ -335,7 +336,7 @@ fn the_consistency_check_comes_at_two_o_clock_each_day_and_asks_the_owner() {
     bench.wait(HOUR * 24);
     let times: Vec<u64> = bench.connects.iter().map(|(at, _, _)| at.0 / 1_000_000_000).collect();
     assert_eq!(times, [44_000, 44_000 + 86_400]);
-    // Off unless asked for.
+    // The check is disabled by default.
     let mut bench = Bench::new(nt40());
     assert_eq!(bench.server.core().profile.consistency_check_at, HOUR * 2);
     bench.seed("R", (Unique, Active, Dynamic), OTHER, &[host(1)]);

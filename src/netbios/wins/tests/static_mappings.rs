@@ -1,4 +1,4 @@
-//! Static mappings by steps and from files.
+//! Tests of static mappings, entered individually or imported from files.
 
 use super::*;
 use NameKind::*;

@@ -1,9 +1,10 @@
-//! Every documented suffix: what WINS stores for it, and what it answers.
+//! Tests of every documented suffix: what WINS stores for it and how it responds.
 
 use super::*;
 use std::collections::BTreeSet;
 
-/// What is registered: the rule, the name, its last byte, and whether as a unique name, as a group.
+/// A test case: the rule, the base name, the suffix, and whether the name is registered as unique,
+/// as a group, or both.
 struct Plain {
     rule: &'static str,
     base: &'static [u8],
@@ -20,7 +21,8 @@ const fn group(rule: &'static str, base: &'static [u8], suffix: u8) -> Plain {
     Plain { rule, base, suffix, unique: false, group: true }
 }
 
-/// Sources disagree about the type, or software uses both.
+/// Creates a case for a name that can be unique or a group, because sources disagree or software
+/// uses both.
 const fn either(rule: &'static str, base: &'static [u8], suffix: u8) -> Plain {
     Plain { rule, base, suffix, unique: true, group: true }
 }
@@ -58,7 +60,7 @@ const PLAIN: [Plain; 33] = [
     unique("87-exchange-mta", b"MAIL1", 0x87),
     unique("be-netmon-agent", b"DESK1++++++++++", 0xBE),
     either("bf-netmon", b"DESK1++++++++++", 0xBF),
-    // Entered by an administrator: see the test.
+    // This name is entered by an administrator; see the test.
     group("20-internet-group", b"FARM", 0x20),
 ];
 
@@ -102,7 +104,7 @@ fn suffixes_without_treatment_are_stored_as_their_group_bit_says() {
             let mut bench = Bench::new(nt40());
             assert_eq!(claim_raw(&mut bench, 1, &name, false), Reply::Positive, "{rule}");
             assert_eq!(ask(&mut bench, &name), Some(vec![host(1)]), "{rule}");
-            // Another machine's claim is a conflict: the first one keeps it.
+            // A claim from another host is a conflict, and the first host keeps the name.
             assert_eq!(claim_raw(&mut bench, 2, &name, false), Reply::Wack, "{rule}");
         }
         if *group && *rule != "20-internet-group" {
@@ -120,7 +122,7 @@ fn suffixes_without_treatment_are_stored_as_their_group_bit_says() {
             assert_eq!(ask(&mut bench, &name), Some(vec![host(1), host(2)]), "{rule}");
         }
     }
-    // Mixed case beside upper case: two names.
+    // Mixed-case and upper-case spellings are different names.
     let mut bench = Bench::new(nt40());
     claim_raw(&mut bench, 1, &raw(b"Desk1", 2), false);
     assert_eq!(claim_raw(&mut bench, 2, &raw(b"DESK1", 2), false), Reply::Positive);
@@ -181,7 +183,7 @@ fn a_mask_of_the_administrator_makes_special_groups() {
     assert_eq!(bench.query("FARM7"), Some((true, vec![host(1), host(2)])));
     bench.register(1, "BARN7", NameKind::Group);
     assert_eq!(bench.query("BARN7"), Some((true, vec![Ipv4Addr::BROADCAST])));
-    // Only group names: a unique name of that form stays unique.
+    // The mask applies only to group names. A matching unique name stays unique.
     bench.register(1, "FARM8", NameKind::Unique);
     assert_eq!(bench.get("FARM8").unwrap().kind, NameKind::Unique);
     for wrong in

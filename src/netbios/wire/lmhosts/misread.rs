@@ -1,10 +1,12 @@
-//! Comments that are nearly keywords, and names whose suffix is in the wrong place (Q150800).
+//! Warnings for LMHOSTS comments that look like misspelled keywords, and for misplaced name
+//! suffixes (Q150800).
 
 use super::{split_name, split_word};
 use winstorm_wire::WrittenName;
 
-/// What is to be said of a comment that begins with a word like a keyword, or of a misplaced suffix.
-/// Some keywords make a difference only `to_client`, not to an import.
+/// Returns a warning if `line` has a comment that resembles a keyword, or a misplaced suffix.
+///
+/// If `to_client` is set, also checks the keywords that matter to a client but not to an import.
 pub fn misread(line: &str, to_client: bool) -> Option<String> {
     let of_client = |word: &str| {
         let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
@@ -33,14 +35,15 @@ pub fn misread(line: &str, to_client: bool) -> Option<String> {
     }
 }
 
-/// The digits of what ends a name like a suffix, but is not the 16th byte.
+/// Returns the hex digits of an escape that ends a quoted name like a suffix but is not the 16th
+/// byte.
 fn misplaced_suffix(name: &str) -> Option<&str> {
     let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
     let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
     (is_no_letter && name.parse::<WrittenName>().ok()?.suffix().is_none()).then_some(digits)
 }
 
-/// The keyword that a word nearly is, where it makes a difference.
+/// Returns the keyword that `word` was probably meant to be, if the difference matters.
 fn meant(word: &str, next: &str) -> Option<String> {
     let capitals = word.to_ascii_uppercase();
     if let Some((key, name)) = word.split_once(':') {
@@ -53,13 +56,14 @@ fn meant(word: &str, next: &str) -> Option<String> {
         "DOM" | "SG" if !next.is_empty() && !next.starts_with('#') => {
             Some(format!("#{capitals}:{}", split_word(next).0))
         }
-        // They say nothing to WINS, but as a comment they hide the keywords behind them.
+        // WINS ignores these keywords, but if misspelled they start a comment that hides the
+        // keywords after them.
         "PRE" | "NOFNR" if next.starts_with('#') => Some(format!("#{capitals}")),
         _ => None,
     }
 }
 
-/// Whether one letter at most is wrong, missing or too many.
+/// Returns `true` if the strings differ by at most one substituted, missing or extra letter.
 fn is_near(one: &str, other: &str) -> bool {
     let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
     let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);

@@ -1,4 +1,4 @@
-//! Replication messages to values and back.
+//! Encoding and decoding of replication messages.
 
 use super::{
     Message, Notification, OwnerRecord, ReplicaRecord, ReplicationBody, ReplicationError, Start,
@@ -6,13 +6,13 @@ use super::{
 };
 use winstorm_base::{ByteReader, Misread};
 
-/// Bytes after the versions of a start message.
+/// Bytes of padding after the version fields of a start message.
 pub(super) const START_PADDING: usize = 21;
-/// Bytes after the reason of a stop.
+/// Bytes of padding after the reason code of a stop message.
 pub(super) const STOP_PADDING: usize = 24;
-/// Bytes of the length field, which does not count itself.
+/// The size in bytes of the length field, which is not included in the length.
 pub(super) const LENGTH_LEN: usize = 4;
-/// Bytes of the header after the length field.
+/// The size in bytes of the header, excluding the length field.
 pub(super) const HEADER_LEN: usize = 12;
 
 const START_REQUEST: u32 = 0;
@@ -30,7 +30,13 @@ const NOTIFICATION_PERSISTENT: u32 = 8;
 const NOTIFICATION_PERSISTENT_PROPAGATE: u32 = 9;
 
 impl Message {
-    /// Reads one whole message with its length field, as [`super::FrameReader`] cuts it out.
+    /// Decodes a complete message, including its length field, as returned by
+    /// [`super::FrameReader`].
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`ReplicationError`] if the message is truncated, its length field is wrong or a
+    /// name is invalid.
     pub fn decode(bytes: &[u8]) -> Result<Message, ReplicationError> {
         let mut reader = ReplicationReader::new(bytes);
         let claimed = reader.u32()?;
@@ -49,9 +55,11 @@ impl Message {
         Ok(Message { reserved, handle, body, padding: reader.rest().to_vec() })
     }
 
-    /// Appends the message's bytes, the length field first.
+    /// Appends the encoded message, including its length field, to `out`.
     ///
-    /// Panics if they come to 4 GiB, which no count of records in memory reaches.
+    /// # Panics
+    ///
+    /// Panics if the message reaches 4 GiB, which no in-memory set of records does.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let start = out.len();
         push_u32(0, out);
@@ -67,7 +75,7 @@ impl Message {
 }
 
 impl ReplicationBody {
-    /// The header's message type.
+    /// Returns the message type code for the header.
     fn message_type(&self) -> u32 {
         match self {
             ReplicationBody::StartRequest(_) => START_REQUEST,
@@ -118,7 +126,7 @@ impl ReplicationBody {
 }
 
 impl Notification {
-    /// The opcode: 4, 5, 8 or 9.
+    /// Returns the opcode that encodes the two flags: 4, 5, 8 or 9.
     pub fn opcode(&self) -> u32 {
         match (self.persistent, self.propagate) {
             (false, false) => NOTIFICATION,
@@ -147,7 +155,7 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
     push_u32(owner.reserved, out);
 }
 
-/// Bytes of a message.
+/// A reader for replication messages.
 pub(super) type ReplicationReader<'a> = ByteReader<'a, ReplicationError>;
 
 impl Misread for ReplicationError {
@@ -191,7 +199,9 @@ fn read_replication(
     })
 }
 
-/// A count, and so many entries. A claimed count reserves no more memory than the bytes at hand can fill.
+/// Reads a count followed by that many entries, each at least `len_min` bytes long.
+///
+/// The count is untrusted, so no more memory is reserved than the remaining input could fill.
 fn read_list<T>(
     reader: &mut ReplicationReader<'_>,
     len_min: usize,

@@ -1,37 +1,37 @@
-//! Whole messages out of a stream of bytes.
+//! Framing: splits a TCP byte stream into complete replication messages.
 
 use super::PACKET_LEN_MAX;
 use super::codec::{HEADER_LEN, LENGTH_LEN};
 use thiserror::Error;
 
-/// Collects the bytes of one direction of a connection and cuts messages out of them.
+/// A buffer that splits one direction of a connection into messages.
 ///
-/// After an error the stream has no known message borders left: the connection must be closed. Memory is
-/// bounded by the longest message plus the longest piece fed, as long as the caller takes every complete
-/// message before it feeds on.
+/// After an error, the message boundaries are lost and the connection must be closed. Memory use is
+/// bounded by the longest message plus the largest chunk fed, provided that the caller takes all
+/// complete messages before feeding more.
 #[derive(Clone, Debug)]
 pub struct FrameReader {
     buffer: Vec<u8>,
-    /// Where the next message begins.
+    /// The offset of the next message in `buffer`.
     at: usize,
     packet_len_max: u32,
 }
 
-/// Why a stream cannot be cut into messages.
+/// An error from splitting a stream into messages.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum FrameError {
-    /// A length beyond the limit.
+    /// The length field exceeds the limit.
     #[error("a message claims {claimed} bytes, at most {limit} are taken")]
     TooLong {
-        /// What the length field says.
+        /// The value of the length field.
         claimed: u32,
         /// The reader's limit.
         limit: u32,
     },
-    /// A length that leaves no room for the header.
+    /// The length field is too small for a header.
     #[error("a message claims {claimed} bytes, its header alone has {HEADER_LEN}")]
     TooShort {
-        /// What the length field says.
+        /// The value of the length field.
         claimed: u32,
     },
 }
@@ -43,12 +43,13 @@ impl Default for FrameReader {
 }
 
 impl FrameReader {
-    /// A reader that takes packet lengths up to `packet_len_max`. It owns no memory until it is fed.
+    /// Creates a reader that accepts packet lengths up to `packet_len_max` bytes. Does not allocate
+    /// until data is fed.
     pub const fn new(packet_len_max: u32) -> FrameReader {
         FrameReader { buffer: Vec::new(), at: 0, packet_len_max }
     }
 
-    /// Adds bytes as they arrive.
+    /// Appends received bytes to the buffer.
     pub fn feed(&mut self, bytes: &[u8]) {
         if self.at > 0 {
             self.buffer.drain(..self.at);
@@ -57,7 +58,12 @@ impl FrameReader {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next complete message with its length field, `None` until more bytes come.
+    /// Returns the next complete message, including its length field, or `None` if more bytes are
+    /// needed.
+    ///
+    /// # Errors
+    ///
+    /// Returns a [`FrameError`] if the length field exceeds the limit or is smaller than a header.
     pub fn next_frame(&mut self) -> Result<Option<&[u8]>, FrameError> {
         let Some(length) = self.buffer[self.at..].first_chunk::<LENGTH_LEN>() else {
             return Ok(None);
@@ -77,7 +83,7 @@ impl FrameReader {
         Ok(Some(&self.buffer[start..end]))
     }
 
-    /// Bytes fed and not yet cut out.
+    /// Returns the number of buffered bytes not yet returned as a message.
     pub fn pending_len(&self) -> usize {
         self.buffer.len() - self.at
     }

@@ -1,4 +1,4 @@
-//! The name record of replication (MS-WINSRA 2.2.10).
+//! The name record format used in replication (MS-WINSRA 2.2.10).
 
 use super::ReplicationError;
 use super::codec::ReplicationReader;
@@ -6,86 +6,85 @@ use std::net::Ipv4Addr;
 use winstorm_wire::name::{NetbiosName, ScopeId, Suffix};
 use winstorm_wire::name_service::NodeType;
 
-/// A name as one WINS server tells it to another.
+/// A name record as replicated between WINS servers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaRecord {
-    /// The name.
+    /// The NetBIOS name.
     ///
-    /// On the wire the first and last byte of a name with suffix 1B are exchanged, and exchanged back
-    /// when the first byte is 1B; so a name that begins with byte 1B and has another suffix arrives with
-    /// the two exchanged.
+    /// For suffix `<1B>`, the sender swaps the first and last bytes, and the receiver swaps them
+    /// back whenever the first byte is 0x1B. A name that starts with 0x1B and has another suffix
+    /// therefore arrives with those bytes swapped.
     pub name: NetbiosName,
-    /// Its scope.
     pub scope: ScopeId,
-    /// Whether an administrator entered it.
+    /// Whether the record is a static mapping entered by an administrator.
     pub is_static: bool,
     /// The holder's node type.
     pub node_type: NodeType,
-    /// The L bit. Senders disagree on its sense: ignore it, the request says who owns the record.
+    /// The L bit. Senders disagree on its meaning, so ignore it; the request identifies the
+    /// record's owner.
     pub replica: bool,
-    /// Its state.
     pub state: ReplicaState,
     /// The owner's version id.
     pub version: u64,
-    /// Type and addresses.
+    /// The record type and its addresses.
     pub addresses: ReplicaAddresses,
-    /// Reserved bytes of a received record, where they are not as usual; `None` in new records.
+    /// The reserved bytes of a received record, if they differ from the usual values. `None` in new
+    /// records.
     pub unusual: Option<Box<ReservedBytes>>,
 }
 
-/// State of a record, bits 3 and 2 of its flags.
+/// The state of a name record, in bits 3 and 2 of its flags.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ReplicaState {
-    /// 0: in use.
+    /// State 0: the name is in use.
     Active,
-    /// 1: released; not sent by Windows.
+    /// State 1: the name was released. Windows does not send such records.
     Released,
-    /// 2: to be forgotten everywhere.
+    /// State 2: the record is to be deleted on all servers.
     Tombstone,
-    /// 3: not defined.
+    /// State 3: undefined.
     Reserved,
 }
 
-/// Type of a record, bits 1 and 0 of its flags, and the addresses that type has.
+/// The type of a name record, from bits 1 and 0 of its flags, and its addresses.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ReplicaAddresses {
-    /// 0: one holder.
+    /// Type 0: a unique name with one address.
     Unique(Ipv4Addr),
-    /// 1: normal group; the address means nothing.
+    /// Type 1: a normal group. The address is meaningless.
     NormalGroup(Ipv4Addr),
-    /// 2: special group: up to 25 members. At most 255 are written.
+    /// Type 2: a special group with up to 25 members. At most 255 are encoded.
     SpecialGroup(Vec<ReplicaMember>),
-    /// 3: one holder with up to 25 addresses. At most 255 are written.
+    /// Type 3: a multihomed host with up to 25 addresses. At most 255 are encoded.
     Multihomed(Vec<ReplicaMember>),
 }
 
 /// A member of a special group, or an address of a multihomed host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaMember {
-    /// The WINS server that took the registration.
+    /// The WINS server that accepted the registration.
     pub owner: Ipv4Addr,
-    /// The member's address.
     pub address: Ipv4Addr,
 }
 
-/// What stands in the places of a record that carry no value.
+/// The reserved and padding bytes of a name record, kept for lossless re-encoding.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ReservedBytes {
-    /// Bytes after the name; as many count as the name's length asks for.
+    /// The padding after the name. The name's length determines how many of these bytes are used.
     padding: [u8; 4],
     before_flags: [u8; 3],
     group: [u8; 4],
     after_count: [u8; 3],
     trailer: [u8; 4],
-    /// Suffix 1B without the exchange of bytes.
+    /// Whether a `<1B>` name arrived without its first and last bytes swapped.
     not_exchanged: bool,
 }
 
 impl ReplicaRecord {
-    /// Bytes of a record without scope and with one address.
+    /// The encoded length in bytes of a record with one address and no scope.
     pub const LEN_MIN: usize = 48;
 
-    /// An active dynamic record of a B node.
+    /// Creates an active, dynamic record for a B node.
     pub fn new(
         name: NetbiosName,
         scope: ScopeId,
@@ -105,13 +104,15 @@ impl ReplicaRecord {
         }
     }
 
-    /// Length of the name field: 17 without scope. NT 4.0 takes more than 255, later systems throw a
-    /// response with such a record away (MS-WINSRA 2.2.10).
+    /// Returns the length of the name field in bytes, which is 17 without a scope.
+    ///
+    /// NT 4.0 accepts more than 255; later systems discard a response that contains such a record
+    /// (MS-WINSRA 2.2.10).
     pub fn name_len(&self) -> usize {
         16 + self.scope.as_bytes().len() + 1
     }
 
-    /// The flags byte.
+    /// Returns the encoded flags byte.
     pub fn flags(&self) -> u8 {
         u8::from(self.is_static) << 7
             | self.node_type.bits() << 5
@@ -120,7 +121,7 @@ impl ReplicaRecord {
             | self.addresses.type_bits()
     }
 
-    /// Appends the record's bytes.
+    /// Appends the encoded record to `out`.
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let usual = ReservedBytes::usual(&self.addresses);
         let reserved = self.unusual.as_deref().unwrap_or(&usual);
@@ -155,7 +156,6 @@ impl ReplicaRecord {
         out.extend_from_slice(&reserved.trailer);
     }
 
-    /// Reads a record.
     pub(super) fn decode(
         reader: &mut ReplicationReader<'_>,
     ) -> Result<ReplicaRecord, ReplicationError> {
@@ -188,7 +188,8 @@ impl ReplicaRecord {
     }
 }
 
-/// The padding goes to a multiple of 4, and is 4 where the name is aligned already.
+/// Returns the padding after a name: enough to reach a multiple of 4, or 4 bytes if the name is
+/// already aligned.
 const fn padding_len(name_len: usize) -> usize {
     4 - name_len % 4
 }
@@ -241,7 +242,7 @@ fn decode_addresses(
 }
 
 impl ReplicaState {
-    /// The state with these two bits; only the low two bits count.
+    /// Converts the low two bits of `bits` to a state.
     pub const fn from_bits(bits: u8) -> ReplicaState {
         match bits & 3 {
             0 => ReplicaState::Active,
@@ -251,14 +252,14 @@ impl ReplicaState {
         }
     }
 
-    /// Its two bits.
+    /// Returns the two-bit wire encoding of the state.
     pub const fn bits(self) -> u8 {
         self as u8
     }
 }
 
 impl ReplicaAddresses {
-    /// The record type's two bits.
+    /// Returns the two-bit wire encoding of the record type.
     pub const fn type_bits(&self) -> u8 {
         match self {
             ReplicaAddresses::Unique(_) => 0,

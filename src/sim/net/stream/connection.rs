@@ -1,8 +1,8 @@
-//! One TCP connection: sequence numbers, what is buffered, and when to act next.
+//! A single TCP connection: sequence numbers, buffers and deadlines.
 //!
-//! Sending goes back to the first unacknowledged byte on a timeout and leaves it by acknowledgements, so
-//! that one timeout repairs a whole lost window. Our stacks take what comes at once and so always offer
-//! their full window; a peer's window of zero is taken as one byte.
+//! On a timeout, sending restarts at the first unacknowledged byte and advances as acknowledgements
+//! arrive, so one timeout repairs a whole lost window. Simulated stacks consume data immediately
+//! and so always advertise their full window. A peer's zero window is treated as one byte.
 
 use super::{StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStreamId};
 use crate::net::packet::PacketHeader;
@@ -18,19 +18,19 @@ const ACK: u8 = TcpSegment::ACK;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum TcpState {
-    /// Our SYN is out.
+    /// A SYN has been sent and is awaiting a response.
     SynSent,
-    /// Our SYN was refused; it is repeated soon.
+    /// The SYN was refused and will be retried shortly.
     Refused,
-    /// Their SYN is answered. The port they connected to is our local one.
+    /// The peer's SYN has been answered. The local port is the one that the peer connected to.
     SynReceived,
-    /// Bytes flow, or the last of them and a FIN are on their way.
+    /// The connection is established, or its final data and FIN are in flight.
     Open,
-    /// All is said; late segments are still answered.
+    /// Both sides have closed, but late segments are still acknowledged.
     TimeWait,
 }
 
-/// Whether a connection lives on.
+/// Whether a connection still exists after an operation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[must_use]
 pub(super) enum ConnectionFate {
@@ -45,42 +45,44 @@ pub(super) struct Connection {
     pub(super) local: SocketAddrV4,
     pub(super) remote: SocketAddrV4,
     pub(super) state: TcpState,
-    /// Our user closed it: nothing more is told.
+    /// Whether the local user has closed the connection, after which no events are reported.
     pub(super) user_closed: bool,
-    /// Bytes from `send_unacked` on.
+    /// The unacknowledged and unsent bytes, starting at `send_unacked`.
     buffer: VecDeque<u8>,
     send_unacked: u32,
-    /// Next to send; falls back on a timeout.
+    /// The next sequence number to send, which is rewound on a timeout.
     send_next: u32,
-    /// The furthest ever sent.
+    /// The highest value that `send_next` has reached.
     send_max: u32,
     peer_window: u32,
-    /// A FIN follows the buffer.
+    /// Whether a FIN follows the buffered data.
     closing: bool,
     fin_acked: bool,
     duplicate_acks: u32,
     receive_next: u32,
-    /// Bytes received in order, ever: the key of `early`.
+    /// The total number of bytes received in order, which is the stream position that `early` is
+    /// keyed by.
     received: u64,
-    /// Bytes that came too early, by position.
+    /// Segments that arrived out of order, keyed by stream position.
     early: BTreeMap<u64, Vec<u8>>,
-    /// Position of the peer's FIN.
+    /// The stream position of the peer's FIN.
     fin_at: Option<u64>,
     peer_closed: bool,
     unacked_segments: u32,
     ack_now: bool,
+    /// The smoothed round-trip time and its mean deviation, once measured.
     round_trip: Option<(SimDuration, SimDuration)>,
-    /// The segment whose round trip is being measured: acknowledged by this number, sent then.
+    /// The segment being timed, as (acknowledgement number that covers it, time sent).
     timing: Option<(u32, SimTime)>,
     rto: SimDuration,
     retries: u32,
     retransmit_at: Option<SimTime>,
     ack_at: Option<SimTime>,
-    /// End of `Refused`, `TimeWait`, or of waiting for the peer's FIN.
+    /// The time at which `Refused`, `TimeWait` or the wait for the peer's FIN ends.
     wait_until: Option<SimTime>,
 }
 
-/// Whether `a` comes before `b` in sequence space.
+/// Returns `true` if `a` precedes `b` in the wrapping sequence space.
 fn before(a: u32, b: u32) -> bool {
     (a.wrapping_sub(b) as i32) < 0
 }
@@ -146,13 +148,13 @@ impl Connection {
         self.buffer.len()
     }
 
-    /// Takes bytes to send; before the connection is open they wait.
+    /// Queues `bytes` for sending. They stay buffered until the connection is established.
     pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut Outbox<StreamOutput>) {
         self.buffer.extend(bytes);
         self.flush(now, out);
     }
 
-    /// Sends what is buffered, then a FIN.
+    /// Sends the buffered data, followed by a FIN.
     pub(super) fn close(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) -> ConnectionFate {
         if self.peer_closed {
             return ConnectionFate::Alive; // Our side is closing already.
@@ -166,7 +168,7 @@ impl Connection {
         ConnectionFate::Alive
     }
 
-    /// Tells the peer that all is off.
+    /// Sends a reset if the peer knows about the connection.
     pub(super) fn abort(&mut self, out: &mut Outbox<StreamOutput>) {
         if matches!(self.state, TcpState::Open | TcpState::SynReceived) {
             self.emit(RST | ACK, self.send_next, 0, out);
@@ -199,7 +201,7 @@ impl Connection {
         ConnectionFate::Alive
     }
 
-    /// Takes a segment that belongs to this connection.
+    /// Processes a segment that belongs to this connection.
     pub(super) fn handle(
         &mut self,
         segment: &TcpSegment,
@@ -212,7 +214,7 @@ impl Connection {
             TcpState::Refused => return ConnectionFate::Alive,
             TcpState::SynReceived if segment.has(SYN) && !segment.has(ACK) => {
                 if segment.sequence.wrapping_add(1) == self.receive_next {
-                    // Our answer was lost.
+                    // The SYN-ACK was lost; send it again.
                     self.emit(SYN | ACK, self.send_unacked, 0, out);
                 }
                 return ConnectionFate::Alive;
@@ -221,7 +223,7 @@ impl Connection {
         }
         let ahead = segment.sequence.wrapping_sub(self.receive_next) as i32;
         if segment.has(RST) {
-            // Only a reset inside the window counts (RFC 793 page 37).
+            // Accept a reset only if it is inside the window (RFC 793 page 37).
             if !(0..=i32::from(self.config.window.min(i16::MAX as u16))).contains(&ahead) {
                 return ConnectionFate::Alive;
             }
@@ -231,7 +233,8 @@ impl Connection {
             return ConnectionFate::Gone;
         }
         if segment.has(SYN) || !segment.has(ACK) {
-            // Somebody starts anew under the same ports: our answer makes him reset this connection.
+            // The peer is opening a new connection on the same ports. This ACK makes it reset the
+            // old one.
             self.emit(ACK, self.send_next, 0, out);
             return ConnectionFate::Alive;
         }
@@ -259,7 +262,7 @@ impl Connection {
         out: &mut Outbox<StreamOutput>,
     ) -> ConnectionFate {
         if segment.has(ACK) && segment.acknowledgement != self.send_max {
-            // The peer still holds an old connection under these ports: make it forget.
+            // The peer still has an old connection on these ports; reset it.
             if !segment.has(RST) {
                 self.emit(RST, segment.acknowledgement, 0, out);
             }
@@ -288,7 +291,7 @@ impl Connection {
         ConnectionFate::Alive
     }
 
-    /// Our SYN is acknowledged.
+    /// Completes the handshake once the local SYN has been acknowledged.
     fn opened(&mut self, segment: &TcpSegment, now: SimTime) {
         self.state = TcpState::Open;
         self.measure(segment.acknowledgement, now);
@@ -392,7 +395,7 @@ impl Connection {
             self.peer_closed = true;
             self.receive_next = self.receive_next.wrapping_add(1);
             self.ack_now = true;
-            // No half-closed streams: our side follows.
+            // Half-closed streams are not modelled, so close the local side too.
             if !self.closing {
                 self.closing = true;
                 self.wait_until = None;
@@ -408,7 +411,8 @@ impl Connection {
         self.tell(StreamEvent::Data(bytes.into()), out);
     }
 
-    /// Both sides closed: whoever closed first waits for late segments, the other is gone.
+    /// Advances the close once the local FIN is acknowledged. The side that closed first waits for
+    /// late segments; the other side is removed.
     fn finish(&mut self, now: SimTime) -> ConnectionFate {
         if self.state == TcpState::Open && self.fin_acked {
             if self.peer_closed && !self.user_closed {
@@ -418,14 +422,15 @@ impl Connection {
                 self.state = TcpState::TimeWait;
                 self.wait_until = Some(now + self.config.time_wait);
             } else {
-                // The peer may never close: NT forgets such a connection after the same time.
+                // The peer may never close. NT discards such a connection after the TIME-WAIT
+                // period.
                 self.wait_until.get_or_insert(now + self.config.time_wait);
             }
         }
         ConnectionFate::Alive
     }
 
-    /// Opens it with a SYN, or answers one.
+    /// Sends a SYN, or a SYN-ACK if answering the peer's SYN.
     pub(super) fn send_syn(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
         let flags = if self.state == TcpState::SynReceived { SYN | ACK } else { SYN };
         self.emit(flags, self.send_unacked, 0, out);
@@ -435,7 +440,7 @@ impl Connection {
         self.retransmit_at = Some(now + self.rto);
     }
 
-    /// Sends what the window allows, then the FIN.
+    /// Sends as much buffered data as the window allows, followed by the FIN if closing.
     fn flush(&mut self, now: SimTime, out: &mut Outbox<StreamOutput>) {
         if self.state != TcpState::Open {
             return;
@@ -447,7 +452,8 @@ impl Connection {
             let room = window.saturating_sub(sent);
             let count = unsent.min(self.config.segment_bytes_max).min(room);
             let is_fin = self.closing && unsent == count && sent <= self.buffer.len();
-            // A sliver of a window waits, unless nothing else would bring an acknowledgement.
+            // Hold back a segment that the window would cut short, unless nothing is in flight to
+            // trigger an acknowledgement.
             let sliver = count < unsent.min(self.config.segment_bytes_max) && sent > 0;
             let has_fin = is_fin && !self.fin_acked;
             if sliver || (count == 0 && !has_fin) {
@@ -496,11 +502,11 @@ impl Connection {
         ConnectionFate::Alive
     }
 
-    /// Repeats the first unacknowledged segment.
+    /// Retransmits the first unacknowledged segment.
     fn send_first(&mut self, out: &mut Outbox<StreamOutput>) {
         let outstanding = self.send_max.wrapping_sub(self.send_unacked) as usize;
         let count = outstanding.min(self.buffer.len()).min(self.config.segment_bytes_max);
-        // What was sent beyond the buffer's end is the FIN.
+        // A sequence number beyond the end of the buffer belongs to the FIN.
         let is_fin = self.closing && count == self.buffer.len() && outstanding > count;
         let flags = ACK | if is_fin { FIN } else { PSH };
         self.emit(flags, self.send_unacked, count, out);
@@ -510,7 +516,7 @@ impl Connection {
         }
     }
 
-    /// Sends a segment with the first `count` buffered bytes from `sequence` on.
+    /// Sends a segment that carries `count` buffered bytes, starting at `sequence`.
     fn emit(&mut self, flags: u8, sequence: u32, count: usize, out: &mut Outbox<StreamOutput>) {
         let offset = sequence.wrapping_sub(self.send_unacked) as usize;
         let part = if count > 0 { offset..offset + count } else { 0..0 };
@@ -532,7 +538,8 @@ impl Connection {
         }
     }
 
-    /// Takes the round trip of the segment being timed, if `ack` covers it (Jacobson's estimate).
+    /// Updates the round-trip estimate (Jacobson's algorithm) if `ack` covers the segment being
+    /// timed.
     fn measure(&mut self, ack: u32, now: SimTime) {
         let Some((_, sent)) = self.timing.take_if(|(end, _)| !before(ack, *end)) else { return };
         let sample = now.since(sent);

@@ -1,13 +1,16 @@
-//! Streams: TCP as Windows NT 4.0 and 2000 spoke it, as far as replication can tell.
+//! TCP as implemented by Windows NT 4.0 and 2000, to the extent that replication can observe it.
 //!
-//! A [`TcpStack`] is a machine without clock or network: segments in, segments and events out. Kept:
-//! three-way connect, refusal by reset, in-order bytes within a window, retransmission with doubling
-//! timeouts and give-up, delayed acknowledgement, orderly close, reset of half-open connections. Left out:
-//! congestion control, urgent data, options, half-closed streams (when the peer closes, what is still
-//! buffered is sent and our side closes too), and keep-alive, which NT had off by default.
+//! A [`TcpStack`] is a sans-IO state machine that takes segments and produces segments and events.
+//! It models the three-way handshake, refusal by reset, in-order delivery within a window,
+//! retransmission with exponential backoff and a retry limit, delayed acknowledgements, graceful
+//! close and the reset of half-open connections.
 //!
-//! A crash of a host is the loss of its stack: the peer learns it by the reset that answers its next
-//! segment, or, while the host is away, by giving up.
+//! Not modelled: congestion control, urgent data, options, keep-alive (off by default in NT) and
+//! half-closed streams. When the peer closes, buffered data is still sent and the local side then
+//! closes too.
+//!
+//! A host that crashes loses its stack. The peer finds out when its next segment is answered with a
+//! reset or, while the host is down, by timing out.
 
 mod connection;
 
@@ -21,149 +24,159 @@ use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
 /// A TCP header without ports and options.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TcpSegment {
-    /// Number of the first byte.
+    /// The sequence number of the segment's first byte.
     pub sequence: u32,
     /// The next byte expected, if [`TcpSegment::ACK`] is set.
     pub acknowledgement: u32,
-    /// FIN, SYN, RST, PSH, ACK.
+    /// The control bits: a combination of FIN, SYN, RST, PSH and ACK.
     pub flags: u8,
-    /// Bytes the sender of this segment can take.
+    /// The receive window: the number of bytes that the segment's sender can accept.
     pub window: u16,
 }
 
-/// A stream of one stack. Numbers are not used again.
+/// The identifier of a stream within one stack. Identifiers are not reused unless the stack is
+/// cleared.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct TcpStreamId(pub u32);
 
-/// The parameters of a stack. Names in the registry below `Tcpip\Parameters` (Q120642, Q170359).
+/// The parameters of a TCP stack. Fields cite their registry names under `Tcpip\Parameters`
+/// (Q120642, Q170359).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TcpConfig {
-    /// The first retransmission timeout, doubled each time: `TcpInitialRTT`, 3 s.
+    /// The initial retransmission timeout, which doubles on each retry: `TcpInitialRTT`, 3 s.
     pub initial_rto: SimDuration,
-    /// The least retransmission timeout once the round trip is known.
+    /// The minimum retransmission timeout once the round-trip time has been measured.
     pub rto_min: SimDuration,
-    /// The longest retransmission timeout.
+    /// The maximum retransmission timeout.
     pub rto_max: SimDuration,
-    /// How often a SYN is repeated: `TcpMaxConnectRetransmissions`. 3 in NT 4.0 (gives up after
-    /// 3 + 6 + 12 + 24 = 45 s), 2 in Windows 2000 (21 s).
+    /// The number of SYN retransmissions: `TcpMaxConnectRetransmissions`.
+    ///
+    /// NT 4.0 uses 3 and gives up after 3 + 6 + 12 + 24 = 45 s. Windows 2000 uses 2 (21 s).
     pub connect_retransmissions: u32,
-    /// How often data are repeated before the stream is given up: `TcpMaxDataRetransmissions`, 5.
+    /// The number of data retransmissions before the stream times out: `TcpMaxDataRetransmissions`,
+    /// 5.
     pub data_retransmissions: u32,
-    /// After so many equal acknowledgements the first segment is repeated at once: `TcpMaxDupAcks`.
+    /// The number of duplicate acknowledgements that trigger a fast retransmit: `TcpMaxDupAcks`.
     pub duplicate_acks: u32,
-    /// A refused SYN is tried again after this, as often as `connect_retransmissions` (Q175523).
+    /// The delay before a refused SYN is retried, up to `connect_retransmissions` times (Q175523).
     pub refused_retry: SimDuration,
-    /// How long an acknowledgement may wait for data to ride on; every second segment has one at once.
+    /// The maximum time for which an acknowledgement waits to be piggybacked on data. Every second
+    /// segment is acknowledged immediately.
     pub delayed_ack: SimDuration,
-    /// How long a closed stream's ports stay taken: `TcpTimedWaitDelay`, 240 s.
+    /// The time for which a closed stream's ports remain in use: `TcpTimedWaitDelay`, 240 s.
     pub time_wait: SimDuration,
-    /// Bytes a segment holds.
+    /// The maximum segment size in bytes.
     pub segment_bytes_max: usize,
-    /// Bytes in flight: `TcpWindowSize`, 8,760 on Ethernet.
+    /// The maximum number of bytes in flight: `TcpWindowSize`, 8,760 on Ethernet.
     pub window: u16,
-    /// Bytes a stream buffers for sending. Beyond it, [`TcpStack::send`] refuses.
+    /// The size of a stream's send buffer in bytes. [`TcpStack::send`] fails beyond this limit.
     pub send_buffer_max: usize,
-    /// Streams a stack holds. Beyond it, connects fail and are refused.
+    /// The maximum number of streams. Beyond it, outgoing connections fail and incoming ones are
+    /// refused.
     pub streams_max: usize,
 }
 
-/// What a stack asks for.
+/// An output of a [`TcpStack`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamOutput {
-    /// Send this segment.
+    /// A segment to send.
     Segment {
-        /// Its headers.
+        /// The IPv4 and TCP header fields.
         header: PacketHeader,
-        /// Its bytes, in the same outbox.
+        /// The payload, stored in the same outbox.
         payload: ByteRange,
     },
-    /// Tell the stream's user this.
+    /// An event to report to the stream's user.
     Event(TcpStreamId, StreamEvent),
 }
 
-/// What happens to a stream. After `Refused`, `Closed`, `Reset` and `TimedOut` its number means nothing.
+/// An event on a stream. After `Refused`, `Closed`, `Reset` or `TimedOut`, the stream's id is no
+/// longer valid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StreamEvent {
-    /// Our connect succeeded.
+    /// An outgoing connection was established.
     Connected,
-    /// Nobody listens there.
+    /// The peer is not listening on the port.
     Refused,
-    /// This peer connected to this port, which we listen on.
+    /// The given peer connected to the given local listening port.
     Opened(SocketAddrV4, u16),
-    /// Bytes have come, in order.
+    /// Data arrived, in order.
     Data(Box<[u8]>),
-    /// The peer closed: all its bytes have come. What we had buffered is still sent.
+    /// The peer closed the stream and all its data has arrived. Locally buffered data is still
+    /// sent.
     Closed,
-    /// The peer, or the machine that now has its address, does not know the stream.
+    /// The peer, or the host that now has its address, reset the stream because it does not know
+    /// it.
     Reset,
-    /// No answer to a SYN or to data, as often as configured.
+    /// A SYN or data went unacknowledged after the configured number of retransmissions.
     TimedOut,
 }
 
 impl StreamEvent {
-    /// Whether nothing more is told of the stream.
+    /// Returns `true` if this is the final event of its stream.
     pub fn is_last(&self) -> bool {
         !matches!(self, StreamEvent::Connected | StreamEvent::Opened(..) | StreamEvent::Data(_))
     }
 }
 
-/// Why a call on a stack fails.
+/// An error from an operation on a [`TcpStack`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
 pub enum StreamError {
-    /// The stream was closed, reset or given up.
+    /// The stream was closed, was reset or timed out.
     #[error("stream {0} is not open")]
     NotOpen(u32),
     /// The send buffer is full.
     #[error("{wanted} more bytes do not fit a send buffer of {limit}")]
     BufferFull {
-        /// Bytes that were to be sent.
+        /// The number of bytes that the caller tried to send.
         wanted: usize,
-        /// The limit.
+        /// The size of the send buffer in bytes.
         limit: usize,
     },
-    /// Too many streams.
+    /// The stack already holds the maximum number of streams, which is given.
     #[error("more than {0} streams")]
     TooManyStreams(usize),
 }
 
-/// The TCP of one host.
+/// The TCP stack of one host.
 #[derive(Clone, Debug)]
 pub struct TcpStack {
     config: TcpConfig,
     listening: BTreeSet<u16>,
     connections: BTreeMap<TcpStreamId, Connection>,
-    /// Streams by their two ends, ours first.
+    /// The streams, keyed by (local, remote) endpoint.
     by_ends: BTreeMap<(SocketAddrV4, SocketAddrV4), TcpStreamId>,
-    /// When each stream next wants to act, in order and by stream.
+    /// The next deadline of each stream, ordered by time. `due_at` holds the same deadlines by
+    /// stream.
     due: BTreeSet<(SimTime, TcpStreamId)>,
     due_at: BTreeMap<TcpStreamId, SimTime>,
     next_id: u32,
     next_port: u16,
 }
 
-/// Ports for our own connects: 1025 to 5000 (`MaxUserPort`).
+/// The ephemeral ports for outgoing connections (`MaxUserPort`).
 const USER_PORTS: std::ops::RangeInclusive<u16> = 1025..=5000;
 
 impl TcpSegment {
-    /// No more bytes from the sender.
+    /// The flag that marks the end of the sender's data.
     pub const FIN: u8 = 0x01;
-    /// Opens a stream.
+    /// The flag that opens a stream.
     pub const SYN: u8 = 0x02;
-    /// There is no such stream.
+    /// The flag that resets a stream.
     pub const RST: u8 = 0x04;
-    /// Pass on what has come.
+    /// The flag that asks the receiver to pass on buffered data.
     pub const PSH: u8 = 0x08;
-    /// The acknowledgement counts.
+    /// The flag that marks the acknowledgement number as valid.
     pub const ACK: u8 = 0x10;
 
-    /// Whether a flag is set.
+    /// Returns `true` if `flag` is set.
     pub const fn has(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }
 }
 
 impl TcpConfig {
-    /// Windows NT 4.0.
+    /// The defaults of Windows NT 4.0.
     pub const NT40: TcpConfig = TcpConfig {
         initial_rto: SimDuration::from_secs(3),
         rto_min: SimDuration::from_millis(300),
@@ -179,13 +192,15 @@ impl TcpConfig {
         send_buffer_max: 4 << 20,
         streams_max: 1024,
     };
-    /// Windows 2000.
+    /// The defaults of Windows 2000.
     pub const W2K: TcpConfig =
         TcpConfig { connect_retransmissions: 2, duplicate_acks: 2, ..TcpConfig::NT40 };
 }
 
-/// The answer of a live host to a segment of a stream it does not know: a reset, except to resets. Hosts
-/// without a stack answer by this too.
+/// Returns the reset with which a running host answers a segment for an unknown stream. Hosts
+/// without a stack use this function too.
+///
+/// Returns `None` if the packet is not TCP or is itself a reset.
 pub fn refuse(header: &PacketHeader, payload_len: usize) -> Option<PacketHeader> {
     let Transport::Tcp(segment) = header.transport else { return None };
     if segment.has(TcpSegment::RST) {
@@ -206,7 +221,7 @@ pub fn refuse(header: &PacketHeader, payload_len: usize) -> Option<PacketHeader>
 }
 
 impl TcpStack {
-    /// A stack without streams.
+    /// Creates a stack with no streams and no listening ports.
     pub fn new(config: TcpConfig) -> TcpStack {
         TcpStack {
             config,
@@ -220,27 +235,28 @@ impl TcpStack {
         }
     }
 
-    /// Loses all streams and ports without a word, as the end of a process does.
+    /// Discards all streams and listening ports without notifying peers, as when a process exits.
     pub fn clear(&mut self) {
         *self = TcpStack::new(self.config);
     }
 
-    /// Accepts streams to this port from now on.
+    /// Starts accepting connections on `port`.
     pub fn listen(&mut self, port: u16) {
         self.listening.insert(port);
     }
 
-    /// Accepts no more streams to this port, and loses those that came to it without a word.
+    /// Stops accepting connections on `port` and discards its streams without notifying the peers.
     pub fn stop_listening(&mut self, port: u16) {
         self.listening.remove(&port);
         let came = self.connections.values().filter(|c| c.local.port() == port);
         Vec::from_iter(came.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
     }
 
-    /// Opens a stream. `Connected`, `Refused` or `TimedOut` will follow.
+    /// Opens a stream to `remote`. A `Connected`, `Refused` or `TimedOut` event follows.
     ///
     /// # Errors
-    /// Fails if the stack has `streams_max` streams.
+    ///
+    /// Fails if the stack already has `streams_max` streams.
     pub fn connect(
         &mut self,
         local: Ipv4Addr,
@@ -252,7 +268,7 @@ impl TcpStack {
             return Err(StreamError::TooManyStreams(self.config.streams_max));
         }
         let mut port = self.next_port;
-        // `streams_max` is less than there are ports, so one is free.
+        // A port is always free, because `streams_max` is less than the number of ports.
         while self.connections.values().any(|c| c.local.port() == port) {
             port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
         }
@@ -262,10 +278,11 @@ impl TcpStack {
         Ok(self.insert(connection))
     }
 
-    /// Sends bytes, all of them or none.
+    /// Queues all of `bytes` for sending, or none of them on error.
     ///
     /// # Errors
-    /// Fails if the stream is not open or its buffer is full.
+    ///
+    /// Fails if the stream is not open or the bytes do not fit in its send buffer.
     pub fn send(
         &mut self,
         stream: TcpStreamId,
@@ -284,7 +301,8 @@ impl TcpStack {
         Ok(())
     }
 
-    /// Closes a stream after what is buffered. Nothing more is told about it.
+    /// Closes a stream gracefully once its buffered data is sent. No further events are reported
+    /// for it.
     pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream)
             && connection.close(now, out) == ConnectionFate::Gone
@@ -294,7 +312,7 @@ impl TcpStack {
         self.note(stream);
     }
 
-    /// Resets a stream: the peer is told, buffered bytes are lost.
+    /// Aborts a stream by sending a reset to the peer and discarding any buffered data.
     pub fn abort(&mut self, stream: TcpStreamId, out: &mut Outbox<StreamOutput>) {
         if let Some(connection) = self.connections.get_mut(&stream) {
             connection.abort(out);
@@ -302,7 +320,7 @@ impl TcpStack {
         }
     }
 
-    /// Loses a stream without a word.
+    /// Discards a stream without notifying the peer.
     pub fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
             self.by_ends.remove(&(gone.local, gone.remote));
@@ -318,8 +336,10 @@ impl TcpStack {
         id
     }
 
-    /// Notes when a stream that was touched next wants to act, if it is still there. Streams that are over
-    /// stay for minutes: nobody looks through all of them for each segment.
+    /// Updates the deadline index after a stream was changed or removed.
+    ///
+    /// Closed streams linger for minutes, so scanning all streams for each segment would be too
+    /// slow.
     fn note(&mut self, id: TcpStreamId) {
         let next = self.connections.get(&id).and_then(Connection::next_deadline);
         let old = match next {
@@ -332,17 +352,17 @@ impl TcpStack {
         }
     }
 
-    /// Our end of a stream.
+    /// Returns the local address and port of a stream, or `None` if the stream does not exist.
     pub fn local_end(&self, stream: TcpStreamId) -> Option<SocketAddrV4> {
         self.connections.get(&stream).map(|connection| connection.local)
     }
 
-    /// Streams it holds, those included that only wait for late segments.
+    /// Returns the number of streams, including those that only wait for late segments.
     pub fn streams(&self) -> usize {
         self.connections.len()
     }
 
-    /// Takes a segment that reached the host.
+    /// Processes a segment that has arrived at the host.
     pub fn handle_segment(
         &mut self,
         header: &PacketHeader,
@@ -364,7 +384,8 @@ impl TcpStack {
                 }
                 return self.note(id);
             }
-            // The ports of a stream that is over may be used again at once (RFC 1122 4.2.2.13).
+            // A new SYN may immediately reuse the ports of a stream in TIME-WAIT (RFC 1122
+            // 4.2.2.13).
             self.forget(id);
         }
         let is_welcome = is_syn
@@ -383,7 +404,8 @@ impl TcpStack {
     fn make(&mut self, local: SocketAddrV4, remote: SocketAddrV4, now: SimTime) -> Connection {
         let id = TcpStreamId(self.next_id);
         self.next_id += 1;
-        // RFC 793: a clock of four microseconds, so that a restarted host does not repeat numbers.
+        // RFC 793: derive the initial sequence number from a 4-microsecond clock, so that a
+        // restarted host does not reuse numbers.
         let sequence = (now.nanos() / 4_000) as u32;
         let sequence = sequence.wrapping_add(id.0.wrapping_mul(64_000));
         Connection::new(id, local, remote, sequence, self.config)
@@ -401,7 +423,7 @@ impl Machine for TcpStack {
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<StreamOutput>) {
         let end = (now.time, TcpStreamId(u32::MAX));
         let mut due: Vec<TcpStreamId> = self.due.range(..=end).map(|(_, id)| *id).collect();
-        // Those of one moment act in the order of their numbers.
+        // Process the due streams in id order.
         due.sort_unstable();
         for id in due {
             if let Some(connection) = self.connections.get_mut(&id)

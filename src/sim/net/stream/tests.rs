@@ -1,4 +1,4 @@
-//! Two stacks and a pipe between them, stepped by hand.
+//! Tests with two stacks connected by a simulated pipe and stepped manually.
 
 use super::*;
 use proptest::prelude::*;
@@ -7,22 +7,22 @@ use winstorm_base::{Odds, Stream, Streams, WallTime};
 const SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 2), 42);
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 
-/// A pipe that delays, loses, doubles and shuffles segments.
+/// Two stacks and a pipe that delays, drops, duplicates and reorders segments.
 struct Pair {
-    /// Client, server; none while it is off.
+    /// The client and the server; `None` while the host is off.
     stacks: [Option<TcpStack>; 2],
     now: SimTime,
     wire: BTreeMap<(SimTime, u64), (usize, PacketHeader, Vec<u8>)>,
     sent: u64,
     events: [Vec<(SimTime, (TcpStreamId, StreamEvent))>; 2],
     received: [Vec<u8>; 2],
-    /// Times at which each side sent a segment.
+    /// The time and flags of each segment sent, per side.
     sends: [Vec<(SimTime, u8)>; 2],
     chance: Stream,
     loss: Odds,
     duplicate: Odds,
     reorder: Odds,
-    /// Loses everything.
+    /// Whether the pipe drops all segments.
     cut: bool,
 }
 
@@ -48,7 +48,7 @@ impl Pair {
         }
     }
 
-    /// Lets one side act and carries out what it asks for.
+    /// Calls `act` on one side's stack and processes its outputs.
     fn act<R>(
         &mut self,
         side: usize,
@@ -87,7 +87,7 @@ impl Pair {
         }
     }
 
-    /// The next thing that happens, if anything does before `end`.
+    /// Processes the next event. Returns `false` if there is none before `end`.
     fn step(&mut self, end: SimTime) -> bool {
         let deadline = |s: &Option<TcpStack>| s.as_ref().and_then(TcpStack::next_deadline);
         let timers = [deadline(&self.stacks[0]), deadline(&self.stacks[1])];
@@ -141,7 +141,7 @@ impl Pair {
         self.act(side, |s, now, out| s.close(stream, now, out));
     }
 
-    /// Seconds from `begin` at which a side sent segments with these flags.
+    /// Returns the seconds after `begin` at which `side` sent segments with exactly these flags.
     fn seconds(&self, side: usize, flags: u8, begin: SimTime) -> Vec<u64> {
         let sends = self.sends[side].iter().filter(|s| s.1 == flags);
         sends.map(|s| s.0.since(begin).secs()).collect()
@@ -282,7 +282,7 @@ fn data_without_answer_are_given_up_after_five_repeats() {
     let begin = pair.now;
     pair.send(0, ours, b"lost").unwrap();
     pair.run(SimDuration::from_secs(100));
-    // The first timeout is the least one, 300 ms: 0.3 + 0.6 + 1.2 + 2.4 + 4.8 + 9.6 s.
+    // The first timeout is the minimum of 300 ms: 0.3 + 0.6 + 1.2 + 2.4 + 4.8 + 9.6 s.
     let at = begin + SimDuration::from_millis(18_900);
     assert_eq!(pair.events[0], [(at, (ours, StreamEvent::TimedOut))]);
     let data = pair.seconds(0, TcpSegment::PSH | TcpSegment::ACK, begin);
@@ -354,7 +354,7 @@ fn resets_are_not_answered_and_strangers_are_refused() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
-    /// Whatever the pipe does short of cutting, both directions come whole and in order.
+    /// Unless the pipe is cut, data arrives complete and in order in both directions.
     #[test]
     fn bytes_come_whole_through_a_bad_pipe(
         seed in 0u64..1_000_000,
@@ -362,7 +362,7 @@ proptest! {
         pieces in proptest::collection::vec((0usize..2, 1usize..20_000, 0u64..2_000), 1..12),
     ) {
         let mut pair = Pair::new(seed);
-        // A stack that gives up rightly would end the test, so it may try longer here.
+        // Allow more retransmissions, because a legitimate timeout would end the test.
         let config = TcpConfig {
             data_retransmissions: 40,
             connect_retransmissions: 40,

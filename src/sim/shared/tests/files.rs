@@ -1,4 +1,4 @@
-//! Files, caches, crashes, leases, and the invariant of two writers.
+//! Tests of files, caches, crashes, leases and the two-writer invariant.
 
 use super::*;
 use redb::{ReadableDatabase, StorageBackend};
@@ -12,7 +12,8 @@ fn content(bus: &mut SharedBus, node: Initiator, file: &str, now: SimTime) -> Op
     }
 }
 
-/// B breaks what is left of A's reservation and mounts the disk.
+/// Makes B clear A's reservation with a reset and mount the disk. Returns the time at which it is
+/// online.
 fn taken_by_b(bus: &mut SharedBus, now: SimTime) -> SimTime {
     let _ = bus.reset(B, ResetScope::Bus, now);
     online(bus, B, Q, now + SimDuration::from_secs(7))
@@ -145,7 +146,7 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
     assert_eq!(bus.phase(A, Q, now), MountPhase::Offline);
     assert_eq!(bus.read(A, Q, "log", now).result, Err(FileError::NotMounted));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"kept".to_vec()));
-    // The same found by an access, and by a renewal.
+    // A file access and a renewal detect the loss in the same way.
     for access in [true, false] {
         let mut bus = super::bus();
         let now = online(&mut bus, A, Q, t(0));
@@ -307,8 +308,8 @@ fn a_reset_makes_files_wait() {
     }
 }
 
-/// A is paused with a write in its cache, B takes the disk over, a third reset drops B's reservation, and A
-/// wakes before B's renewal.
+/// Sets up a stale writer: A is paused with a write in its cache, B takes over the disk, an
+/// optional third reset clears B's reservation, and A resumes before B renews.
 fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let mut bus = bus_with(|params| params.quirks = quirks);
     let now = online(&mut bus, A, Q, t(0));
@@ -348,7 +349,7 @@ fn two_writers_are_found_at_the_write_and_only_under_the_quirks() {
         assert_eq!(events.contains(&BusHappening::Violated(violation)), violated, "{case}");
         assert_eq!(events.contains(&lost(A, "data", 5)), !violated, "{case}: or event 26");
         assert!(bus.needs_check(Q, now), "{case}: it is mounted");
-        // B goes on: its renewal finds the disk free, or its own.
+        // B continues, because its renewal finds the disk free or still its own.
         bus.on_deadline(now + SimDuration::from_secs(3));
         let mut expected = vec![b'b'; 2000];
         if violated {

@@ -1,4 +1,5 @@
-//! Tests of the shared bus: reservations, volumes, files, faults, and what is planted to see them fail.
+//! Tests of the shared bus: reservations, volumes, files, faults, and injected bugs that the checks
+//! must catch.
 
 mod files;
 mod model;
@@ -23,7 +24,8 @@ pub(super) fn chance(seed: u64) -> Stream {
     Streams::new(seed).stream("disk")
 }
 
-/// Two nodes, two disks.
+/// Creates a bus with two nodes and two disks, using the default parameters as modified by
+/// `change`.
 pub(super) fn bus_with(change: impl FnOnce(&mut BusParams)) -> SharedBus {
     let mut params = BusParams::default();
     change(&mut params);
@@ -39,7 +41,7 @@ pub(super) fn bus() -> SharedBus {
     bus_with(|_| {})
 }
 
-/// Reserves and mounts; returns when it is online.
+/// Reserves and mounts a disk, and returns the time at which it is online.
 pub(super) fn online(
     bus: &mut SharedBus,
     node: Initiator,
@@ -53,7 +55,7 @@ pub(super) fn online(
     mount.at
 }
 
-/// What happened, without times and disks.
+/// Drains the bus's events and returns their kinds.
 pub(super) fn happened(bus: &mut SharedBus) -> Vec<BusHappening> {
     bus.take_events().into_iter().map(|event| event.what).collect()
 }

@@ -1,5 +1,5 @@
-//! The bus against small models: who holds, who may write, whose write lies on top of whose; and who wins a
-//! challenge.
+//! Property tests of the bus against small models: reservation holders, write permission,
+//! conflicting writes, and the winner of a challenge.
 
 use super::*;
 use proptest::prelude::*;
@@ -8,12 +8,12 @@ const NODES: usize = 3;
 const FILE: &str = "f";
 const BYTES: usize = 600;
 
-/// What the model knows of one disk.
+/// A reference model of one disk.
 #[derive(Default)]
 struct Model {
-    /// Q289863: a loser breaks the reservation.
+    /// Whether a node that lost the disk breaks the reservation (Q289863).
     breaks: bool,
-    /// A driver goes on after a reset without a look.
+    /// Whether the driver continues after a reset without checking for a stale mount.
     blind: bool,
     holder: Option<usize>,
     last: Option<usize>,
@@ -25,7 +25,7 @@ struct Model {
     lost: usize,
 }
 
-/// What may come of a step, as the tests compare it.
+/// The result of a step, in a form that can be compared between the model and the bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Outcome {
     Done,
@@ -69,7 +69,7 @@ impl Model {
         self.mounted[n] && self.last != Some(n) && !self.blind && !self.breaks
     }
 
-    /// Whether an access of a mounted node is let in.
+    /// Checks whether a node that has the volume mounted may access it.
     fn access(&mut self, n: usize) -> Result<(), Outcome> {
         if !self.mounted[n] {
             return Err(NotMounted);
@@ -106,7 +106,7 @@ impl Model {
             Step::Crash => {
                 (self.up[n], self.mounted[n], self.cached[n]) = (false, false, None);
             }
-            // Nothing to say, and nothing that fails.
+            // This step returns nothing and cannot fail.
             Step::GiveUp => {
                 if self.breaks && self.mounted[n] && self.cached[n].is_some() {
                     let _ = self.write(n, None);
@@ -135,7 +135,8 @@ impl Model {
             Step::Flush => return self.write(n, None),
             Step::Behind(byte) => {
                 self.access(n)?;
-                // Each waits, but only the last is seen: the model counts one.
+                // Every write is cached, but only the last is visible, so the model tracks just
+                // one.
                 let earlier = self.cached[n].replace(byte);
                 if earlier.is_some() {
                     self.cached[n] = earlier;
@@ -171,7 +172,7 @@ fn file(why: FileError) -> Outcome {
     }
 }
 
-/// The same step on the bus. Each begins long after the one before has ended.
+/// Performs a model step on the real bus. Each step begins long after the previous one has ended.
 fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outcome, Outcome> {
     let node = Initiator(n as u8);
     let done = |()| Done;
@@ -197,7 +198,7 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
             bus.overwrite(node, Q, FILE, &bytes, now).result.map(done).map_err(file)
         }
         Step::Behind(byte) => {
-            // A second one would wait behind the first; the model keeps the first.
+            // A second write would queue after the first, but the model keeps only the first.
             let slot = &bus.disks[0].slots[n].mount;
             let waits = slot.as_ref().is_some_and(|mount| !mount.cache.is_empty());
             if waits {
@@ -282,8 +283,9 @@ proptest! {
         prop_assert!(violations == 0 || breaks || blind, "two writers without a quirk");
     }
 
-    /// A owns the disk and renews every three seconds; B resets and waits seven; somebody else may reset in
-    /// between. Times end in different digits, so that no two things happen at once.
+    /// A owns the disk and renews every three seconds. B resets and waits seven seconds, and a
+    /// third node may reset in between. The times end in different digits, so no two events
+    /// coincide.
     #[test]
     fn a_challenge_ends_as_the_renewals_say(
         phase in 0u64..300,
@@ -296,10 +298,10 @@ proptest! {
         let phase = phase * 10 + 1;
         let (pause, resume) = (pause * 10 + 2, (pause + stands) * 10 + 2);
         let (reset, reserve) = (challenge * 10 + 3, challenge * 10 + 3 + wait);
-        // After B has won nobody renews for it: no reset then.
+        // B does not renew after it has won, so allow no reset after that.
         let third = third.map(|third| third * 10 + 5).filter(|&third| third < reserve);
 
-        // The model: every renewal, one by one.
+        // The model enumerates every renewal.
         let mut times: Vec<u64> = (0..).map(|k| phase + 3000 * k).take_while(|&at| at < pause).collect();
         times.extend((0..).map(|k| resume + 3000 * k).take_while(|&at| at < 60_000));
         let (mut held, mut won) = (true, None);
@@ -337,7 +339,7 @@ proptest! {
         let lost = happened(&mut bus).into_iter()
             .any(|what| matches!(what, BusHappening::ReservationLost { node: A, .. }));
         prop_assert_eq!(lost, won, "the loser learns it");
-        // The rule of the protocol, in words.
+        // Check the protocol's guarantee directly.
         let awake = resume < reset || reserve < pause;
         if awake && wait > 3000 && third.is_none() {
             prop_assert!(!won, "a live owner loses against a challenger that waits");

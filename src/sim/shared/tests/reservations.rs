@@ -1,4 +1,4 @@
-//! Reserve, release, reset, renewals, cables and power.
+//! Tests of reserve, release, reset, renewals, cables and power.
 
 use super::*;
 
@@ -27,7 +27,7 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     });
     let _ = bus.reserve(A, Q, t(0));
     let _ = bus.reserve(A, D, t(0));
-    // Q234544: two seconds, and five for each disk.
+    // Q234544: two seconds, plus five for each disk.
     assert_eq!(bus.reset(B, ResetScope::Bus, t(100)).at, t(12_100));
     assert_eq!(bus.holder(Q), None);
     let event = BusHappening::Reset { by: B, dropped: 2 };
@@ -81,14 +81,15 @@ fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
     let why = ScsiError::Conflict;
     assert_eq!(happened(&mut bus)[1..], [BusHappening::ReservationLost { node: A, why }]);
     assert_eq!(bus.holder(Q), Some(B));
-    // A challenger that waits less than a renewal takes it although the owner lives.
+    // A challenger that waits less than one renewal interval takes the disk although the owner is
+    // alive.
     assert_eq!(challenge(None, 2400).1, Ok(()));
     assert_eq!(challenge(None, 2500).1, Err(ScsiError::Conflict), "the renewal of 12.5 s");
 }
 
 #[test]
 fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
-    // The same story told twice: renewals by the driver, and by hand.
+    // Run the same sequence twice: once with the driver's renewals and once with explicit ones.
     for reset_at in [100, 2999, 3000, 3001, 7400, 11_999] {
         let mut kept = bus();
         let mut by_hand = bus();
@@ -143,7 +144,7 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         bus.stop(A, Death::ShutDown, t(2000), &mut chance);
         let alone = if terminates { Err(ScsiError::BusDown) } else { Ok(()) };
         assert_eq!(bus.test(B, Q, t(2000)).result, alone, "Q169414");
-        // The survivor stops as well (event 1006): its renewal fails.
+        // The surviving node also stops (event 1006), because its renewal fails.
         assert_eq!(bus.next_deadline(), terminates.then_some(t(3000)));
         bus.on_deadline(t(3000));
         let why = ScsiError::BusDown;
@@ -151,7 +152,7 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         assert_eq!(events.contains(&BusHappening::ReservationLost { node: B, why }), terminates);
         bus.boot(A, t(4000));
         assert_eq!(bus.test(B, Q, t(4000)).result, Ok(()));
-        // A pulled cable is as bad (Q197047).
+        // An unplugged cable has the same effect (Q197047).
         bus.fault(&BusFault::NodeCable { node: A, out: true }, t(5000)).expect("a node");
         assert_eq!(bus.test(A, Q, t(5000)).result, Err(ScsiError::BusDown));
         assert_eq!(bus.test(B, Q, t(5000)).result, alone);

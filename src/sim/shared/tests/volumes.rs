@@ -1,4 +1,4 @@
-//! Mount, check, dismount.
+//! Tests of mounting, checking and dismounting.
 
 use super::*;
 
@@ -6,7 +6,7 @@ const ANYWAY: MountRule = MountRule { skip_chkdsk: false, conditional_mount: fal
 const SKIP: MountRule = MountRule { skip_chkdsk: true, conditional_mount: false };
 const SKIP_IF: MountRule = MountRule { skip_chkdsk: true, conditional_mount: true };
 
-/// How a node leaves a volume.
+/// A way for a node to stop using a volume.
 type Leave = fn(&mut SharedBus, SimTime);
 
 fn media(bus: &mut SharedBus, error: MediaError) {
@@ -18,7 +18,7 @@ fn the_matrix_of_skip_chkdsk_and_conditional_mount() {
     let normal = MountRule::default();
     let (ran, skipped) = (Some(45_501), Some(501));
     let table = [
-        // What is wrong, the rule; how long it takes, how it ends, whether it still needs a check.
+        // Columns: damage, mount rule, duration, result, and whether a check is still needed.
         (None, normal, skipped, Ok(None), false),
         (Some(MediaError::Dirty), normal, ran, Ok(Some(Chkdsk::Clean)), false),
         (Some(MediaError::Minor), normal, ran, Ok(Some(Chkdsk::MinorFixed)), false),
@@ -130,7 +130,7 @@ fn a_check_that_is_stopped_leaves_the_volume_as_it_was() {
 
 #[test]
 fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
-    // How the node leaves, and whether the next mount checks.
+    // Each way of leaving the volume, and whether the next mount runs a check.
     let leave: [(Leave, bool); 5] = [
         (|bus, now| drop(bus.dismount(A, Q, now)), false),
         (|bus, now| drop(bus.stop(A, Death::ShutDown, now, &mut chance(1))), false),
@@ -146,21 +146,21 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
             assert_eq!(bus.needs_check(Q, now + SimDuration::from_secs(1)), dirty && !by_log);
         }
     }
-    // A node that dies before its dismount is on the platter.
+    // The node crashes before its dismount is durable.
     let mut bus = bus();
     let now = online(&mut bus, A, Q, t(0));
     let dismount = bus.dismount(A, Q, now);
     assert!(dismount.at > now);
     bus.stop(A, Death::PowerCut, now, &mut chance(1));
     assert!(bus.needs_check(Q, dismount.at));
-    // A mount without a check, in order, does not make it clean.
+    // A mount that skips the check does not make the volume clean, even after a graceful dismount.
     let _ = bus.reset(B, ResetScope::Bus, t(3000));
     let _ = bus.reserve(B, Q, t(4000));
     let mount = bus.mount(B, Q, SKIP, t(4000));
     assert_eq!(bus.mounted(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
     let dismount = bus.dismount(B, Q, t(5000));
     assert!(bus.needs_check(Q, dismount.at), "nobody has checked it");
-    // Dirt that nobody checked stays through a mount and a dismount, and a check takes it away.
+    // The dirty flag survives an unchecked mount and dismount, and a check clears it.
     media(&mut bus, MediaError::Dirty);
     let _ = bus.reset(B, ResetScope::Bus, t(9000));
     let _ = bus.reserve(B, Q, t(10_000));
