@@ -27,7 +27,7 @@ const MONDAY: &str = "scenarios/storms/monday-morning.toml";
 fn plan(path: &str, overrides: &[String]) -> Arc<Plan> {
     Arc::new(
         load_file(&winstorm::plugins(), Path::new(path), overrides)
-            .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n")),
+            .unwrap_or_else(|errors| panic!("\n{errors}\n")),
     )
 }
 

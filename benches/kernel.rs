@@ -31,7 +31,7 @@ use std::collections::BinaryHeap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use winstorm_base::{ActorId, Digest, Event, Scheduler, SimDuration, SimTime, TimerId, prefetch};
-use winstorm_sim::kernel::{Actors, Engine, Memory};
+use winstorm_sim::kernel::{Actors, Engine, EngineMemory};
 use winstorm_sim::queue::Merged;
 
 const DELAY_MIN_NS: u64 = 100_000_000;
@@ -97,7 +97,7 @@ trait Contender {
     /// Runs every event up to and including this time.
     fn run_until(&mut self, end_ns: u64);
     fn outcome(&self) -> (u64, u64);
-    fn memory(&self) -> Option<Memory> {
+    fn memory(&self) -> Option<EngineMemory> {
         None
     }
 }
@@ -257,7 +257,7 @@ impl<const DIGEST: bool> Contender for Ours<Hold, DIGEST> {
     fn outcome(&self) -> (u64, u64) {
         outcome(&self.world.0)
     }
-    fn memory(&self) -> Option<Memory> {
+    fn memory(&self) -> Option<EngineMemory> {
         Some(self.kernel.memory())
     }
 }
@@ -272,7 +272,7 @@ impl Contender for Ours<Churn, true> {
     fn outcome(&self) -> (u64, u64) {
         outcome(&self.world.0)
     }
-    fn memory(&self) -> Option<Memory> {
+    fn memory(&self) -> Option<EngineMemory> {
         Some(self.kernel.memory())
     }
 }
@@ -498,7 +498,7 @@ fn compare(title: &str, count: usize, plan: &Plan, mut contenders: Vec<Box<dyn C
     }
 }
 
-fn print_memory(memory: &Memory) {
+fn print_memory(memory: &EngineMemory) {
     let queue = &memory.queue;
     let print = |bytes: usize, count: usize, what: &str| {
         if count > 0 {

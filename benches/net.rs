@@ -18,7 +18,9 @@ mod clock;
 use clock::{median, seconds};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
-use winstorm_base::{ActorId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams, prefetch};
+use winstorm_base::{
+    ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, prefetch,
+};
 use winstorm_sim::kernel::{Actors, Kernel};
 use winstorm_sim::net::{
     Delivery, InterfaceId, MediumConfig, NETWORK_EVENT, Network, PacketHeader, RouterConfig,
@@ -33,7 +35,7 @@ const HOSTS_FROM: u32 = 2 * SUBNETS as u32;
 
 /// A minimal host that can send and answer queries.
 struct Host {
-    chance: u64,
+    rng: u64,
     address: Ipv4Addr,
     interface: InterfaceId,
     asked: u32,
@@ -46,7 +48,7 @@ struct Bench {
     delivered: u64,
     answers: u64,
     /// The number of deliveries after which hosts stop sending queries.
-    enough: u64,
+    delivery_limit: u64,
     bytes: Vec<u8>,
 }
 
@@ -73,7 +75,7 @@ impl Actors for Bench {
             assert!(message.id == asker.id && entry.address == asked.address);
             self.answers += 1;
             self.network.release(packet);
-            if self.delivered < self.enough {
+            if self.delivered < self.delivery_limit {
                 self.ask(host, kernel);
             }
         } else {
@@ -115,8 +117,8 @@ impl Bench {
         let count = self.hosts.len() as u64;
         let host = &mut self.hosts[index as usize];
         // Use SplitMix64 to keep the model cheap.
-        host.chance = host.chance.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = host.chance;
+        host.rng = host.rng.wrapping_add(0x9E37_79B9_7F4A_7C15);
+        let mut z = host.rng;
         z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
         z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
         let peer = (((z ^ (z >> 31)) >> 32) * (count - 1)) >> 32;
@@ -150,7 +152,7 @@ fn address_of(host: usize, count: usize) -> Ipv4Addr {
 }
 
 fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
-    let mut network = Network::new(Streams::new(1));
+    let mut network = Network::new(RngFactory::new(1));
     let lan = MediumConfig::fixed(SimDuration::from_micros(200));
     let wan = MediumConfig::fixed(SimDuration::from_millis(5));
     let subnets: Vec<_> = (0..SUBNETS)
@@ -184,13 +186,20 @@ fn build(hosts: usize, enough: u64, kernel: &mut Kernel) -> Bench {
         let subnet = subnets[host / hosts.div_ceil(SUBNETS)];
         let interface = network.attach_host(subnet, address, actor).expect("a free address");
         let chance = (host as u64) << 32;
-        all.push(Host { chance, address, interface, asked: 0, id: 0 });
+        all.push(Host { rng: chance, address, interface, asked: 0, id: 0 });
         // Spread the start times over 10 ms, with a modulus that shares no divisor with the delays.
         let start = SimTime((host as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) % 10_000_019);
         kernel.schedule(start, actor, 0);
     }
     network.start(kernel);
-    Bench { network, hosts: all, delivered: 0, answers: 0, enough, bytes: Vec::new() }
+    Bench {
+        network,
+        hosts: all,
+        delivered: 0,
+        answers: 0,
+        delivery_limit: enough,
+        bytes: Vec::new(),
+    }
 }
 
 /// Runs the benchmark once and returns the digest and the datagrams per second.
@@ -219,7 +228,7 @@ fn run(hosts: usize, datagrams: u64, say: bool) -> (u64, f64) {
         println!(
             "        bytes a host: network {}, with its packet; event loop's actor {}; \
              digest {:016x}",
-            bench.network.bytes() / hosts,
+            bench.network.memory_bytes() / hosts,
             memory.actor_bytes / memory.actors.max(1),
             kernel.digest(),
         );

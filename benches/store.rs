@@ -29,19 +29,19 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// A file that counts its syncs and the bytes written to it.
 #[derive(Clone, Debug)]
-struct Counted {
+struct CountingFile {
     file: StoreFile,
     counts: Arc<[AtomicU64; 2]>,
 }
 
-impl Counted {
-    fn open(path: &Path, counts: &Arc<[AtomicU64; 2]>) -> Counted {
+impl CountingFile {
+    fn open(path: &Path, counts: &Arc<[AtomicU64; 2]>) -> CountingFile {
         let file = StoreFile::open(path).expect("the bench's own file");
-        Counted { file, counts: counts.clone() }
+        CountingFile { file, counts: counts.clone() }
     }
 }
 
-impl StorageBackend for Counted {
+impl StorageBackend for CountingFile {
     fn len(&self) -> io::Result<u64> {
         self.file.len()
     }
@@ -93,11 +93,11 @@ struct Store {
 impl Store {
     fn open(path: &Path, journaled: bool) -> Store {
         let counts = Arc::new([AtomicU64::new(0), AtomicU64::new(0)]);
-        let file = Counted::open(path, &counts);
+        let file = CountingFile::open(path, &counts);
         let store = match journaled {
             false => WinsStore::open(file),
             true => {
-                let journal = Counted::open(&path.with_extension("journal"), &counts);
+                let journal = CountingFile::open(&path.with_extension("journal"), &counts);
                 WinsStore::open_journaled(file, journal, &StoreOptions::default())
             }
         };

@@ -27,8 +27,8 @@ use clock::seconds;
 use std::collections::BTreeMap;
 use std::hint::black_box;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use storm::{Ask, Storm, compose_request, name_of};
-use winstorm_base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
+use storm::{Storm, StormRequest, compose_request, name_of};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, OperatorAction, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer,
     WinsVersion,
@@ -39,9 +39,9 @@ use winstorm_wire::ScopeId;
 static ALLOCATOR: counting::Counting = counting::Counting;
 
 /// Number of rounds per contender.
-const TURNS: usize = 5;
+const ROUNDS: usize = 5;
 /// Number of requests per round.
-const TURN: u32 = 6_000;
+const REQUESTS_PER_ROUND: u32 = 6_000;
 /// The client address in both `storm` and `machine`.
 const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 2, 0, 5), 137);
 
@@ -63,7 +63,7 @@ fn cost_of(requests: u32, work: impl FnOnce()) -> Cost {
 }
 
 /// The WINS state machine without a simulated world. Every store operation is durable immediately.
-struct Alone {
+struct StandaloneServer {
     server: WinsServer,
     out: Outbox<WinsOutput>,
     now: Now,
@@ -72,16 +72,17 @@ struct Alone {
     answers: Vec<u8>,
 }
 
-impl Alone {
-    fn new() -> Alone {
+impl StandaloneServer {
+    fn new() -> StandaloneServer {
         let mut profile = WinsProfile::new(WinsVersion::W2k3, 0);
         profile.commit = CommitMode::Lazy;
         let address = Ipv4Addr::new(10, 1, 0, 5);
         let config = WinsConfig { address, profile, partners: Vec::new() };
-        let server = WinsServer::new(config, Streams::new(1).stream("wins"));
+        let server = WinsServer::new(config, RngFactory::new(1).stream("wins"));
         let now = Now { time: SimTime(1), wall: WallTime(1_000_000) };
         let (request, answers) = (Vec::new(), Vec::new());
-        let mut alone = Alone { server, out: Outbox::default(), now, stored: 0, request, answers };
+        let mut alone =
+            StandaloneServer { server, out: Outbox::default(), now, stored: 0, request, answers };
         alone.server.handle(WinsInput::Start, now, &mut alone.out);
         alone.settle();
         alone
@@ -108,7 +109,7 @@ impl Alone {
         }
     }
 
-    fn ask(&mut self, what: Ask, from: u32, to: u32) {
+    fn ask(&mut self, what: StormRequest, from: u32, to: u32) {
         for n in from..to {
             self.request.clear();
             compose_request(what, n, n as u16, *CLIENT.ip(), &mut self.request);
@@ -166,35 +167,35 @@ fn median(mut costs: Vec<Cost>) -> Cost {
 
 /// Measures all contenders with `records` records in the table. Prints the results if `say` is set.
 fn measure(records: u32, say: bool) {
-    let turn = TURN.min(records);
+    let turn = REQUESTS_PER_ROUND.min(records);
     let live = counting::live();
     let mut storm = Storm::new();
-    storm.send(Ask::Register, 0, records);
+    storm.send(StormRequest::Register, 0, records);
     storm.rest();
     let names = storm.rig.wins().core().names.len();
     assert_eq!((names, storm.rig.positive), (records as usize, u64::from(records)));
     let bytes = (counting::live() - live) as f64 / f64::from(records);
     let disk = storm.rig.disk_bytes() as f64 / f64::from(records);
-    let mut alone = Alone::new();
-    alone.ask(Ask::Register, 0, records);
+    let mut alone = StandaloneServer::new();
+    alone.ask(StormRequest::Register, 0, records);
     let mut bare = Bare::default();
     bare.register(0, records);
     let mut rows: BTreeMap<&str, Vec<Cost>> = BTreeMap::new();
     let mut note = |row, cost| rows.entry(row).or_default().push(cost);
     let (from, to) = (records, records + turn);
-    for _ in 0..TURNS {
+    for _ in 0..ROUNDS {
         note("bare registration", cost_of(turn, || bare.register(from, to)));
         bare.delete(from, to);
-        note("machine registration", cost_of(turn, || alone.ask(Ask::Register, from, to)));
-        note("machine refresh", cost_of(turn, || alone.ask(Ask::Refresh, 0, turn)));
-        note("machine query", cost_of(turn, || alone.ask(Ask::Query, 0, turn)));
-        note("machine release", cost_of(turn, || alone.ask(Ask::Release, from, to)));
+        note("machine registration", cost_of(turn, || alone.ask(StormRequest::Register, from, to)));
+        note("machine refresh", cost_of(turn, || alone.ask(StormRequest::Refresh, 0, turn)));
+        note("machine query", cost_of(turn, || alone.ask(StormRequest::Query, 0, turn)));
+        note("machine release", cost_of(turn, || alone.ask(StormRequest::Release, from, to)));
         alone.delete(from, to);
         // A round's first commit occurs half a simulated second later, after all requests have been
         // sent.
-        note("storm registration", cost_of(turn, || storm.send(Ask::Register, from, to)));
+        note("storm registration", cost_of(turn, || storm.send(StormRequest::Register, from, to)));
         note("storm commit", cost_of(turn, || storm.rest()));
-        note("storm query", cost_of(turn, || storm.send(Ask::Query, 0, turn)));
+        note("storm query", cost_of(turn, || storm.send(StormRequest::Query, 0, turn)));
         storm.delete(from, to);
         storm.rest();
     }

@@ -12,7 +12,7 @@ use std::io;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
-use winstorm_base::{Stream, Streams};
+use winstorm_base::{RngFactory, RngStream};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, Opcode, Rcode, compose, peek};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -78,7 +78,7 @@ pub struct Plan {
     /// The number of the first name, so that successive runs use different names.
     pub first: u64,
     /// The duration of the measurement, excluding registration of the name set.
-    pub lasts: Duration,
+    pub duration: Duration,
     /// The number of operations after which the run ends early; used by tests.
     pub operations_max: u64,
 }
@@ -89,7 +89,7 @@ pub struct Outcome {
     /// The number of answered requests.
     pub operations: u64,
     /// The elapsed time.
-    pub took: Duration,
+    pub elapsed: Duration,
     /// The time from first transmission to response, in nanoseconds.
     pub latency: Histogram<u64>,
     /// The number of retransmissions.
@@ -106,18 +106,18 @@ pub struct Outcome {
 #[derive(Copy, Clone, Debug)]
 struct Slot {
     name: u64,
-    what: What,
+    what: RequestKind,
     sent: Instant,
     /// The time of the next retransmission.
     due: Instant,
     tries: u8,
     /// Identifies late responses to an earlier use of the slot.
-    turn: u8,
+    generation: u8,
     busy: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum What {
+enum RequestKind {
     Register,
     Refresh,
     Release,
@@ -142,7 +142,7 @@ pub struct Load {
     templates: [Vec<u8>; 4],
     slots: Vec<Slot>,
     names: Vec<Name>,
-    chance: Stream,
+    rng: RngStream,
     next_fresh: u64,
     /// The number of names in the set that are registered when the measurement begins.
     filled: usize,
@@ -174,11 +174,11 @@ impl Load {
         let now = Instant::now();
         let idle = Slot {
             name: 0,
-            what: What::Query,
+            what: RequestKind::Query,
             sent: now,
             due: now,
             tries: 0,
-            turn: 0,
+            generation: 0,
             busy: false,
         };
         Ok(Load {
@@ -187,7 +187,7 @@ impl Load {
             templates: templates(plan.from),
             slots: vec![idle; plan.outstanding],
             names: vec![Name::default(); plan.names],
-            chance: Streams::new(1).stream("load"),
+            rng: RngFactory::new(1).stream("load"),
             next_fresh: plan.first + plan.names as u64,
             filled: 0,
             outcome: Outcome::new(),
@@ -206,7 +206,7 @@ impl Load {
         }
         self.outcome = Outcome::new();
         let start = Instant::now();
-        let end = start + self.plan.lasts;
+        let end = start + self.plan.duration;
         for slot in 0..self.plan.outstanding {
             self.start(slot)?;
         }
@@ -223,12 +223,12 @@ impl Load {
                 if now >= end {
                     break;
                 }
-                for slot in self.repeat(now)? {
+                for slot in self.retransmit(now)? {
                     self.start(slot)?;
                 }
             }
         }
-        self.outcome.took = start.elapsed();
+        self.outcome.elapsed = start.elapsed();
         Ok(self.outcome)
     }
 
@@ -241,7 +241,7 @@ impl Load {
         loop {
             while let Some(slot) = free.pop() {
                 let Some(index) = todo.next() else { break };
-                self.send_new(slot, self.plan.first + index as u64, What::Register)?;
+                self.send_new(slot, self.plan.first + index as u64, RequestKind::Register)?;
                 under_way += 1;
             }
             if under_way == 0 {
@@ -249,7 +249,7 @@ impl Load {
             }
             let mut done: Vec<usize> = self.receive()?.into_iter().collect();
             if done.is_empty() {
-                done = self.repeat(Instant::now())?;
+                done = self.retransmit(Instant::now())?;
             }
             under_way -= done.len();
             free.extend(done);
@@ -264,7 +264,7 @@ impl Load {
         if self.plan.mix == Mix::Registrations {
             let name = self.next_fresh;
             self.next_fresh += 1;
-            return self.send_new(slot, name, What::Register);
+            return self.send_new(slot, name, RequestKind::Register);
         }
         // There are more names than outstanding requests, so an idle name is found quickly.
         let wanted = |name: &Name| match self.plan.mix {
@@ -273,38 +273,45 @@ impl Load {
             _ => !name.busy,
         };
         let index = loop {
-            let index = self.chance.below(self.names.len() as u64) as usize;
+            let index = self.rng.below(self.names.len() as u64) as usize;
             if wanted(&self.names[index]) {
                 break index;
             }
         };
         let what = match self.plan.mix {
-            Mix::Queries => What::Query,
-            _ if !self.names[index].held => What::Register,
-            _ => match self.chance.below(5) {
-                0 => What::Release,
-                1 | 2 => What::Refresh,
-                _ => What::Query,
+            Mix::Queries => RequestKind::Query,
+            _ if !self.names[index].held => RequestKind::Register,
+            _ => match self.rng.below(5) {
+                0 => RequestKind::Release,
+                1 | 2 => RequestKind::Refresh,
+                _ => RequestKind::Query,
             },
         };
         self.send_new(slot, self.plan.first + index as u64, what)
     }
 
-    fn send_new(&mut self, slot: usize, name: u64, what: What) -> io::Result<()> {
+    fn send_new(&mut self, slot: usize, name: u64, what: RequestKind) -> io::Result<()> {
         if let Some(known) = self.name_mut(name) {
             known.busy = true;
         }
         let now = Instant::now();
-        let turn = self.slots[slot].turn.wrapping_add(1);
-        self.slots[slot] =
-            Slot { name, what, sent: now, due: now + RETRY, tries: 1, turn, busy: true };
+        let turn = self.slots[slot].generation.wrapping_add(1);
+        self.slots[slot] = Slot {
+            name,
+            what,
+            sent: now,
+            due: now + RETRY,
+            tries: 1,
+            generation: turn,
+            busy: true,
+        };
         self.send(slot)
     }
 
     fn send(&mut self, index: usize) -> io::Result<()> {
         let slot = self.slots[index];
         let template = &mut self.templates[slot.what as usize];
-        template[..2].copy_from_slice(&transaction(index, slot.turn).to_be_bytes());
+        template[..2].copy_from_slice(&transaction(index, slot.generation).to_be_bytes());
         write_name(slot.name, &mut template[LETTERS_AT..LETTERS_AT + BASE_LETTERS]);
         match self.socket.send(template) {
             // Treat a full send buffer as ordinary packet loss.
@@ -342,24 +349,25 @@ impl Load {
         let (id, flags) = peek(bytes)?;
         let index = usize::from(id) & (SLOTS_MAX - 1);
         let slot = *self.slots.get(index)?;
-        if !slot.busy || transaction(index, slot.turn) != id || flags.opcode() == Opcode::Wack {
+        if !slot.busy || transaction(index, slot.generation) != id || flags.opcode() == Opcode::Wack
+        {
             return None;
         }
         let now = Instant::now();
         let positive = flags.rcode() == Rcode::Ok;
         let ttl_at = bytes.len().checked_sub(12)?;
-        let burst = matches!(slot.what, What::Register | What::Refresh)
+        let burst = matches!(slot.what, RequestKind::Register | RequestKind::Refresh)
             && positive
             && u32::from_be_bytes(*bytes[ttl_at..].first_chunk()?) < BURST_TTL_S;
         let mut right = positive;
         if let Some(name) = self.name_mut(slot.name) {
             match slot.what {
-                What::Query => right = positive == name.held,
-                What::Release => name.held = false,
-                What::Register | What::Refresh => name.held = positive,
+                RequestKind::Query => right = positive == name.held,
+                RequestKind::Release => name.held = false,
+                RequestKind::Register | RequestKind::Refresh => name.held = positive,
             }
             right |= name.unsure;
-            name.unsure = burst || (name.unsure && slot.what == What::Query);
+            name.unsure = burst || (name.unsure && slot.what == RequestKind::Query);
             name.busy = false;
         }
         self.slots[index].busy = false;
@@ -373,7 +381,7 @@ impl Load {
 
     /// Retransmits overdue requests and abandons those that have used all attempts. Returns the
     /// freed slots.
-    fn repeat(&mut self, now: Instant) -> io::Result<Vec<usize>> {
+    fn retransmit(&mut self, now: Instant) -> io::Result<Vec<usize>> {
         let mut free = Vec::new();
         for index in 0..self.slots.len() {
             let slot = &mut self.slots[index];
@@ -404,7 +412,7 @@ impl Outcome {
         let latency = Histogram::new_with_bounds(100, 60_000_000_000, 3).expect("good bounds");
         Outcome {
             operations: 0,
-            took: Duration::ZERO,
+            elapsed: Duration::ZERO,
             latency,
             retries: 0,
             failures: 0,
@@ -415,7 +423,7 @@ impl Outcome {
 
     /// Returns the answered requests per second.
     pub fn rate(&self) -> f64 {
-        self.operations as f64 / self.took.as_secs_f64().max(1e-9)
+        self.operations as f64 / self.elapsed.as_secs_f64().max(1e-9)
     }
 
     /// Returns the latency at `quantile`, in microseconds.
@@ -429,7 +437,7 @@ fn transaction(slot: usize, turn: u8) -> u16 {
     slot as u16 | u16::from(turn) << SLOT_BITS
 }
 
-/// Returns a template for each kind of request, in the order of [`What`].
+/// Returns a template for each kind of request, in the order of [`RequestKind`].
 fn templates(from: Ipv4Addr) -> [Vec<u8>; 4] {
     let name = NetbiosName::from_bytes(*b"LOAD           \x20");
     let scope = ScopeId::none();
@@ -443,10 +451,10 @@ fn templates(from: Ipv4Addr) -> [Vec<u8>; 4] {
         broadcast: false,
     };
     let mut out: [Vec<u8>; 4] = Default::default();
-    compose::registration(&claim, &mut out[What::Register as usize]);
-    compose::refresh(&claim, &mut out[What::Refresh as usize]);
-    compose::release(&Claim { ttl: 0, ..claim }, &mut out[What::Release as usize]);
-    compose::query(0, &name, &scope, false, &mut out[What::Query as usize]);
+    compose::registration(&claim, &mut out[RequestKind::Register as usize]);
+    compose::refresh(&claim, &mut out[RequestKind::Refresh as usize]);
+    compose::release(&Claim { ttl: 0, ..claim }, &mut out[RequestKind::Release as usize]);
+    compose::query(0, &name, &scope, false, &mut out[RequestKind::Query as usize]);
     out
 }
 

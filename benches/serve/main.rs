@@ -115,7 +115,7 @@ fn measure(options: &Options, server: SocketAddrV4, label: &str, operations_max:
                 mix,
                 names: options.names.max(2 * outstanding),
                 first,
-                lasts: Duration::from_secs_f64(options.seconds),
+                duration: Duration::from_secs_f64(options.seconds),
                 operations_max,
             };
             // Use different names for the next measurement.

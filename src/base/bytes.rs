@@ -4,78 +4,78 @@ use std::marker::PhantomData;
 use std::net::Ipv4Addr;
 
 /// The error type of a binary format, which also specifies the format's byte order.
-pub trait Misread {
+pub trait BinaryFormatError {
     /// Whether integers are stored with the most significant byte first.
-    const HIGHEST_FIRST: bool;
+    const BIG_ENDIAN: bool;
     /// Creates the error for an input of `len` bytes in total that ends inside a field.
     fn truncated(len: usize) -> Self;
 }
 
 /// A minimal error for formats that only need to report that the input ended too early.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct CutShort<const HIGHEST_FIRST: bool>;
+pub struct TruncatedInput<const HIGHEST_FIRST: bool>;
 
-impl<const HIGHEST_FIRST: bool> Misread for CutShort<HIGHEST_FIRST> {
-    const HIGHEST_FIRST: bool = HIGHEST_FIRST;
+impl<const HIGHEST_FIRST: bool> BinaryFormatError for TruncatedInput<HIGHEST_FIRST> {
+    const BIG_ENDIAN: bool = HIGHEST_FIRST;
     fn truncated(_: usize) -> Self {
-        CutShort
+        TruncatedInput
     }
 }
 
-impl<const HIGHEST_FIRST: bool> From<CutShort<HIGHEST_FIRST>> for &'static str {
-    fn from(_: CutShort<HIGHEST_FIRST>) -> &'static str {
+impl<const HIGHEST_FIRST: bool> From<TruncatedInput<HIGHEST_FIRST>> for &'static str {
+    fn from(_: TruncatedInput<HIGHEST_FIRST>) -> &'static str {
         "a record that goes beyond the end"
     }
 }
 
-/// A big-endian reader whose only error is [`CutShort`].
-pub type BigEndian<'a> = ByteReader<'a, CutShort<true>>;
+/// A big-endian reader whose only error is [`TruncatedInput`].
+pub type BigEndian<'a> = ByteReader<'a, TruncatedInput<true>>;
 
-/// A little-endian reader whose only error is [`CutShort`].
-pub type LittleEndian<'a> = ByteReader<'a, CutShort<false>>;
+/// A little-endian reader whose only error is [`TruncatedInput`].
+pub type LittleEndian<'a> = ByteReader<'a, TruncatedInput<false>>;
 
 /// A cursor that reads a byte slice from front to back.
 ///
 /// `E` is the format's error type and determines the byte order. A failed read consumes nothing.
 #[derive(Debug)]
 pub struct ByteReader<'a, E> {
-    left: &'a [u8],
+    unread: &'a [u8],
     len: usize,
     format: PhantomData<E>,
 }
 
-impl<'a, E: Misread> ByteReader<'a, E> {
+impl<'a, E: BinaryFormatError> ByteReader<'a, E> {
     /// Creates a reader positioned at the start of `bytes`.
     #[inline]
     pub fn new(bytes: &'a [u8]) -> ByteReader<'a, E> {
-        ByteReader { left: bytes, len: bytes.len(), format: PhantomData }
+        ByteReader { unread: bytes, len: bytes.len(), format: PhantomData }
     }
 
     /// Returns the number of bytes consumed so far.
-    pub fn at(&self) -> usize {
-        self.len - self.left.len()
+    pub fn position(&self) -> usize {
+        self.len - self.unread.len()
     }
 
     /// Returns the number of unread bytes.
-    pub fn left(&self) -> usize {
-        self.left.len()
+    pub fn remaining(&self) -> usize {
+        self.unread.len()
     }
 
     /// Returns the unread bytes without consuming them.
-    pub fn ahead(&self) -> &'a [u8] {
-        self.left
+    pub fn peek_rest(&self) -> &'a [u8] {
+        self.unread
     }
 
     /// Reads the next `count` bytes.
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than `count` bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than `count` bytes remain.
     #[inline]
     pub fn take(&mut self, count: usize) -> Result<&'a [u8], E> {
         let (taken, left) =
-            self.left.split_at_checked(count).ok_or_else(|| E::truncated(self.len))?;
-        self.left = left;
+            self.unread.split_at_checked(count).ok_or_else(|| E::truncated(self.len))?;
+        self.unread = left;
         Ok(taken)
     }
 
@@ -83,11 +83,12 @@ impl<'a, E: Misread> ByteReader<'a, E> {
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than `N` bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than `N` bytes remain.
     #[inline]
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], E> {
-        let (taken, left) = self.left.split_first_chunk().ok_or_else(|| E::truncated(self.len))?;
-        self.left = left;
+        let (taken, left) =
+            self.unread.split_first_chunk().ok_or_else(|| E::truncated(self.len))?;
+        self.unread = left;
         Ok(*taken)
     }
 
@@ -95,7 +96,7 @@ impl<'a, E: Misread> ByteReader<'a, E> {
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if no bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if no bytes remain.
     #[inline]
     pub fn u8(&mut self) -> Result<u8, E> {
         self.array().map(|[byte]| byte)
@@ -105,37 +106,37 @@ impl<'a, E: Misread> ByteReader<'a, E> {
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than 2 bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than 2 bytes remain.
     #[inline]
     pub fn u16(&mut self) -> Result<u16, E> {
-        self.array().map(if E::HIGHEST_FIRST { u16::from_be_bytes } else { u16::from_le_bytes })
+        self.array().map(if E::BIG_ENDIAN { u16::from_be_bytes } else { u16::from_le_bytes })
     }
 
     /// Reads a `u32` in the format's byte order.
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than 4 bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than 4 bytes remain.
     #[inline]
     pub fn u32(&mut self) -> Result<u32, E> {
-        self.array().map(if E::HIGHEST_FIRST { u32::from_be_bytes } else { u32::from_le_bytes })
+        self.array().map(if E::BIG_ENDIAN { u32::from_be_bytes } else { u32::from_le_bytes })
     }
 
     /// Reads a `u64` in the format's byte order.
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than 8 bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than 8 bytes remain.
     #[inline]
     pub fn u64(&mut self) -> Result<u64, E> {
-        self.array().map(if E::HIGHEST_FIRST { u64::from_be_bytes } else { u64::from_le_bytes })
+        self.array().map(if E::BIG_ENDIAN { u64::from_be_bytes } else { u64::from_le_bytes })
     }
 
     /// Reads an IPv4 address in network byte order, regardless of the format's byte order.
     ///
     /// # Errors
     ///
-    /// Returns [`Misread::truncated`] if fewer than 4 bytes remain.
+    /// Returns [`BinaryFormatError::truncated`] if fewer than 4 bytes remain.
     #[inline]
     pub fn ipv4(&mut self) -> Result<Ipv4Addr, E> {
         self.array::<4>().map(Ipv4Addr::from)
@@ -143,7 +144,7 @@ impl<'a, E: Misread> ByteReader<'a, E> {
 
     /// Consumes and returns all remaining bytes.
     pub fn rest(&mut self) -> &'a [u8] {
-        std::mem::take(&mut self.left)
+        std::mem::take(&mut self.unread)
     }
 }
 
@@ -154,17 +155,17 @@ mod tests {
     #[derive(PartialEq, Debug)]
     struct Short(usize);
 
-    impl Misread for Short {
-        const HIGHEST_FIRST: bool = true;
+    impl BinaryFormatError for Short {
+        const BIG_ENDIAN: bool = true;
         fn truncated(len: usize) -> Short {
             Short(len)
         }
     }
 
     #[test]
-    fn a_field_that_is_cut_off_takes_nothing() {
+    fn a_truncated_field_consumes_nothing() {
         let mut reader = ByteReader::<Short>::new(&[1, 2, 3, 4, 5]);
-        assert_eq!((reader.u16(), reader.at(), reader.left()), (Ok(0x0102), 2, 3));
+        assert_eq!((reader.u16(), reader.position(), reader.remaining()), (Ok(0x0102), 2, 3));
         assert_eq!((reader.u32(), reader.take(4)), (Err(Short(5)), Err(Short(5))));
         assert_eq!((reader.u8(), reader.rest(), reader.u8()), (Ok(3), &[4, 5][..], Err(Short(5))));
     }

@@ -1,7 +1,7 @@
 //! Names of enum variants as scenario files and logs write them.
 
 /// An enum whose values are written as keywords.
-pub trait Worded: Copy + PartialEq + 'static {
+pub trait EnumNames: Copy + PartialEq + 'static {
     /// The keywords, in the same order as the values.
     const WORDS: &'static [&'static str];
     /// The value that each keyword denotes.
@@ -9,15 +9,15 @@ pub trait Worded: Copy + PartialEq + 'static {
 }
 
 /// Returns the keyword for `value`, or `?` if it has none.
-pub fn word_of<T: Worded>(value: T) -> &'static str {
+pub fn keyword_of<T: EnumNames>(value: T) -> &'static str {
     T::VALUES.iter().position(|known| *known == value).map_or("?", |place| T::WORDS[place])
 }
 
-/// Implements [`Worded`] for an enum from a list of keywords and their variants.
+/// Implements [`EnumNames`] for an enum from a list of keywords and their variants.
 #[macro_export]
 macro_rules! enum_names {
     ($type:ident { $($word:literal => $variant:ident),* $(,)? }) => {
-        impl $crate::Worded for $type {
+        impl $crate::EnumNames for $type {
             const WORDS: &'static [&'static str] = &[$($word),*];
             const VALUES: &'static [$type] = &[$($type::$variant),*];
         }

@@ -37,7 +37,7 @@ pub fn value(v: f64, unit: &str) -> String {
 }
 
 /// Formats a count with a singular or plural noun, as in `1 run`, `12,345 runs` or `2 addresses`.
-pub fn so_many(n: u64, thing: &str) -> String {
+pub fn pluralize(n: u64, thing: &str) -> String {
     let ending = match n {
         1 => "",
         _ if thing.ends_with('s') => "es",
@@ -47,7 +47,7 @@ pub fn so_many(n: u64, thing: &str) -> String {
 }
 
 /// Joins the first four items with commas, followed by the number of remaining items, if any.
-pub fn some_of(all: impl IntoIterator<Item = impl ToString>) -> String {
+pub fn abbreviate_list(all: impl IntoIterator<Item = impl ToString>) -> String {
     let mut all = all.into_iter();
     let first: Vec<String> = all.by_ref().take(4).map(|one| one.to_string()).collect();
     match all.count() {
@@ -83,17 +83,17 @@ pub fn duration(seconds: f64) -> String {
     }
     let whole = exact.round() as u64;
     if whole < 3600 {
-        return two(whole / 60, "min", whole % 60, "s");
+        return format_two_units(whole / 60, "min", whole % 60, "s");
     }
     let minutes = (exact / 60.0).round() as u64;
     if minutes < 48 * 60 {
-        return two(minutes / 60, "h", minutes % 60, "min");
+        return format_two_units(minutes / 60, "h", minutes % 60, "min");
     }
     let hours = (exact / 3600.0).round() as u64;
-    two(hours / 24, "d", hours % 24, "h")
+    format_two_units(hours / 24, "d", hours % 24, "h")
 }
 
-fn two(large: u64, large_unit: &str, small: u64, small_unit: &str) -> String {
+fn format_two_units(large: u64, large_unit: &str, small: u64, small_unit: &str) -> String {
     if small == 0 {
         format!("{large} {large_unit}")
     } else {
@@ -206,7 +206,7 @@ mod tests {
         assert_eq!(value(f64::NAN, "s"), "-");
         assert_eq!(value(2.0, "d"), "2 d");
         assert_eq!(number(0.25), "0.25");
-        assert_eq!([1, 2].map(|n| so_many(n, "address")), ["1 address", "2 addresses"]);
+        assert_eq!([1, 2].map(|n| pluralize(n, "address")), ["1 address", "2 addresses"]);
         assert_eq!(number(1234.5), "1,235");
     }
 }

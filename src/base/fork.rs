@@ -3,7 +3,7 @@
 //!
 //! Random streams are scattered over all state machines and cannot be enumerated, so the fork is
 //! stored in a thread-local that every draw consults. The thread-local is set only while a
-//! [`FreshChance`] is alive.
+//! [`ForkGuard`] is alive.
 
 use super::time::SimTime;
 use std::cell::Cell;
@@ -34,9 +34,9 @@ impl Default for Fork {
 /// A guard that makes every random stream on this thread yield different numbers until it is
 /// dropped.
 #[derive(Debug)]
-pub struct FreshChance(u64);
+pub struct ForkGuard(u64);
 
-impl Drop for FreshChance {
+impl Drop for ForkGuard {
     fn drop(&mut self) {
         SALT.set(self.0);
     }
@@ -45,27 +45,31 @@ impl Drop for FreshChance {
 impl Fork {
     /// Creates the `n`-th alternative continuation from time `at`.
     pub fn new(at: SimTime, n: u64) -> Fork {
-        Fork { at, salt: mixed(n.wrapping_add(1)) }
+        Fork { at, salt: mix_bits(n.wrapping_add(1)) }
     }
 
     /// Activates the fork on this thread until the guard is dropped. Returns `None` if `now` is
     /// before the fork.
-    pub fn take(self, now: SimTime) -> Option<FreshChance> {
-        (now >= self.at).then(|| FreshChance(SALT.replace(self.salt)))
+    pub fn activate(self, now: SimTime) -> Option<ForkGuard> {
+        (now >= self.at).then(|| ForkGuard(SALT.replace(self.salt)))
     }
 
     /// Draws a future time in advance, taking the fork into account.
     ///
     /// A time after the fork is redrawn with the fork's random numbers until the result is also
     /// after the fork. If no attempt succeeds, the original time is kept.
-    pub fn ahead<S: Clone>(self, stream: &mut S, draw: impl Fn(&mut S) -> SimTime) -> SimTime {
+    pub fn draw_future_time<S: Clone>(
+        self,
+        stream: &mut S,
+        draw: impl Fn(&mut S) -> SimTime,
+    ) -> SimTime {
         let drawn = draw(stream);
         if drawn <= self.at {
             return drawn;
         }
         // Redraw from a clone, so that the original stream advances exactly as it would without the
         // fork.
-        let (_fresh, mut stream) = (self.take(drawn), stream.clone());
+        let (_fresh, mut stream) = (self.activate(drawn), stream.clone());
         (0..REDRAWS_MAX).map(|_| draw(&mut stream)).find(|&at| at > self.at).unwrap_or(drawn)
     }
 }
@@ -73,16 +77,16 @@ impl Fork {
 /// Scrambles `bits` with the salt of this thread's active fork, or returns them unchanged if no
 /// fork is active.
 #[inline]
-pub(super) fn forked(bits: u64) -> u64 {
+pub(super) fn apply_fork(bits: u64) -> u64 {
     match SALT.get() {
         0 => bits,
-        salt => mixed(bits ^ salt),
+        salt => mix_bits(bits ^ salt),
     }
 }
 
 /// Applies the SplitMix64 finaliser, a bijection in which every output bit depends on every input
 /// bit.
-fn mixed(bits: u64) -> u64 {
+fn mix_bits(bits: u64) -> u64 {
     let bits = (bits ^ bits >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     let bits = (bits ^ bits >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
     bits ^ bits >> 31

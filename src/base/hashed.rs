@@ -10,12 +10,12 @@
 use super::{prefetch, reserve_in_large_pages};
 
 /// Number of buckets in the smallest table.
-const PLACES_MIN: usize = 8;
+const BUCKETS_MIN: usize = 8;
 
 /// A hash table from name hashes to slot numbers. The caller stores the names and compares them.
 #[derive(Clone, Debug, Default)]
 pub struct HashIndex {
-    places: Vec<u64>,
+    buckets: Vec<u64>,
     len: usize,
     key: u64,
 }
@@ -34,7 +34,7 @@ fn fold(a: u64, b: u64) -> u64 {
 
 impl HashIndex {
     /// Creates an empty table whose hash function is keyed with `key`.
-    pub fn keyed(key: u64) -> HashIndex {
+    pub fn with_key(key: u64) -> HashIndex {
         HashIndex { key, ..HashIndex::default() }
     }
 
@@ -64,20 +64,20 @@ impl HashIndex {
 
     /// Returns the bucket at which probing for `hash` starts.
     #[inline]
-    fn home(&self, hash: u32) -> usize {
+    fn home_bucket(&self, hash: u32) -> usize {
         // Use the high bits of the hash; `places.len()` is a power of two up to 2^32.
-        ((u64::from(hash) * self.places.len() as u64) >> 32) as usize
+        ((u64::from(hash) * self.buckets.len() as u64) >> 32) as usize
     }
 
     /// Returns the bucket of the entry that has this hash and whose slot satisfies `is_it`.
-    fn place(&self, hash: NameHash, mut is_it: impl FnMut(u32) -> bool) -> Option<usize> {
-        if self.places.is_empty() {
+    fn find_bucket(&self, hash: NameHash, mut is_it: impl FnMut(u32) -> bool) -> Option<usize> {
+        if self.buckets.is_empty() {
             return None;
         }
-        let mask = self.places.len() - 1;
-        let mut at = self.home(hash.0);
+        let mask = self.buckets.len() - 1;
+        let mut at = self.home_bucket(hash.0);
         loop {
-            let entry = self.places[at];
+            let entry = self.buckets[at];
             if entry == 0 {
                 return None;
             }
@@ -90,83 +90,83 @@ impl HashIndex {
 
     /// Returns the slot that has this hash and satisfies `is_it`, if any.
     pub fn find(&self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        self.place(hash, is_it).map(|at| self.places[at] as u32 - 1)
+        self.find_bucket(hash, is_it).map(|at| self.buckets[at] as u32 - 1)
     }
 
     /// Prefetches the bucket for `hash` into the CPU cache ahead of a lookup.
     #[inline]
     pub fn prefetch(&self, hash: NameHash) {
-        self.places.get(self.home(hash.0)).into_iter().for_each(prefetch);
+        self.buckets.get(self.home_bucket(hash.0)).into_iter().for_each(prefetch);
     }
 
     /// Inserts `slot`, which must not already be in the table.
     pub fn insert(&mut self, hash: NameHash, slot: u32) {
         // Keep the load factor at most 3/4, so that searches stay within a cache line or two.
-        if (self.len + 1) * 4 > self.places.len() * 3 {
+        if (self.len + 1) * 4 > self.buckets.len() * 3 {
             self.grow();
         }
         self.len += 1;
-        self.settle(u64::from(hash.0) << 32 | (u64::from(slot) + 1));
+        self.insert_entry(u64::from(hash.0) << 32 | (u64::from(slot) + 1));
     }
 
     /// Stores `entry` in the first empty bucket at or after its home bucket.
-    fn settle(&mut self, entry: u64) {
-        let mask = self.places.len() - 1;
-        let mut at = self.home((entry >> 32) as u32);
-        while self.places[at] != 0 {
+    fn insert_entry(&mut self, entry: u64) {
+        let mask = self.buckets.len() - 1;
+        let mut at = self.home_bucket((entry >> 32) as u32);
+        while self.buckets[at] != 0 {
             at = (at + 1) & mask;
         }
-        self.places[at] = entry;
+        self.buckets[at] = entry;
     }
 
     fn grow(&mut self) {
-        let places = (self.places.len() * 2).max(PLACES_MIN);
-        let old = std::mem::take(&mut self.places);
-        reserve_in_large_pages(&mut self.places, places);
-        self.places.resize(places, 0);
-        old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.settle(entry));
+        let places = (self.buckets.len() * 2).max(BUCKETS_MIN);
+        let old = std::mem::take(&mut self.buckets);
+        reserve_in_large_pages(&mut self.buckets, places);
+        self.buckets.resize(places, 0);
+        old.into_iter().filter(|&entry| entry != 0).for_each(|entry| self.insert_entry(entry));
     }
 
     /// Removes and returns the slot that has this hash and satisfies `is_it`, if any.
     pub fn remove(&mut self, hash: NameHash, is_it: impl FnMut(u32) -> bool) -> Option<u32> {
-        let mut gap = self.place(hash, is_it)?;
-        let slot = self.places[gap] as u32 - 1;
+        let mut gap = self.find_bucket(hash, is_it)?;
+        let slot = self.buckets[gap] as u32 - 1;
         self.len -= 1;
-        let mask = self.places.len() - 1;
+        let mask = self.buckets.len() - 1;
         let mut at = gap;
         loop {
             at = (at + 1) & mask;
-            let entry = self.places[at];
+            let entry = self.buckets[at];
             if entry == 0 {
                 break;
             }
             // Move an entry into the gap if the gap lies between its home bucket and its current
             // bucket.
-            let home = self.home((entry >> 32) as u32);
+            let home = self.home_bucket((entry >> 32) as u32);
             if (at.wrapping_sub(home) & mask) >= (at.wrapping_sub(gap) & mask) {
-                self.places[gap] = entry;
+                self.buckets[gap] = entry;
                 gap = at;
             }
         }
-        self.places[gap] = 0;
+        self.buckets[gap] = 0;
         Some(slot)
     }
 
     /// Returns all slots in arbitrary order.
     pub fn slots(&self) -> impl Iterator<Item = u32> + '_ {
-        self.places.iter().filter(|&&entry| entry != 0).map(|&entry| entry as u32 - 1)
+        self.buckets.iter().filter(|&&entry| entry != 0).map(|&entry| entry as u32 - 1)
     }
 }
 
 /// An interner that numbers names from 0 in order of first use, so that per-name data can be kept
 /// in a `Vec`. Names are never removed.
 #[derive(Clone, Debug, Default)]
-pub struct NameNumbers {
+pub struct NameInterner {
     index: HashIndex,
     names: Vec<[u8; 16]>,
 }
 
-impl NameNumbers {
+impl NameInterner {
     /// Returns the number of `name`, or `None` if it has not been interned.
     #[inline]
     pub fn find(&self, name: &[u8; 16]) -> Option<usize> {
@@ -176,7 +176,7 @@ impl NameNumbers {
 
     /// Returns the number of `name`, assigning the next free number if the name is new.
     #[inline]
-    pub fn number(&mut self, name: &[u8; 16]) -> usize {
+    pub fn intern(&mut self, name: &[u8; 16]) -> usize {
         self.find(name).unwrap_or_else(|| {
             self.index.insert(self.index.hash(name, &[]), self.names.len() as u32);
             self.names.push(*name);
@@ -229,7 +229,7 @@ mod tests {
 
     #[test]
     fn names_spread_evenly_and_the_key_matters() {
-        let (mut a, b) = (HashIndex::keyed(1), HashIndex::keyed(2));
+        let (mut a, b) = (HashIndex::with_key(1), HashIndex::with_key(2));
         let mut longest = 0;
         for n in 0..100_000u32 {
             let name: [u8; 16] = format!("DESK-{n:<11}").as_bytes().try_into().unwrap();
@@ -237,7 +237,7 @@ mod tests {
             assert_ne!((n, a.hash(&name, &[])), (n, b.hash(&name, &[])));
         }
         let mut run = 0;
-        for &entry in &a.places {
+        for &entry in &a.buckets {
             run = if entry == 0 { 0 } else { run + 1 };
             longest = longest.max(run);
         }

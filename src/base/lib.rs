@@ -24,23 +24,23 @@ pub mod text;
 mod time;
 mod visible;
 
-pub use bytes::{BigEndian, ByteReader, CutShort, LittleEndian, Misread};
+pub use bytes::{BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput};
 pub use csv::csv_row;
 pub use digest::{Digest, hash_bytes, hash_path};
-pub use enum_names::{Worded, word_of};
+pub use enum_names::{EnumNames, keyword_of};
 pub use files::{NAMED_BYTES_MAX, read_bytes};
-pub use fork::{Fork, FreshChance};
-pub use hashed::{HashIndex, NameHash, NameNumbers};
+pub use fork::{Fork, ForkGuard};
+pub use hashed::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
 pub use prefetch::{prefetch, prefetch_at};
 pub use prefix::Prefix;
-pub use rng::{ManyStreams, Odds, RestingStream, Stream, Streams};
+pub use rng::{Odds, RngFactory, RngStream, RngStreamPool, SuspendedRngStream};
 pub use schedule::{ActorId, ChannelId, Event, EventId, Scheduler, TimerId};
 #[doc(hidden)]
 pub use seeds::seeds;
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
-pub use visible::{VisibleWriter, visible, visible_json};
+pub use visible::{EscapingWriter, escape_controls, escape_json_controls};
 
 /// Defines a `u32` newtype for indices into one particular list.
 #[macro_export]

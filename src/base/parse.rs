@@ -4,17 +4,17 @@ use crate::time::SimDuration;
 
 /// The error returned when text cannot be parsed as the requested kind of value.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Unfit {
+pub struct ParseError {
     /// The reason, if there is more to say than that the value is of the wrong kind.
     pub why: String,
     /// A suggested correction, if one is evident.
     pub meant: Option<String>,
 }
 
-pub type Parsed<T> = Result<T, Unfit>;
+pub type Parsed<T> = Result<T, ParseError>;
 
-pub fn unfit<T>(why: impl Into<String>) -> Parsed<T> {
-    Err(Unfit { why: why.into(), meant: None })
+pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
+    Err(ParseError { why: why.into(), meant: None })
 }
 
 /// The longest duration a scenario may name: 100 years, far below the end of `SimTime`.
@@ -69,7 +69,7 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
     let pieces = begins.zip(&ends).map(|(from, &until)| &text[from..until]);
     let mut parts = pieces.flat_map(str::split_whitespace).peekable();
     if parts.peek().is_none() {
-        return unfit("it is empty");
+        return parse_error("it is empty");
     }
     while let Some(part) = parts.next() {
         let (number, mut unit) = split_unit(part);
@@ -77,11 +77,11 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
             unit = parts.next().unwrap_or_default();
         }
         let Some((mantissa, scale)) = decimal(number) else {
-            return unfit(format!("`{part}` has no number in front"));
+            return parse_error(format!("`{part}` has no number in front"));
         };
         if unit.is_empty() {
             let meant = (mantissa > 0).then(|| format!("{number}s"));
-            return Err(Unfit { why: format!("`{part}` has no unit"), meant });
+            return Err(ParseError { why: format!("`{part}` has no unit"), meant });
         }
         let Some(&(_, size, _)) = UNITS.iter().find(|(name, ..)| *name == unit) else {
             let lower = unit.to_lowercase();
@@ -89,11 +89,11 @@ pub fn duration(text: &str) -> Parsed<SimDuration> {
                 UNITS.iter().find(|(.., wrong)| wrong.contains(&&*lower)).map(|unit| unit.0);
             let wrong = if part.ends_with(unit) { part } else { text };
             let meant = right.map(|right| text.replace(wrong, &format!("{number}{right}")));
-            return Err(Unfit { why: format!("`{unit}` is no unit of time"), meant });
+            return Err(ParseError { why: format!("`{unit}` is no unit of time"), meant });
         };
         total += mantissa * u128::from(size) / scale;
         if total > DURATION_MAX_NS {
-            return unfit("longer than 100 years");
+            return parse_error("longer than 100 years");
         }
     }
     Ok(SimDuration(total as u64))

@@ -6,14 +6,14 @@
 //! ratios, never floats.
 
 use super::digest::hash_path;
-use super::fork::forked;
+use super::fork::apply_fork;
 use super::time::SimDuration;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// A factory for the random streams of one run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Streams {
+pub struct RngFactory {
     seed: u64,
 }
 
@@ -28,7 +28,7 @@ pub struct Odds {
 
 /// An independent random number generator, identified by its path.
 #[derive(Clone, Debug)]
-pub struct Stream {
+pub struct RngStream {
     path_hash: u64,
     ordinal: u64,
     rng: ChaCha8Rng,
@@ -36,15 +36,15 @@ pub struct Stream {
 
 /// A rarely used random stream stored as just its position: 16 bytes instead of a generator's 300.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct RestingStream {
+pub struct SuspendedRngStream {
     path_hash: u64,
     ordinal: u64,
 }
 
-impl RestingStream {
+impl SuspendedRngStream {
     /// Creates the stream named `path`, positioned at its start.
-    pub fn new(path: &str) -> RestingStream {
-        RestingStream { path_hash: hash_path(path), ordinal: 0 }
+    pub fn new(path: &str) -> SuspendedRngStream {
+        SuspendedRngStream { path_hash: hash_path(path), ordinal: 0 }
     }
 }
 
@@ -53,16 +53,16 @@ impl RestingStream {
 /// Resuming a suspended stream costs as much as 30 draws, so the first streams stay active and only
 /// the remainder are suspended.
 #[derive(Debug)]
-pub struct ManyStreams {
-    streams: Streams,
-    awake: Vec<Stream>,
-    resting: Vec<RestingStream>,
+pub struct RngStreamPool {
+    factory: RngFactory,
+    active: Vec<RngStream>,
+    suspended: Vec<SuspendedRngStream>,
 }
 
-impl ManyStreams {
+impl RngStreamPool {
     /// Maximum number of active streams, chosen to fit in the CPU cache alongside the rest of a
     /// run.
-    const AWAKE_MAX: usize = 256;
+    const ACTIVE_MAX: usize = 256;
 
     /// Calls `draw` with the stream at index `number`.
     ///
@@ -70,51 +70,56 @@ impl ManyStreams {
     ///
     /// Panics if `number` is out of range.
     #[inline]
-    pub fn draw<T>(&mut self, number: usize, draw: impl FnOnce(&mut Stream) -> T) -> T {
-        match number.checked_sub(self.awake.len()) {
-            None => draw(&mut self.awake[number]),
-            Some(place) => self.streams.draw(&mut self.resting[place], draw),
+    pub fn draw<T>(&mut self, number: usize, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+        match number.checked_sub(self.active.len()) {
+            None => draw(&mut self.active[number]),
+            Some(place) => self.factory.draw(&mut self.suspended[place], draw),
         }
     }
 }
 
-impl Streams {
+impl RngFactory {
     /// Creates the factory for the run with this seed.
-    pub fn new(seed: u64) -> Streams {
-        Streams { seed }
+    pub fn new(seed: u64) -> RngFactory {
+        RngFactory { seed }
     }
 
     /// Returns the stream named `path`, positioned at its start.
-    pub fn stream(&self, path: &str) -> Stream {
-        self.at(hash_path(path), 0)
+    pub fn stream(&self, path: &str) -> RngStream {
+        self.stream_at(hash_path(path), 0)
     }
 
     /// Returns a pool with one stream for each of `paths`, indexed in the same order.
-    pub fn many(self, mut paths: impl Iterator<Item = String>) -> ManyStreams {
-        let awake = paths.by_ref().take(ManyStreams::AWAKE_MAX).map(|p| self.stream(&p)).collect();
-        ManyStreams {
-            streams: self,
-            awake,
-            resting: paths.map(|p| RestingStream::new(&p)).collect(),
+    pub fn pool(self, mut paths: impl Iterator<Item = String>) -> RngStreamPool {
+        let awake =
+            paths.by_ref().take(RngStreamPool::ACTIVE_MAX).map(|p| self.stream(&p)).collect();
+        RngStreamPool {
+            factory: self,
+            active: awake,
+            suspended: paths.map(|p| SuspendedRngStream::new(&p)).collect(),
         }
     }
 
     /// Resumes a suspended stream at its saved position.
     #[inline]
-    pub fn resume(&self, resting: RestingStream) -> Stream {
-        self.at(resting.path_hash, resting.ordinal)
+    pub fn resume(&self, resting: SuspendedRngStream) -> RngStream {
+        self.stream_at(resting.path_hash, resting.ordinal)
     }
 
     /// Resumes a suspended stream, calls `draw` with it, and saves its new position.
-    pub fn draw<T>(&self, resting: &mut RestingStream, draw: impl FnOnce(&mut Stream) -> T) -> T {
+    pub fn draw<T>(
+        &self,
+        resting: &mut SuspendedRngStream,
+        draw: impl FnOnce(&mut RngStream) -> T,
+    ) -> T {
         let mut stream = self.resume(*resting);
         let drawn = draw(&mut stream);
-        *resting = stream.rest();
+        *resting = stream.suspend();
         drawn
     }
 
     #[inline]
-    fn at(&self, path_hash: u64, ordinal: u64) -> Stream {
+    fn stream_at(&self, path_hash: u64, ordinal: u64) -> RngStream {
         let mut key = [0u8; 32];
         key[..8].copy_from_slice(&self.seed.to_le_bytes());
         key[8..16].copy_from_slice(b"winstorm");
@@ -122,7 +127,7 @@ impl Streams {
         rng.set_stream(path_hash);
         // ChaCha counts 32-bit words, and each draw consumes two.
         rng.set_word_pos(u128::from(ordinal) * 2);
-        Stream { path_hash, ordinal, rng }
+        RngStream { path_hash, ordinal, rng }
     }
 }
 
@@ -142,11 +147,11 @@ impl Odds {
     }
 }
 
-impl Stream {
+impl RngStream {
     /// Returns the next 64 random bits.
     pub fn next_u64(&mut self) -> u64 {
         self.ordinal += 1;
-        forked(self.rng.next_u64())
+        apply_fork(self.rng.next_u64())
     }
 
     /// Returns a uniformly distributed number less than `bound`, or zero if `bound` is zero.
@@ -181,7 +186,7 @@ impl Stream {
 
     /// Returns `true` with probability `odds`. Zero odds consume no random numbers.
     #[inline]
-    pub fn chance(&mut self, odds: Odds) -> bool {
+    pub fn bernoulli(&mut self, odds: Odds) -> bool {
         !odds.is_never() && self.below(u64::from(odds.denominator)) < u64::from(odds.numerator)
     }
 
@@ -213,14 +218,14 @@ impl Stream {
         }
     }
 
-    /// Returns the stream's position in compact form. [`Streams::resume`] continues with the next
+    /// Returns the stream's position in compact form. [`RngFactory::resume`] continues with the next
     /// draw.
-    pub fn rest(&self) -> RestingStream {
-        RestingStream { path_hash: self.path_hash, ordinal: self.ordinal }
+    pub fn suspend(&self) -> SuspendedRngStream {
+        SuspendedRngStream { path_hash: self.path_hash, ordinal: self.ordinal }
     }
 
     /// Returns the position of the next draw as (hash of the path, number of previous draws).
-    pub fn address(&self) -> (u64, u64) {
+    pub fn position(&self) -> (u64, u64) {
         (self.path_hash, self.ordinal)
     }
 }
@@ -231,10 +236,10 @@ mod tests {
 
     #[test]
     fn test_vectors_are_pinned() {
-        let mut stream = Streams::new(1).stream("host/wins-2/challenge");
+        let mut stream = RngFactory::new(1).stream("host/wins-2/challenge");
         let drawn: Vec<u64> = (0..4).map(|_| stream.next_u64()).collect();
         assert_eq!(drawn, PINNED, "streams changed: every published seed would tell another story");
-        assert_eq!(stream.address(), (hash_path("host/wins-2/challenge"), 4));
+        assert_eq!(stream.position(), (hash_path("host/wins-2/challenge"), 4));
     }
 
     const PINNED: [u64; 4] =
@@ -242,39 +247,39 @@ mod tests {
 
     #[test]
     fn seeds_and_paths_are_independent() {
-        let first = |seed, path: &str| Streams::new(seed).stream(path).next_u64();
+        let first = |seed, path: &str| RngFactory::new(seed).stream(path).next_u64();
         assert_ne!(first(1, "a"), first(2, "a"));
         assert_ne!(first(1, "a"), first(1, "b"));
         assert_eq!(first(7, "a"), first(7, "a"));
     }
 
     #[test]
-    fn a_resting_stream_goes_on_where_it_stopped() {
-        let streams = Streams::new(9);
+    fn a_suspended_stream_resumes_where_it_stopped() {
+        let streams = RngFactory::new(9);
         let mut whole = streams.stream("x");
-        let mut resting = RestingStream::new("x");
+        let mut resting = SuspendedRngStream::new("x");
         for _ in 0..40 {
             let mut resumed = streams.resume(resting);
             assert_eq!(resumed.next_u64(), whole.next_u64());
-            resting = resumed.rest();
+            resting = resumed.suspend();
         }
     }
 
     #[test]
     fn draws_stay_in_their_bounds() {
-        let mut s = Streams::new(3).stream("bounds");
+        let mut s = RngFactory::new(3).stream("bounds");
         for _ in 0..1000 {
             assert!(s.below(7) < 7);
             assert!((5..=9).contains(&s.between(5, 9)));
-            assert!(!s.chance(Odds::NEVER));
-            assert!(s.chance(Odds { numerator: 1, denominator: 1 }));
+            assert!(!s.bernoulli(Odds::NEVER));
+            assert!(s.bernoulli(Odds { numerator: 1, denominator: 1 }));
         }
         assert_eq!(s.below(0), 0);
     }
 
     #[test]
     fn exponential_has_its_mean() {
-        let mut s = Streams::new(4).stream("exponential");
+        let mut s = RngFactory::new(4).stream("exponential");
         let mean = SimDuration::from_secs(1);
         let sum: u64 = (0..20_000).map(|_| s.exponential(mean).0 / 20_000).sum();
         assert!((970_000_000..1_030_000_000).contains(&sum), "mean of 20,000 draws was {sum} ns");

@@ -4,10 +4,10 @@ use std::ops::Range;
 
 /// Lower bound for the reduced seed count; small enough for unoptimised builds, which run ten times
 /// slower.
-const LEAST: u64 = 10;
+const SEEDS_MIN: u64 = 10;
 
 /// Returns the seeds for a sweep: `0..all` in an optimised build (as in `.ci/run`), otherwise an
 /// eighth of them.
 pub fn seeds(all: u64) -> Range<u64> {
-    if cfg!(debug_assertions) { 0..(all / 8).max(LEAST).min(all) } else { 0..all }
+    if cfg!(debug_assertions) { 0..(all / 8).max(SEEDS_MIN).min(all) } else { 0..all }
 }

@@ -164,7 +164,7 @@ impl SimDuration {
     /// `1h 5min 30.25s`.
     ///
     /// The [`Display`](fmt::Display) output is shorter and may lose precision.
-    pub fn exactly(self) -> String {
+    pub fn to_exact_string(self) -> String {
         const WHOLE: [(u64, &str); 3] =
             [(86_400_000_000_000, "d"), (3_600_000_000_000, "h"), (60_000_000_000, "min")];
         let (mut rest, mut parts) = (self.0, Vec::new());
@@ -273,7 +273,7 @@ impl DurationRange {
         DurationRange { low: d, high: d }
     }
     /// Returns `(low, high)`.
-    pub const fn ends(self) -> (SimDuration, SimDuration) {
+    pub const fn bounds(self) -> (SimDuration, SimDuration) {
         (self.low, self.high)
     }
 }
@@ -283,7 +283,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_and_durations_read_as_a_person_writes_them() {
+    fn times_and_durations_are_human_readable() {
         assert_eq!(SimTime(9 * 3_600_000_000_000 + 220_000_000).to_string(), "09:00:00.220");
         assert_eq!((SimTime::ZERO + SimDuration::from_days(2)).to_string(), "2d 00:00:00.000");
         assert_eq!(SimDuration::from_millis(4500).to_string(), "4.5s");
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn sums_saturate_at_the_far_end() {
+    fn addition_saturates() {
         assert_eq!(SimTime::MAX + SimDuration::from_secs(1), SimTime::MAX);
         assert_eq!(SimTime(5).since(SimTime(9)), SimDuration::ZERO);
     }

@@ -6,17 +6,17 @@ use std::io::Write;
 
 /// Escapes control characters other than newline and tab (as in `\x1b`), so that text from a file,
 /// packet or option cannot move the cursor or hide a line.
-pub fn visible(text: &str) -> Cow<'_, str> {
-    written_out(text, |c| format!("\\x{:02x}", u32::from(c)))
+pub fn escape_controls(text: &str) -> Cow<'_, str> {
+    escape_with(text, |c| format!("\\x{:02x}", u32::from(c)))
 }
 
 /// Escapes the control characters that JSON permits in strings, without changing the meaning of the
 /// document.
-pub fn visible_json(json: &str) -> Cow<'_, str> {
-    written_out(json, |c| format!("\\u{:04x}", u32::from(c)))
+pub fn escape_json_controls(json: &str) -> Cow<'_, str> {
+    escape_with(json, |c| format!("\\u{:04x}", u32::from(c)))
 }
 
-fn written_out(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
+fn escape_with(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
     let hidden = |c: char| c.is_control() && c != '\n' && c != '\t';
     if !text.contains(hidden) {
         return Cow::Borrowed(text);
@@ -24,13 +24,13 @@ fn written_out(text: &str, escape: fn(char) -> String) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if hidden(c) { escape(c) } else { c.to_string() }).collect())
 }
 
-/// A writer that passes text through an escaping function, [`visible`] or [`visible_json`].
+/// A writer that passes text through an escaping function, [`escape_controls`] or [`escape_json_controls`].
 ///
 /// A UTF-8 character must not be split across writes.
 #[derive(Debug)]
-pub struct VisibleWriter<W>(pub W, pub fn(&str) -> Cow<'_, str>);
+pub struct EscapingWriter<W>(pub W, pub fn(&str) -> Cow<'_, str>);
 
-impl<W: Write> Write for VisibleWriter<W> {
+impl<W: Write> Write for EscapingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes);
         self.0.write_all(self.1(&text).as_bytes())?;
@@ -47,14 +47,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn control_characters_are_written_out() {
-        assert_eq!(visible("line 1:\t`Łódź`\n"), "line 1:\t`Łódź`\n");
-        assert_eq!(visible("1\x000\x1b[2J\r\u{9b}1m"), "1\\x000\\x1b[2J\\x0d\\x9b1m");
-        let mut written = VisibleWriter(Vec::new(), visible);
+    fn control_characters_are_escaped() {
+        assert_eq!(escape_controls("line 1:\t`Łódź`\n"), "line 1:\t`Łódź`\n");
+        assert_eq!(escape_controls("1\x000\x1b[2J\r\u{9b}1m"), "1\\x000\\x1b[2J\\x0d\\x9b1m");
+        let mut written = EscapingWriter(Vec::new(), escape_controls);
         written.write_all(b"a\x07b").unwrap();
         assert_eq!(written.0, b"a\\x07b");
         let json = serde_json::json!({ "title": "\x1b\x7f\u{9b}1m" });
-        let shown = visible_json(&json.to_string()).into_owned();
+        let shown = escape_json_controls(&json.to_string()).into_owned();
         assert!(!shown.contains(char::is_control), "{shown}");
         assert_eq!(serde_json::from_str::<serde_json::Value>(&shown).unwrap(), json);
     }

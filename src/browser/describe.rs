@@ -1,6 +1,6 @@
 //! Names and descriptions of roles, elections, frames and events, for logs and traces.
 
-use crate::io::{BrowserEvent, BrowserRole, ElectionCause, ElectionGround, ElectionTurn};
+use crate::io::{BrowserEvent, BrowserRole, ElectionCause, ElectionGround, ElectionStep};
 use crate::wire::browse::FrameKind;
 use winstorm_base::{SimDuration, enum_names};
 
@@ -34,7 +34,7 @@ enum_names! { FrameKind {
     "lan-manager-announcement" => LanManAnnouncement,
 } }
 
-pub fn cause_in_words(cause: ElectionCause) -> &'static str {
+pub fn describe_election_cause(cause: ElectionCause) -> &'static str {
     match cause {
         ElectionCause::PreferredStarts => "it has started, and is meant to keep the list",
         ElectionCause::NoMaster => "it finds no master",
@@ -47,7 +47,7 @@ pub fn cause_in_words(cause: ElectionCause) -> &'static str {
     }
 }
 
-pub fn turn_in_words(turn: ElectionTurn, domain: &str) -> String {
+pub fn describe_election_step(turn: ElectionStep, domain: &str) -> String {
     let by = |ground| match ground {
         ElectionGround::Criteria(own, other) => {
             format!("criteria {own:#010x} against {other:#010x}")
@@ -59,17 +59,17 @@ pub fn turn_in_words(turn: ElectionTurn, domain: &str) -> String {
         ElectionGround::Name => "equal criteria and uptime".into(),
     };
     match turn {
-        ElectionTurn::Outranks(rival, ground) => {
+        ElectionStep::Outranks(rival, ground) => {
             format!("stands against {} in the election of {domain}: {}", rival.text(), by(ground))
         }
-        ElectionTurn::Outranked(rival, ground) => {
+        ElectionStep::Outranked(rival, ground) => {
             format!("loses the election of {domain} to {}: {}", rival.text(), by(ground))
         }
-        ElectionTurn::GivesUp => {
+        ElectionStep::GivesUp => {
             format!("gives the election of {domain} up: its rival does not yield")
         }
-        ElectionTurn::Refused(by) => format!("is refused the master's name of {domain} by {by}"),
-        ElectionTurn::Won => format!("has won the election of {domain}"),
+        ElectionStep::Refused(by) => format!("is refused the master's name of {domain} by {by}"),
+        ElectionStep::Won => format!("has won the election of {domain}"),
     }
 }
 

@@ -4,7 +4,7 @@
 //! The same type serves the simulator and real sockets.
 
 use super::datagram::{DatagramProfile, DatagramRoute, DatagramService};
-use super::endpoint::{BrowserTimer, BrowserTurn, Computer, Endpoint, Errand};
+use super::endpoint::{BrowserContext, BrowserTimer, Computer, Endpoint, PendingRequest};
 use super::fetch::{
     INTERNAL_ERROR, INVALID_FUNCTION, ListQuestion, ListSessions, ListSource, NO_BROWSERS,
     NOT_ACCEPTED, ServerEntry, SessionOutput,
@@ -16,7 +16,7 @@ use crate::wire::browse::{BrowseFrame, ServerType};
 use crate::wire::datagram::DatagramFlags;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -39,7 +39,7 @@ impl BrowserHost {
         computer: NetbiosName,
         role: DomainRole,
         addresses: &[Ipv4Addr],
-        chance: (Streams, RestingStream),
+        chance: (RngFactory, SuspendedRngStream),
     ) -> BrowserHost {
         let [name, domain] =
             [computer, config.domain].map(|name| name.with_suffix(Suffix::WORKSTATION));
@@ -61,7 +61,7 @@ impl BrowserHost {
                 has_wins: false,
                 runs: true,
                 booted: SimTime::ZERO,
-                chance,
+                rng: chance,
                 requests: 0,
                 orders: Vec::new(),
             },
@@ -91,7 +91,7 @@ impl BrowserHost {
 
     /// Returns a browse list of `adapter`, or `None` if there is no such adapter.
     pub fn list(&self, adapter: u8, kind: ListKind) -> Option<&BrowseList> {
-        self.endpoints.get(usize::from(adapter)).map(|own| own.shown(kind))
+        self.endpoints.get(usize::from(adapter)).map(|own| own.served_list(kind))
     }
 
     /// Returns the topics that the browser [listens](BrowserOutput::Listen) for on `adapter`.
@@ -103,17 +103,17 @@ impl BrowserHost {
     }
 
     /// Runs `act` on the browser of `adapter`, then reports changes to its subscriptions.
-    fn at(
+    fn with_endpoint(
         &mut self,
         adapter: u8,
         now: Now,
         out: &mut BrowserOutbox,
-        act: impl FnOnce(&mut BrowserTurn<'_>),
+        act: impl FnOnce(&mut BrowserContext<'_>),
     ) {
         let Some(own) = self.endpoints.get_mut(usize::from(adapter)) else { return };
         let config = Arc::clone(&self.computer.config);
         let clock = own.nmbd.as_mut().map_or(now.time, |nmbd| nmbd.catch_up(now.time));
-        let mut turn = BrowserTurn {
+        let mut turn = BrowserContext {
             own,
             host: &mut self.computer,
             profile: &config.profile,
@@ -122,35 +122,45 @@ impl BrowserHost {
             out,
         };
         act(&mut turn);
-        turn.tell_topics();
-        turn.nmbd_tell_alertness();
+        turn.update_subscriptions();
+        turn.nmbd_update_sniffing();
     }
 
-    fn at_all(
+    fn with_each_endpoint(
         &mut self,
         now: Now,
         out: &mut BrowserOutbox,
-        mut act: impl FnMut(&mut BrowserTurn<'_>),
+        mut act: impl FnMut(&mut BrowserContext<'_>),
     ) {
         for adapter in 0..self.endpoints.len() {
-            self.at(adapter as u8, now, out, &mut act);
+            self.with_endpoint(adapter as u8, now, out, &mut act);
         }
     }
 
     /// Runs an administrator's action on every started browser. The action wakes nmbd as a packet
     /// would.
-    fn operate(&mut self, now: Now, out: &mut BrowserOutbox, act: impl Fn(&mut BrowserTurn<'_>)) {
-        self.at_all(now, out, |turn| {
+    fn administer(
+        &mut self,
+        now: Now,
+        out: &mut BrowserOutbox,
+        act: impl Fn(&mut BrowserContext<'_>),
+    ) {
+        self.with_each_endpoint(now, out, |turn| {
             if turn.own.is_started {
                 act(turn);
-                turn.nmbd_turn();
+                turn.nmbd_iterate();
             }
         });
     }
 
     /// Processes the outputs of the sessions and starts the fetches that the browsers have queued,
     /// until neither is left.
-    fn settle(&mut self, mut done: Outbox<SessionOutput>, now: Now, out: &mut BrowserOutbox) {
+    fn drain_sessions(
+        &mut self,
+        mut done: Outbox<SessionOutput>,
+        now: Now,
+        out: &mut BrowserOutbox,
+    ) {
         while !done.items.is_empty() || !self.computer.orders.is_empty() {
             for order in std::mem::take(&mut self.computer.orders) {
                 self.sessions.fetch(order, now.time, &mut done);
@@ -169,11 +179,12 @@ impl BrowserHost {
                     }
                     SessionOutput::Fetched { request, lists } => {
                         let mut lists = Some(lists);
-                        self.at_all(now, out, |turn| {
-                            if let Some(Errand::Lists(why, server)) = turn.end(request)
+                        self.with_each_endpoint(now, out, |turn| {
+                            if let Some(PendingRequest::Lists(why, server)) =
+                                turn.take_request(request)
                                 && let Some(lists) = lists.take()
                             {
-                                turn.fetched(why, server, lists);
+                                turn.on_fetch_done(why, server, lists);
                             }
                         });
                     }
@@ -190,11 +201,12 @@ impl BrowserHost {
         out: &mut BrowserOutbox,
     ) {
         let is_elsewhere = std::mem::replace(&mut self.sessions.scope, scope.clone()) != *scope;
-        self.at_all(now, out, |turn| {
-            let flags = turn.profile.datagram_flags.unwrap_or(DatagramFlags::of(node_type));
+        self.with_each_endpoint(now, out, |turn| {
+            let flags =
+                turn.profile.datagram_flags.unwrap_or(DatagramFlags::for_node_type(node_type));
             turn.own.datagrams.set_sender(flags, scope.clone());
             if is_elsewhere {
-                turn.begin_anew();
+                turn.restart();
             }
         });
     }
@@ -210,18 +222,20 @@ impl Machine for BrowserHost {
             BrowserInput::Boot => {
                 self.computer.booted = now.time;
                 out.push(BrowserOutput::Call(NameCall::Settings));
-                self.at_all(now, out, |turn| {
+                self.with_each_endpoint(now, out, |turn| {
                     turn.set(BrowserTimer::Start, turn.profile.start_delay)
                 });
             }
             BrowserInput::ShutDown => {
-                self.at_all(now, out, |turn| turn.shut_down());
+                self.with_each_endpoint(now, out, |turn| turn.shut_down());
                 self.sessions.close_all(&mut done);
             }
             BrowserInput::Datagram { adapter, broadcast, bytes } => {
-                self.at(adapter, now, out, |turn| turn.datagram(broadcast, bytes))
+                self.with_endpoint(adapter, now, out, |turn| turn.datagram(broadcast, bytes))
             }
-            BrowserInput::Woken(adapter) => self.at(adapter, now, out, |turn| turn.nmbd_woken()),
+            BrowserInput::Woken(adapter) => {
+                self.with_endpoint(adapter, now, out, |turn| turn.nmbd_woken())
+            }
             BrowserInput::Stream(stream, event) => {
                 let lists = OwnLists(&self.computer, &self.endpoints);
                 self.sessions.stream(stream, event, &lists, now.time, &mut done);
@@ -230,18 +244,20 @@ impl Machine for BrowserHost {
                 self.computer.has_wins = *has_server;
                 self.learn_settings(scope, *node_type, now, out)
             }
-            BrowserInput::Name(reply) => self.at_all(now, out, |turn| turn.name_reply(reply)),
+            BrowserInput::Name(reply) => {
+                self.with_each_endpoint(now, out, |turn| turn.name_reply(reply))
+            }
             BrowserInput::Moved(address) => {
-                self.at(0, now, out, |turn| {
+                self.with_endpoint(0, now, out, |turn| {
                     turn.own.datagrams.set_address(address);
-                    turn.begin_anew();
+                    turn.restart();
                 });
                 self.sessions.close_all(&mut done);
             }
             BrowserInput::Runs(runs) => {
                 self.computer.runs = runs;
                 if runs == (self.role(0) == BrowserRole::NonBrowser) {
-                    self.operate(now, out, |turn| turn.switch_browser());
+                    self.administer(now, out, |turn| turn.switch_browser());
                 }
             }
             BrowserInput::PrimaryController(is_primary) => {
@@ -251,13 +267,13 @@ impl Machine for BrowserHost {
                 } else {
                     DomainRole::BackupController
                 };
-                self.operate(now, out, |turn| turn.controller_changed());
+                self.administer(now, out, |turn| turn.controller_changed());
             }
             BrowserInput::Configure(config) => self.computer.config = config,
-            BrowserInput::ForceElection => self.operate(now, out, |turn| {
+            BrowserInput::ForceElection => self.administer(now, out, |turn| {
                 turn.force_election(turn.host.domain, ElectionCause::Forced)
             }),
-            BrowserInput::Reset(to, options) => self.operate(now, out, |turn| {
+            BrowserInput::Reset(to, options) => self.administer(now, out, |turn| {
                 let frame = BrowseFrame::ResetState { options };
                 match to {
                     Some(to) if to.base() == turn.host.name.base() => turn.reset(options),
@@ -265,18 +281,18 @@ impl Machine for BrowserHost {
                     None => turn.broadcast(turn.group(Suffix::BROWSER_ELECTIONS), frame),
                 }
             }),
-            BrowserInput::Browse { request, domain } => self.at(0, now, out, |turn| {
+            BrowserInput::Browse { request, domain } => self.with_endpoint(0, now, out, |turn| {
                 turn.browse(request, domain.with_suffix(Suffix::WORKSTATION))
             }),
         }
-        self.settle(done, now, out);
+        self.drain_sessions(done, now, out);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut BrowserOutbox) {
         let mut done = Outbox::default();
         self.sessions.on_deadline(now.time, &mut done);
-        self.at_all(now, out, |turn| turn.on_deadline());
-        self.settle(done, now, out);
+        self.with_each_endpoint(now, out, |turn| turn.on_deadline());
+        self.drain_sessions(done, now, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -316,7 +332,7 @@ impl ListSource for OwnLists<'_> {
             (entry.is_local() || !types.contains(ServerType::LOCAL_LIST_ONLY))
                 && (wanted == ServerType::NONE || entry.server_type.intersects(wanted))
         };
-        let all = own.shown(kind).beginning_at(first).iter();
+        let all = own.served_list(kind).beginning_at(first).iter();
         let entries = all.clone().filter(fits);
         if let Some(most) = self.0.config.profile.listed_name_max
             && kind == ListKind::Servers
@@ -327,8 +343,8 @@ impl ListSource for OwnLists<'_> {
         Ok(match types {
             // Without a filter the iterator knows its length, which every part of a long response
             // must state.
-            ServerType::NONE => Box::new(all.map(BrowseEntry::said)),
-            _ => Box::new(entries.map(BrowseEntry::said)),
+            ServerType::NONE => Box::new(all.map(BrowseEntry::as_server_entry)),
+            _ => Box::new(entries.map(BrowseEntry::as_server_entry)),
         })
     }
 }

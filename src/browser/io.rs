@@ -26,7 +26,7 @@ pub enum BrowserInput<'a> {
         /// The UDP payload.
         bytes: &'a [u8],
     },
-    /// A broadcast to port 137 or 138 reached this adapter; see [`BrowserOutput::Overhear`].
+    /// A broadcast to port 137 or 138 reached this adapter; see [`BrowserOutput::Sniff`].
     Woken(u8),
     /// An event occurred on the stream with this ID.
     Stream(u32, SessionEvent<'a>),
@@ -76,7 +76,7 @@ pub enum BrowserOutput {
     /// all broadcasts regardless is harmless.
     Listen { adapter: u8, topic: NetbiosName, on: bool },
     /// Enables or disables the delivery of [`BrowserInput::Woken`].
-    Overhear { adapter: u8, on: bool },
+    Sniff { adapter: u8, on: bool },
     /// The result of a user's browse request.
     Browsed { request: u32, servers: Result<FetchedList, BrowseFailure> },
     /// Reports an event of the browser on the given adapter, for metrics and traces.
@@ -94,7 +94,7 @@ pub enum BrowserObservation {
     /// request.
     ForeignElection(NetbiosName),
     /// The browser's position in an election changed.
-    Contest(ElectionTurn),
+    Contest(ElectionStep),
     /// Names were added to (`true`) or removed from (`false`) a list.
     Listed(ListKind, Vec<(NetbiosName, bool)>),
     /// The master accepted a server's announcement with the given period. The period is zero if the
@@ -192,7 +192,7 @@ pub enum BrowseFailure {
 
 /// A step in an election, from the viewpoint of one browser.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum ElectionTurn {
+pub enum ElectionStep {
     /// The browser ranks itself above this rival on the given ground and stays in the election.
     Outranks(NetbiosName, ElectionGround),
     /// The browser ranks this rival higher and withdraws.

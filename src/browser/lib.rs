@@ -30,14 +30,14 @@ mod profile;
 mod topics;
 pub mod wire;
 
-pub use describe::{cause_in_words, turn_in_words};
+pub use describe::{describe_election_cause, describe_election_step};
 pub use host::BrowserHost;
 pub use io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
-    ElectionCause, ElectionGround, ElectionTurn, ListKind,
+    ElectionCause, ElectionGround, ElectionStep, ListKind,
 };
-pub use list::{BrowseEntry, BrowseList, KnownFrom};
-pub use planted::BrowserMistake;
+pub use list::{BrowseEntry, BrowseList, EntrySource};
+pub use planted::BrowserInjectedBug;
 pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
 pub use topics::topic_of;
 

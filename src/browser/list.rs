@@ -1,7 +1,7 @@
 //! A browse list: servers or domains sorted by name, each with its source and expiry time.
 
 use super::fetch::ServerEntry;
-use crate::wire::browse::{ServerType, name_of};
+use crate::wire::browse::{ServerType, to_netbios_name};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -11,7 +11,7 @@ pub(super) type ListChanges = Vec<(NetbiosName, bool)>;
 
 /// The source of a browse list entry.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum KnownFrom {
+pub enum EntrySource {
     /// Announcements on this subnet.
     Subnet,
     /// The master's list or, on a master, the domain master's list.
@@ -30,7 +30,7 @@ pub struct BrowseEntry {
     /// The services that the server offers.
     pub server_type: ServerType,
     /// The source of the entry.
-    pub from: KnownFrom,
+    pub from: EntrySource,
     /// The time at which the entry is removed.
     pub expires: SimTime,
     os_version: [u8; 2],
@@ -41,9 +41,9 @@ pub struct BrowseEntry {
 
 impl BrowseEntry {
     #[inline]
-    pub(super) fn new(said: ServerEntry<'_>, from: KnownFrom, expires: SimTime) -> BrowseEntry {
+    pub(super) fn new(said: ServerEntry<'_>, from: EntrySource, expires: SimTime) -> BrowseEntry {
         BrowseEntry {
-            name: name_of(said.name, Suffix::WORKSTATION),
+            name: to_netbios_name(said.name, Suffix::WORKSTATION),
             server_type: said.server_type.without(ServerType::LOCAL_LIST_ONLY),
             from,
             expires,
@@ -54,7 +54,7 @@ impl BrowseEntry {
 
     /// Returns the entry in the form that is sent to clients.
     #[inline]
-    pub fn said(&self) -> ServerEntry<'_> {
+    pub fn as_server_entry(&self) -> ServerEntry<'_> {
         ServerEntry {
             name: self.name.base(),
             os_version: self.os_version,
@@ -65,7 +65,7 @@ impl BrowseEntry {
 
     /// Returns `true` if the entry came from an announcement on this subnet.
     pub fn is_local(&self) -> bool {
-        self.from == KnownFrom::Subnet
+        self.from == EntrySource::Subnet
     }
 }
 
@@ -90,22 +90,22 @@ impl BrowseList {
 
     /// Returns the entry for `name`, ignoring the suffix.
     pub fn get(&self, name: NetbiosName) -> Option<&BrowseEntry> {
-        self.place(name).ok().map(|place| &self.entries[place])
+        self.search(name).ok().map(|place| &self.entries[place])
     }
 
-    fn place(&self, name: NetbiosName) -> Result<usize, usize> {
+    fn search(&self, name: NetbiosName) -> Result<usize, usize> {
         let name = name.with_suffix(Suffix::WORKSTATION);
         self.entries.binary_search_by(|entry| entry.name.cmp(&name))
     }
 
     /// Returns the entries from the name `first` onwards, or all entries if `first` is empty.
     pub(super) fn beginning_at(&self, first: &[u8]) -> &[BrowseEntry] {
-        let (Ok(place) | Err(place)) = self.place(name_of(first, Suffix::WORKSTATION));
+        let (Ok(place) | Err(place)) = self.search(to_netbios_name(first, Suffix::WORKSTATION));
         &self.entries[if first.is_empty() { 0 } else { place }..]
     }
 
     /// Returns the number of entries that were announced on this subnet.
-    pub(super) fn local(&self) -> u32 {
+    pub(super) fn local_count(&self) -> u32 {
         self.local
     }
 
@@ -115,7 +115,7 @@ impl BrowseList {
 
     /// Inserts or replaces `entry`. A new name is dropped if the list already has `most` entries.
     pub(super) fn put(&mut self, entry: BrowseEntry, most: u32) -> ListChanges {
-        let (name, place) = (entry.name, self.place(entry.name));
+        let (name, place) = (entry.name, self.search(entry.name));
         if place.is_err() && self.entries.len() >= most as usize {
             return Vec::new();
         }
@@ -134,7 +134,7 @@ impl BrowseList {
     }
 
     pub(super) fn remove(&mut self, name: NetbiosName) -> ListChanges {
-        let Ok(place) = self.place(name) else { return Vec::new() };
+        let Ok(place) = self.search(name) else { return Vec::new() };
         self.local -= u32::from(self.entries.remove(place).is_local());
         vec![(name, false)]
     }
@@ -157,7 +157,7 @@ impl BrowseList {
     pub(super) fn merge(
         &mut self,
         mut fetched: Vec<BrowseEntry>,
-        replaces: Option<KnownFrom>,
+        replaces: Option<EntrySource>,
         most: u32,
     ) -> ListChanges {
         if !fetched.is_sorted_by(|a, b| a.name < b.name) {
@@ -188,7 +188,7 @@ impl BrowseList {
     }
 
     /// Replaces the contents with a copy of `of` and returns the changes.
-    pub(super) fn copy(&mut self, of: &BrowseList) -> ListChanges {
+    pub(super) fn copy_from(&mut self, of: &BrowseList) -> ListChanges {
         let only_in = |a: &BrowseList, b: &BrowseList, is_new| {
             Vec::from_iter(
                 a.entries

@@ -2,7 +2,7 @@
 //! are marked "chosen".
 
 use super::fetch::SessionProfile;
-use super::planted::BrowserMistake;
+use super::planted::BrowserInjectedBug;
 use crate::wire::browse::{BROWSER_VERSION_95, BROWSER_VERSION_NT, ServerType};
 use crate::wire::datagram::DatagramFlags;
 use winstorm_base::{DurationRange, SimDuration, profile};
@@ -259,14 +259,14 @@ profile! {
     /// The interval at which nmbd checks that a master exists (measured).
     master_check: SimDuration = mins(5);
     /// The bugs that the scenario has injected.
-    planted: Vec<BrowserMistake> = Vec::new();
+    planted: Vec<BrowserInjectedBug> = Vec::new();
 }
 
 /// SessTimeout: how long a session may go without a response (Q102981).
 const SESSION_TIMEOUT: SimDuration = secs(45);
 
 impl BrowserProfile {
-    pub(super) fn makes(&self, mistake: BrowserMistake) -> bool {
+    pub(super) fn has_injected_bug(&self, mistake: BrowserInjectedBug) -> bool {
         self.planted.contains(&mistake)
     }
 

@@ -4,12 +4,12 @@
 //! the topics it acts on, so that the simulator does not have to wake a thousand hosts for every
 //! frame.
 
-use crate::wire::browse::{BrowseFrame, name_of};
+use crate::wire::browse::{BrowseFrame, to_netbios_name};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The pseudo-suffix for a group's local master announcements. The value is their opcode, which no
 /// real name uses as a suffix.
-pub(super) const MASTER_NEWS: Suffix = Suffix(0x0F);
+pub(super) const MASTER_ANNOUNCEMENTS: Suffix = Suffix(0x0F);
 
 /// Returns the topic of a frame broadcast to `to`: the name that identifies the hosts that act on
 /// it.
@@ -17,8 +17,8 @@ pub fn topic_of(to: NetbiosName, frame: &BrowseFrame<'_>) -> NetbiosName {
     use BrowseFrame::*;
     match frame {
         HostAnnouncement(_) | LanManAnnouncement { .. } => to.with_suffix(Suffix::LOCAL_MASTER),
-        LocalMasterAnnouncement(_) => to.with_suffix(MASTER_NEWS),
-        BecomeBackup { name } => name_of(name, Suffix::WORKSTATION),
+        LocalMasterAnnouncement(_) => to.with_suffix(MASTER_ANNOUNCEMENTS),
+        BecomeBackup { name } => to_netbios_name(name, Suffix::WORKSTATION),
         AnnouncementRequest { .. } | ResetState { .. }
             if to.suffix() == Suffix::BROWSER_ELECTIONS =>
         {

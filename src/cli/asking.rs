@@ -1,14 +1,16 @@
 //! Options and output shared by the commands that send requests to a real server: destination,
 //! source address, timeout and format.
 
-use super::exit::{Exit, fault, print, print_json};
+use super::exit::{Exit, print, print_json, report_fatal};
 use clap::builder::{OsStringValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::SimDuration;
 use winstorm_scenario::parse_interval;
-use winstorm_serve::ask::{AskError, Asking, Reply, Request, ask, node_letter, rcode_words};
+use winstorm_serve::ask::{
+    ClientError, ClientOptions, Reply, Request, rcode_text, node_letter, send_request,
+};
 use winstorm_wire::name_service::{NbEntry, NbFlags, NodeType, Rcode};
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, name_service};
 
@@ -18,7 +20,7 @@ pub(super) const NAME_HELP: &str = "The name: FILES1 (suffix 20), or with a suff
 
 /// How a name service request travels, and how its answer is shown.
 #[derive(Args, Debug)]
-pub(super) struct AskArguments {
+pub(super) struct RequestArguments {
     /// UDP port to ask.
     #[arg(long, value_name = "PORT", default_value_t = name_service::PORT)]
     port: u16,
@@ -45,7 +47,7 @@ pub(super) struct AskArguments {
 
 /// The NetBIOS name and scope that a request refers to.
 #[derive(Clone, Debug)]
-pub(super) struct AskedName {
+pub(super) struct RequestedName {
     pub(super) name: NetbiosName,
     scope: ScopeId,
 }
@@ -70,26 +72,26 @@ impl ReplyFormat {
 }
 
 /// Prints why a request got no answer and returns the exit code.
-pub(super) fn unanswered(error: AskError) -> Exit {
+pub(super) fn report_request_error(error: ClientError) -> Exit {
     match error {
         // A local address that does not belong to this host is a usage error.
-        AskError::Local(why) => mistake!("{why}"),
-        AskError::NotThere(what) => {
+        ClientError::Local(why) => mistake!("{why}"),
+        ClientError::NotFound(what) => {
             eprintln!("{what}");
             Exit::Failed
         }
-        AskError::Failed(why) => fault(&why),
+        ClientError::Failed(why) => report_fatal(&why),
     }
 }
 
 /// Returns a parser for names that also accepts code page bytes, which a terminal may send instead
 /// of UTF-8.
-pub(super) fn typed_name() -> impl TypedValueParser<Value = String> {
-    OsStringValueParser::new().map(|typed| with_bytes_written(typed.as_encoded_bytes()))
+pub(super) fn name_parser() -> impl TypedValueParser<Value = String> {
+    OsStringValueParser::new().map(|typed| escape_invalid_utf8(typed.as_encoded_bytes()))
 }
 
 /// Converts `typed` to a string, escaping each invalid UTF-8 byte in name syntax, such as `\x9a`.
-fn with_bytes_written(typed: &[u8]) -> String {
+fn escape_invalid_utf8(typed: &[u8]) -> String {
     let mut text = String::new();
     for chunk in typed.utf8_chunks() {
         text.push_str(chunk.valid());
@@ -107,33 +109,33 @@ pub(super) fn parse_from(text: &str) -> Result<SocketAddrV4, String> {
 }
 
 /// Returns the local socket address: `from` if given, otherwise any address and port.
-pub(super) fn local_end(from: Option<SocketAddrV4>) -> SocketAddrV4 {
+pub(super) fn local_address(from: Option<SocketAddrV4>) -> SocketAddrV4 {
     from.unwrap_or(SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0))
 }
 
-impl AskArguments {
+impl RequestArguments {
     /// Selects the requested code page, then parses `name` and the scope.
-    pub(super) fn subject(&self, name: &str) -> Result<AskedName, Exit> {
+    pub(super) fn parse_name(&self, name: &str) -> Result<RequestedName, Exit> {
         self.code_page.make_current();
         let mistake = |error: NameError| mistake!("{error}");
-        let scope = self.scope.as_deref().map(ScopeId::written).transpose().map_err(mistake)?;
-        Ok(AskedName { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
+        let scope = self.scope.as_deref().map(ScopeId::parse).transpose().map_err(mistake)?;
+        Ok(RequestedName { name: name.parse().map_err(mistake)?, scope: scope.unwrap_or_default() })
     }
 
     /// Sends the request and returns the reply. Reports a missing answer on standard error.
-    pub(super) fn ask(
+    pub(super) fn send(
         &self,
         server: Ipv4Addr,
         request: &Request,
-        subject: &AskedName,
+        subject: &RequestedName,
     ) -> Result<Reply, Exit> {
-        let asking = Asking {
+        let asking = ClientOptions {
             server: SocketAddrV4::new(server, self.port),
-            from: local_end(self.from),
+            from: local_address(self.from),
             timeout: self.timeout,
             tries: self.tries,
         };
-        ask(&asking, request, &subject.name, &subject.scope).map_err(unanswered)
+        send_request(&asking, request, &subject.name, &subject.scope).map_err(report_request_error)
     }
 
     /// Prints the answer and returns the exit code for a positive or negative response.
@@ -144,14 +146,14 @@ impl AskArguments {
 }
 
 /// Describes a response code, for example `ACT_ERR (6): another node owns the name`.
-pub(super) fn in_words(rcode: Rcode) -> String {
-    let (name, meaning) = rcode_words(rcode);
+pub(super) fn describe_rcode(rcode: Rcode) -> String {
+    let (name, meaning) = rcode_text(rcode);
     format!("{name} ({}): {meaning}", rcode.code())
 }
 
 /// Describes the WACK responses that preceded the reply. Returns an empty string if there were
 /// none.
-pub(super) fn waits(reply: &Reply) -> String {
+pub(super) fn describe_wacks(reply: &Reply) -> String {
     let waits: Vec<String> = reply.wacks.iter().map(|seconds| format!("{seconds} s")).collect();
     if waits.is_empty() {
         return String::new();
@@ -162,7 +164,7 @@ pub(super) fn waits(reply: &Reply) -> String {
 /// Returns the node type of a name's owner, or `None` if the answer does not reveal it.
 ///
 /// Microsoft's servers leave the bits at zero, which means B-node, for every owner (Q189101).
-pub(super) fn said_node(flags: NbFlags) -> Option<char> {
+pub(super) fn reported_node_type(flags: NbFlags) -> Option<char> {
     Some(flags.node_type()).filter(|&node| node != NodeType::B).map(node_letter)
 }
 
@@ -178,15 +180,15 @@ pub(super) fn addresses(reply: &Reply) -> Vec<String> {
 }
 
 /// Converts a reply to a JSON object that also names the queried name and the server.
-pub(super) fn object(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
+pub(super) fn reply_json(name: &NetbiosName, server: Ipv4Addr, reply: &Reply) -> Value {
     let entry = |entry: &NbEntry| {
         let mut object = json!({ "address": entry.address, "group": entry.flags.is_group() });
-        if let Some(node) = said_node(entry.flags) {
+        if let Some(node) = reported_node_type(entry.flags) {
             object["node_type"] = json!(node.to_string());
         }
         object
     };
-    let (rcode_name, meaning) = rcode_words(reply.rcode);
+    let (rcode_name, meaning) = rcode_text(reply.rcode);
     json!({
         "name": name.to_string(),
         "server": server.to_string(),

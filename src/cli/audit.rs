@@ -2,7 +2,7 @@
 
 use super::exit::{Exit, print_styled, style};
 use std::path::PathBuf;
-use winstorm_base::{visible, visible_json};
+use winstorm_base::{escape_controls, escape_json_controls};
 use winstorm_import::audit::WinsAudit;
 use winstorm_wire::CodePage;
 
@@ -44,7 +44,11 @@ pub(super) fn main(arguments: &AuditArguments) -> Result<Exit, Exit> {
     let audit = WinsAudit::new(&seen, arguments.persons);
     let (mut buffer, mut written) = (String::new(), Ok(()));
     let mut out = |piece: &str| {
-        buffer.push_str(&if arguments.json { visible_json(piece) } else { visible(piece) });
+        buffer.push_str(&if arguments.json {
+            escape_json_controls(piece)
+        } else {
+            escape_controls(piece)
+        });
         if buffer.len() >= BUFFER_BYTES {
             written = written.and_then(|()| print_styled(&buffer));
             buffer.clear();

@@ -1,16 +1,16 @@
 //! `winstorm browse`: lists the browsers of a real network, the servers in their browse lists, and
 //! the servers missing from them.
 
-use super::asking::{ReplyFormat, typed_name, unanswered};
+use super::asking::{ReplyFormat, name_parser, report_request_error};
 use super::exit::Exit;
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_scenario::parse_interval;
 use winstorm_serve::survey::{
-    Survey, SurveyOrder, SurveyedBrowser, SurveyedServer, Workgroup, survey,
+    Survey, SurveyOptions, SurveyedBrowser, SurveyedServer, Workgroup, survey,
 };
 use winstorm_wire::{CodePage, NameError, NetbiosName, ScopeId, Suffix};
 
@@ -27,7 +27,7 @@ pub(super) struct BrowseArguments {
     #[arg(long, value_name = "CIDR", value_parser = parse_subnet)]
     subnet: Vec<Prefix>,
     /// Only this workgroup or domain; may be given several times.
-    #[arg(long, value_name = "NAME", visible_alias = "domain", value_parser = typed_name())]
+    #[arg(long, value_name = "NAME", visible_alias = "domain", value_parser = name_parser())]
     workgroup: Vec<String>,
     /// Ask this WINS server for domain master browsers on other subnets.
     #[arg(long, value_name = "IP")]
@@ -48,13 +48,13 @@ pub(super) struct BrowseArguments {
 
 pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
-    let order = order(arguments).map_err(|error| mistake!("{error}"))?;
-    let Survey { subnets, workgroups, problems } = survey(&order).map_err(unanswered)?;
+    let order = survey_options(arguments).map_err(|error| mistake!("{error}"))?;
+    let Survey { subnets, workgroups, problems } = survey(&order).map_err(report_request_error)?;
     let subnets = Vec::from_iter(subnets.iter().map(Prefix::to_string));
     let mut silent = Vec::from_iter(order.workgroups.iter().map(NetbiosName::text));
     silent.retain(|name| workgroups.iter().all(|found| found.name != *name));
     let mut lines = vec![format!("asked {}", subnets.join(", "))];
-    lines.extend(workgroups.iter().flat_map(lines_of));
+    lines.extend(workgroups.iter().flat_map(workgroup_lines));
     lines.extend(silent.iter().map(|name| format!("\n{name}: no member answered")));
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
     if lines.len() == 1 {
@@ -70,14 +70,14 @@ pub(super) fn main(arguments: &BrowseArguments) -> Result<Exit, Exit> {
     Ok(if is_sound && !workgroups.is_empty() { Exit::Success } else { Exit::Failed })
 }
 
-fn order(arguments: &BrowseArguments) -> Result<SurveyOrder, NameError> {
+fn survey_options(arguments: &BrowseArguments) -> Result<SurveyOptions, NameError> {
     let workgroups =
         arguments.workgroup.iter().map(|name| NetbiosName::new(name, Suffix::WORKSTATION));
-    Ok(SurveyOrder {
+    Ok(SurveyOptions {
         subnets: arguments.subnet.clone(),
         workgroups: workgroups.collect::<Result<_, _>>()?,
         wins: arguments.wins,
-        scope: arguments.scope.as_deref().map(ScopeId::written).transpose()?.unwrap_or_default(),
+        scope: arguments.scope.as_deref().map(ScopeId::parse).transpose()?.unwrap_or_default(),
         timeout: arguments.timeout,
     })
 }
@@ -91,7 +91,7 @@ fn parse_subnet(text: &str) -> Result<Prefix, &'static str> {
     subnet.ok_or("write an address and a prefix of 8 to 30 bits, such as 10.1.0.0/24")
 }
 
-fn lines_of(workgroup: &Workgroup) -> Vec<String> {
+fn workgroup_lines(workgroup: &Workgroup) -> Vec<String> {
     let mut lines = vec![format!("\n{}", workgroup.name)];
     lines.extend(workgroup.browsers.iter().map(browser_line));
     lines.extend(workgroup.servers.iter().map(server_line));
@@ -105,7 +105,8 @@ fn row(what: &str, name: &str, address: Option<Ipv4Addr>, rest: &str) -> String 
 }
 
 fn browser_line(browser: &SurveyedBrowser) -> String {
-    let count = |list: &Option<Vec<String>>, what| Some(so_many(list.as_ref()?.len() as u64, what));
+    let count =
+        |list: &Option<Vec<String>>, what| Some(pluralize(list.as_ref()?.len() as u64, what));
     let has = count(&browser.servers, "server").zip(count(&browser.workgroups, "workgroup"));
     let has =
         has.map_or("no list".into(), |(servers, groups)| format!("lists {servers}, {groups}"));

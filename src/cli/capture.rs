@@ -8,7 +8,7 @@ use std::rc::Rc;
 use winstorm_report::pcapng::{CaptureError, CaptureInterface, CaptureWriter, CapturedPacket};
 use winstorm_report::{Folder, OutputError, PendingFile};
 use winstorm_scenario::Plan;
-use winstorm_sim::net::{Capture, Frame, FramePlace};
+use winstorm_sim::net::{Capture, Frame, FrameLocation};
 
 /// Name of the capture file in the output folder.
 pub(super) const FILE: &str = "packets.pcapng";
@@ -86,11 +86,11 @@ impl Capture for CaptureFile {
         }
         let Frame { header, payload, .. } = *frame;
         let (interface, broadcast) = match frame.place {
-            FramePlace::Subnet(subnet) => {
+            FrameLocation::Subnet(subnet) => {
                 let (interface, broadcast) = state.subnets[subnet.0 as usize];
                 (interface, *header.destination.ip() == broadcast)
             }
-            FramePlace::Link { link, forward } => {
+            FrameLocation::Link { link, forward } => {
                 (state.links[link.0 as usize][usize::from(!forward)], false)
             }
         };

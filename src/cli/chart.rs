@@ -1,16 +1,16 @@
 //! `winstorm chart`: merges the output folders of sweeps into one table and one set of charts.
 
-use super::exit::{Exit, fault, not_deterministic, of_sweep, unwritten};
-use super::files::{Named, distinct};
-use super::measures::{DRAWN, can_be_drawn};
+use super::exit::{Exit, not_deterministic, output_failure, report_fatal, sweep_exit_code};
+use super::files::{PathArgument, ensure_distinct};
+use super::measures::{METRIC_HELP, ensure_known_metrics};
 use super::run::SummaryFormat;
-use super::share::unshared;
+use super::share::share_failure;
 use super::sweep::write_and_show;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
-    Extras, Folder, Share, compare_sweeps, path_word, read_sweep, share_command, shell_line,
-    sweep_command,
+    Folder, SharedSweep, SummaryExtras, compare_sweeps, path_argument, read_sweep, share_command,
+    shell_line, sweep_command,
 };
 use winstorm_scenario::Plugins;
 use winstorm_scenario::metrics::merge::MergeError;
@@ -30,7 +30,7 @@ pub(super) struct ChartArguments {
     /// some are missing, that is not judged; different ones are compared.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
-    #[arg(long, value_name = "NAME", help = DRAWN)]
+    #[arg(long, value_name = "NAME", help = METRIC_HELP)]
     measure: Vec<String>,
     /// The folder for tables, report and charts. Default: `comparison`; for one folder of `sweep --share`,
     /// that folder.
@@ -42,21 +42,23 @@ pub(super) struct ChartArguments {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit, Exit> {
-    can_be_drawn(plugins, &arguments.measure)?;
+    ensure_known_metrics(plugins, &arguments.measure)?;
     let shares = arguments
         .folders
         .iter()
-        .map(|folder| Share::find(plugins.catalogue(), folder).map_err(unshared));
+        .map(|folder| SharedSweep::find(plugins.catalogue(), folder).map_err(share_failure));
     let shares = shares.collect::<Result<Vec<_>, _>>()?;
     let out = arguments.out.as_deref().unwrap_or(Path::new("comparison"));
     let turn = match (&shares[..], &arguments.out) {
-        ([Some(share)], None) => Some(share.take_turn().map_err(|error| {
-            fault(&format_args!("{error}; with --out the results go into another folder"))
+        ([Some(share)], None) => Some(share.lock_for_merge().map_err(|error| {
+            report_fatal(&format_args!("{error}; with --out the results go into another folder"))
         })?),
         _ => {
-            let mut files = vec![Named::written("--out", out)];
-            files.extend(arguments.folders.iter().map(|dir| Named::read("the results in", dir)));
-            distinct(&files)?;
+            let mut files = vec![PathArgument::written("--out", out)];
+            files.extend(
+                arguments.folders.iter().map(|dir| PathArgument::read("the results in", dir)),
+            );
+            ensure_distinct(&files)?;
             None
         }
     };
@@ -73,19 +75,19 @@ pub(super) fn main(plugins: &Plugins, arguments: &ChartArguments) -> Result<Exit
         }
     })?;
     let folder = turn.as_ref().map_or_else(|| Folder::open_finished(out), |turn| turn.folder());
-    let folder = folder.map_err(|e| unwritten(&e))?;
+    let folder = folder.map_err(|e| output_failure(&e))?;
     // The commands behind an incomplete comparison are in that comparison's own report, not in its
     // tables.
-    let completing = match whole.missing() > 0 && parts.iter().all(|part| part.can_be_made) {
+    let completing = match whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
         false => Vec::new(),
-        true => completing(arguments, out, &parts, &whole),
+        true => completion_commands(arguments, out, &parts, &whole),
     };
     if arguments.format == SummaryFormat::Json {
         completing.iter().for_each(|line| eprintln!("{line}"));
     }
-    let extras = Extras { completing, ..Extras::default() };
+    let extras = SummaryExtras { resume_commands: completing, ..SummaryExtras::default() };
     write_and_show(&whole, &arguments.measure, &folder, arguments.format, extras)?;
-    Ok(of_sweep(&whole))
+    Ok(sweep_exit_code(&whole))
 }
 
 fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
@@ -97,9 +99,9 @@ fn from_tables(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
 }
 
 /// Reads a shared sweep from its blocks, because its tables may be outdated or not yet written.
-fn from_blocks(share: &Share) -> Result<Sweep, Exit> {
-    let list = share.list().map_err(|e| fault(&e))?;
-    let (sweep, damaged) = share.gather(&list).map_err(unshared)?;
+fn from_blocks(share: &SharedSweep) -> Result<Sweep, Exit> {
+    let list = share.list().map_err(|e| report_fatal(&e))?;
+    let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
     for path in damaged {
         eprintln!("warning: `{}` is damaged, and is left out", path.display());
     }
@@ -110,12 +112,12 @@ fn from_blocks(share: &Share) -> Result<Sweep, Exit> {
 struct SweepPart<'a> {
     folder: &'a Path,
     shard: Option<(u32, u32)>,
-    is_whole: bool,
+    is_complete: bool,
     is_shared: bool,
     /// Whether the part is complete or a command can supply its missing runs.
-    can_be_made: bool,
+    can_be_completed: bool,
     /// The command that runs the whole sweep, or `None` if this part already is the whole sweep.
-    rest: Option<String>,
+    completion_command: Option<String>,
 }
 
 impl<'a> SweepPart<'a> {
@@ -130,17 +132,17 @@ impl<'a> SweepPart<'a> {
         SweepPart {
             folder,
             shard: sweep.shard,
-            is_whole,
+            is_complete: is_whole,
             is_shared,
-            can_be_made,
-            rest: lacks.then(rest),
+            can_be_completed: can_be_made,
+            completion_command: lacks.then(rest),
         }
     }
 }
 
 /// Returns the commands that run whatever `parts` are missing, followed by the command that merges
 /// the results.
-fn completing(
+fn completion_commands(
     arguments: &ChartArguments,
     out: &Path,
     parts: &[SweepPart<'_>],
@@ -149,11 +151,11 @@ fn completing(
     let mut commands = Vec::new();
     let is_comparison = whole.compared.is_some();
     if is_comparison {
-        commands.extend(parts.iter().filter_map(|part| part.rest.clone()));
+        commands.extend(parts.iter().filter_map(|part| part.completion_command.clone()));
     } else {
-        let cut_short = parts.iter().filter(|part| !part.is_whole);
+        let cut_short = parts.iter().filter(|part| !part.is_complete);
         commands.extend(cut_short.filter_map(|part| match part.is_shared {
-            true => part.rest.clone(),
+            true => part.completion_command.clone(),
             false => Some(sweep_command(whole, part.shard, &[], part.folder)),
         }));
     }
@@ -179,10 +181,10 @@ fn completing(
         return vec![sweep_command(whole, None, &arguments.measure, out)];
     }
     let mut words = ["winstorm", "chart"].map(String::from).to_vec();
-    words.extend(folders.iter().map(|folder| path_word(folder)));
+    words.extend(folders.iter().map(|folder| path_argument(folder)));
     let measures = arguments.measure.iter();
     words.extend(measures.flat_map(|name| ["--measure".to_string(), name.clone()]));
-    words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_word(out)]));
+    words.extend(arguments.out.iter().flat_map(|out| ["--out".to_string(), path_argument(out)]));
     commands.push(shell_line(&words));
     commands
 }

@@ -1,13 +1,13 @@
 //! `winstorm check`: reports every error in scenario files without running them. With
 //! `--each-entry`, also checks that the expectations are able to fail.
 
-use super::exit::{Exit, fault, print, refused, tell};
+use super::exit::{Exit, print, print_warnings, report_fatal, report_invalid_input};
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::sync::Arc;
-use winstorm_base::figures::so_many;
-use winstorm_explore::{WithoutEach, threads, without_each_entry};
+use winstorm_base::figures::pluralize;
+use winstorm_explore::{AblationResult, threads, without_each_entry};
 use winstorm_scenario::{Plan, Plugins, SMALL, closing_line, load_file};
 
 #[derive(Args, Debug)]
@@ -37,18 +37,18 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
                 let settings: usize = plan.vary.iter().map(|axis| axis.values.len()).product();
                 let varies = match plan.vary.is_empty() {
                     true => String::new(),
-                    false => format!(", {} to sweep", so_many(settings as u64, "setting")),
+                    false => format!(", {} to sweep", pluralize(settings as u64, "setting")),
                 };
                 let counts = [
                     (plan.host_count(), "host"),
                     (plan.faults.len(), "fault"),
                     (plan.expects.len(), "expectation"),
                 ]
-                .map(|(n, what)| so_many(n as u64, what))
+                .map(|(n, what)| pluralize(n as u64, what))
                 .join(", ")
                     + &varies;
                 print(&format!("ok  {}  ({counts})\n", file.display()))?;
-                tell(&plan.notes);
+                print_warnings(&plan.notes);
             }
             Err(found) => {
                 eprint!("{}", found.body());
@@ -58,26 +58,26 @@ pub(super) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
         }
     }
     if mistakes > 0 {
-        return Err(refused(closing_line(mistakes, bad_files)));
+        return Err(report_invalid_input(closing_line(mistakes, bad_files)));
     }
-    each_entry(&plans)
+    check_each_entry(&plans)
 }
 
 /// Runs each scenario without each of its entries in turn, and prints which expectations then fail.
-fn each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
+fn check_each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
     let (mut exit, mut stop) = (Exit::Success, None);
     without_each_entry(plans, threads(), |index, outcome| {
         let (name, plan) = &plans[index];
         let shown = match outcome {
             Ok(outcome) => {
-                let (text, sound) = in_words(name, plan, &outcome);
+                let (text, sound) = describe_removals(name, plan, &outcome);
                 if !sound && exit == Exit::Success {
                     exit = Exit::Failed;
                 }
                 print(&text)
             }
             Err(why) => {
-                exit = fault(&format_args!("{name}: {why}"));
+                exit = report_fatal(&format_args!("{name}: {why}"));
                 Ok(())
             }
         };
@@ -88,7 +88,7 @@ fn each_entry(plans: &[(String, Arc<Plan>)]) -> Result<Exit, Exit> {
 
 /// Describes the effect of removing each entry of a scenario. The flag is `true` if no problem was
 /// found.
-fn in_words(name: &str, plan: &Plan, outcome: &WithoutEach) -> (String, bool) {
+fn describe_removals(name: &str, plan: &Plan, outcome: &AblationResult) -> (String, bool) {
     let (mut text, mut sound) = (format!("{name}\n"), outcome.unsound.is_empty());
     for expectation in &outcome.unsound {
         let detail = &expectation.detail;
@@ -98,7 +98,8 @@ fn in_words(name: &str, plan: &Plan, outcome: &WithoutEach) -> (String, bool) {
         let wrong = missed.is_wrong(plan);
         sound &= !wrong;
         let mark = if wrong { "WRONG" } else { "ok" };
-        let fails: Vec<&str> = missed.by.iter().map(|&i| plan.expects[i].name.as_str()).collect();
+        let fails: Vec<&str> =
+            missed.dependents.iter().map(|&i| plan.expects[i].name.as_str()).collect();
         let comes = match (plan.background_of(missed.entry), &fails[..]) {
             (None, []) => "nothing fails without it".to_string(),
             (Some(reason), []) => format!("background: {reason}"),
@@ -107,7 +108,8 @@ fn in_words(name: &str, plan: &Plan, outcome: &WithoutEach) -> (String, bool) {
         };
         let _ = writeln!(text, "  {mark:<5}  {}: {comes}", plan.label_of(missed.entry));
     }
-    let never = |place: &usize| !outcome.entries.iter().any(|missed| missed.by.contains(place));
+    let never =
+        |place: &usize| !outcome.entries.iter().any(|missed| missed.dependents.contains(place));
     let names = (0..plan.expects.len()).filter(never).map(|i| plan.expects[i].name.as_str());
     // Expectations that fail in the unmodified scenario were already reported above.
     let names = names.filter(|name| outcome.unsound.iter().all(|unsound| unsound.name != *name));

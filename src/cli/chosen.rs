@@ -1,6 +1,6 @@
 //! The options that select one run, shared by every command that operates on a single run.
 
-use super::exit::{Exit, refused, tell};
+use super::exit::{Exit, print_warnings, report_invalid_input};
 use clap::Args;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::{Plan, Plugins, SMALL, load_file, parse_moment};
 
 #[derive(Args, Debug)]
-pub(super) struct ChosenRun {
+pub(super) struct RunSelection {
     /// The scenario file.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
@@ -23,14 +23,15 @@ pub(super) struct ChosenRun {
     small: bool,
 }
 
-impl ChosenRun {
+impl RunSelection {
     /// Loads the plan and prints any warnings and errors.
     pub fn load(&self, plugins: &Plugins) -> Result<Arc<Plan>, Exit> {
-        if let (Some(seed), Some(set)) = (self.seed, sets_seed(&self.set)) {
+        if let (Some(seed), Some(set)) = (self.seed, seed_override(&self.set)) {
             return Err(mistake!("--seed {seed} --set {set}: leave out one of them"));
         }
-        let plan = load_file(plugins, &self.file, &self.overrides()).map_err(refused)?;
-        tell(&plan.notes);
+        let plan =
+            load_file(plugins, &self.file, &self.overrides()).map_err(report_invalid_input)?;
+        print_warnings(&plan.notes);
         Ok(Arc::new(plan))
     }
 
@@ -47,13 +48,13 @@ impl ChosenRun {
 }
 
 /// Returns the override that sets the scenario's seed, if any.
-pub(super) fn sets_seed(overrides: &[String]) -> Option<&String> {
+pub(super) fn seed_override(overrides: &[String]) -> Option<&String> {
     overrides.iter().find(|set| set.split_once('=').is_some_and(|(path, _)| path.trim() == "seed"))
 }
 
 /// Parses the value of `option` as a simulated time after the start of the run and no later than
 /// its end.
-pub(super) fn moment(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
+pub(super) fn parse_time_option(option: &str, text: &str, plan: &Plan) -> Result<SimTime, Exit> {
     let why = match parse_moment(text) {
         Err(why) => why,
         Ok(SimTime::ZERO) => "nothing would have happened".to_string(),

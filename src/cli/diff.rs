@@ -1,19 +1,19 @@
 //! `winstorm diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::exit::{Exit, print_json, print_styled, style};
-use super::failed::{CODES, ChosenFailure};
+use super::failed::{CODES, FailureSelection};
 use super::run::SummaryFormat;
 use clap::Args;
-use winstorm_base::figures::so_many;
-use winstorm_report::{about_failure, diff_json, diff_text};
+use winstorm_base::figures::pluralize;
+use winstorm_report::{diff_json, diff_text, failure_command};
 use winstorm_scenario::Plugins;
-use winstorm_scenario::metrics::{NearRun, NonePasses};
+use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
 pub(super) struct DiffArguments {
     #[command(flatten)]
-    chosen: ChosenFailure,
+    chosen: FailureSelection,
     /// Compare with this seed, instead of looking for the nearest run that passes.
     #[arg(long, value_name = "M")]
     with: Option<u64>,
@@ -31,19 +31,25 @@ pub(super) fn main(plugins: &Plugins, arguments: &DiffArguments) -> Result<Exit,
         Some(seed) if seed == failed.result.seed => {
             return Err(mistake!("--with {seed}: that is the same run"));
         }
-        Some(seed) => NearRun::Seed(seed),
-        None => failed.ask(|case| case.nearest())?.map_err(|NonePasses { faults, seeds }| {
-            let less = (faults > 0)
-                .then(|| format!(", and {} with one fault less", so_many(faults as u64, "run")));
-            eprintln!("no run passes: {seeds} other seeds were tried{}", less.unwrap_or_default());
-            eprintln!(
-                "so it is hardly bad luck:  {}",
-                about_failure("why", &failed.result, &failed.failure)
-            );
-            Exit::Failed
-        })?,
+        Some(seed) => ComparisonRun::Seed(seed),
+        None => {
+            failed.diagnose(|case| case.nearest())?.map_err(|NoPassingRun { faults, seeds }| {
+                let less = (faults > 0).then(|| {
+                    format!(", and {} with one fault less", pluralize(faults as u64, "run"))
+                });
+                eprintln!(
+                    "no run passes: {seeds} other seeds were tried{}",
+                    less.unwrap_or_default()
+                );
+                eprintln!(
+                    "so it is hardly bad luck:  {}",
+                    failure_command("why", &failed.result, &failed.failure)
+                );
+                Exit::Failed
+            })?
+        }
     };
-    let parting = failed.ask(|case| case.diff(other))?;
+    let parting = failed.diagnose(|case| case.diff(other))?;
     match arguments.format {
         SummaryFormat::Text => {
             print_styled(&diff_text(&failed.result, &parting, arguments.full, style()))?

@@ -4,7 +4,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;
-use winstorm_base::{visible, visible_json};
+use winstorm_base::{escape_controls, escape_json_controls};
 use winstorm_report::{OutputError, Style};
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{Note, Verdict};
@@ -17,13 +17,13 @@ pub(super) enum Exit {
     /// An expectation failed.
     Failed = 1,
     /// The command line or the scenario is invalid.
-    Mistake = 2,
+    InvalidInput = 2,
     /// The run was not deterministic.
     NotDeterministic = 3,
     /// An internal error or a failure of the operating system.
     Fault = 4,
     /// An expectation was inconclusive, and none failed.
-    NotJudged = 5,
+    Inconclusive = 5,
     /// Interrupted by Ctrl-C or SIGINT. Completed work is kept.
     Interrupted = 130,
     /// Terminated by SIGTERM. Completed work is kept.
@@ -48,30 +48,30 @@ impl From<Verdict> for Exit {
         match verdict {
             Verdict::Pass => Exit::Success,
             Verdict::Fail => Exit::Failed,
-            Verdict::NotJudged => Exit::NotJudged,
+            Verdict::NotJudged => Exit::Inconclusive,
         }
     }
 }
 
 /// Returns the exit code for a sweep, whether this process ran it or only displayed it.
-pub(super) fn of_sweep(sweep: &Sweep) -> Exit {
+pub(super) fn sweep_exit_code(sweep: &Sweep) -> Exit {
     if sweep.panicked() { Exit::Fault } else { sweep.outcome().into() }
 }
 
 /// Writes to standard error with control characters made visible. Write errors are ignored.
-pub(super) fn say(text: &str) {
-    let _ = std::io::stderr().lock().write_all(visible(text).as_bytes());
+pub(super) fn write_stderr(text: &str) {
+    let _ = std::io::stderr().lock().write_all(escape_controls(text).as_bytes());
 }
 
 /// Prints the errors that prevent a command from running and returns the exit code for invalid
 /// input.
-pub(super) fn refused(mistakes: impl Display) -> Exit {
+pub(super) fn report_invalid_input(mistakes: impl Display) -> Exit {
     eprintln!("{mistakes}");
-    Exit::Mistake
+    Exit::InvalidInput
 }
 
 /// Prints an internal or operating system error and returns the matching exit code.
-pub(super) fn fault(error: &dyn Display) -> Exit {
+pub(super) fn report_fatal(error: &dyn Display) -> Exit {
     eprintln!("error: {error}");
     Exit::Fault
 }
@@ -85,8 +85,8 @@ pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
 
 /// Prints why an output folder could not be used and returns the exit code. A folder that belongs
 /// to something else counts as invalid input.
-pub(super) fn unwritten(error: &OutputError) -> Exit {
-    if error.is_refusal() { mistake!("{error}") } else { fault(error) }
+pub(super) fn output_failure(error: &OutputError) -> Exit {
+    if error.is_refusal() { mistake!("{error}") } else { report_fatal(error) }
 }
 
 /// Returns the style for standard output: no wider than the terminal, and coloured only if the
@@ -101,18 +101,18 @@ pub(super) fn style() -> Style {
 
 /// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
 /// error.
-pub(super) fn tell(notes: &[Note]) {
-    notes.iter().for_each(|note| eprint!("{}", note.shown));
+pub(super) fn print_warnings(notes: &[Note]) {
+    notes.iter().for_each(|note| eprint!("{}", note.rendered));
 }
 
 /// Prints to standard output. A broken pipe (`| head`) is not an error, but a full disk is.
 pub(super) fn print(text: &str) -> Result<(), Exit> {
-    print_styled(&visible(text))
+    print_styled(&escape_controls(text))
 }
 
 /// Prints one JSON value and a newline to standard output.
 pub(super) fn print_json(json: &dyn Display) -> Result<(), Exit> {
-    print_styled(&visible_json(&format!("{json}\n")))
+    print_styled(&escape_json_controls(&format!("{json}\n")))
 }
 
 /// Prints coloured text to standard output. Untrusted parts must already have passed through
@@ -122,7 +122,7 @@ pub(super) fn print_styled(text: &str) -> Result<(), Exit> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => Ok(()),
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
-        Err(error) => Err(fault(&format_args!("cannot write to standard output: {error}"))),
+        Err(error) => Err(report_fatal(&format_args!("cannot write to standard output: {error}"))),
     }
 }
 

@@ -1,6 +1,6 @@
 //! `winstorm explain`: prints the expanded plan in human-readable form.
 
-use super::exit::{Exit, print, refused, tell};
+use super::exit::{Exit, print, print_warnings, report_invalid_input};
 use clap::Args;
 use std::path::PathBuf;
 use winstorm_scenario::{Plugins, explain, load_file};
@@ -16,7 +16,7 @@ pub(super) struct ExplainArguments {
 }
 
 pub(super) fn main(plugins: &Plugins, arguments: &ExplainArguments) -> Result<Exit, Exit> {
-    let plan = load_file(plugins, &arguments.file, &arguments.set).map_err(refused)?;
-    tell(&plan.notes);
+    let plan = load_file(plugins, &arguments.file, &arguments.set).map_err(report_invalid_input)?;
+    print_warnings(&plan.notes);
     print(&explain(&plan)).map(|()| Exit::Success)
 }

@@ -1,13 +1,13 @@
 //! The first step of the commands that investigate a failure: runs the scenario and selects one of
 //! its failures.
 
-use super::chosen::ChosenRun;
-use super::exit::{Exit, fault, progress_bar};
+use super::chosen::RunSelection;
+use super::exit::{Exit, progress_bar, report_fatal};
 use super::signals::Signals;
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_explore::{Inquest, InquestError, RunOptions, run};
+use winstorm_explore::{Diagnosis, DiagnosisError, RunOptions, run};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 
@@ -16,9 +16,9 @@ pub(super) const CODES: &str = "Exit codes: 0 done, 1 nothing to explain or to f
 scenario, 4 a fault of the program or machine, 130 and 143 interrupted.";
 
 #[derive(Args, Debug)]
-pub(super) struct ChosenFailure {
+pub(super) struct FailureSelection {
     #[command(flatten)]
-    pub run: ChosenRun,
+    pub run: RunSelection,
     /// The failure whose name has these words; the first in time if not given.
     #[arg(long, value_name = "WORDS")]
     failure: Option<String>,
@@ -32,7 +32,7 @@ pub(super) struct FailedRun {
     pub signals: Signals,
 }
 
-impl ChosenFailure {
+impl FailureSelection {
     /// Runs the scenario and selects the failure. If the run does not fail, prints a message and
     /// returns the exit code as an error.
     pub fn find(&self, plugins: &Plugins) -> Result<FailedRun, Exit> {
@@ -48,7 +48,7 @@ impl ChosenFailure {
             progress: Some(&mut progress),
             ..RunOptions::default()
         };
-        let mut result = run(&self.run.name(), &plan, options).map_err(|e| fault(&e))?;
+        let mut result = run(&self.run.name(), &plan, options).map_err(|e| report_fatal(&e))?;
         result.overrides = self.run.overrides();
         bar.finish_and_clear();
         signals.received().map_or(Ok(()), Err)?;
@@ -78,13 +78,14 @@ impl ChosenFailure {
 
 impl FailedRun {
     /// Runs `question` on a diagnosis of the failure and maps any error to an exit code.
-    pub fn ask<T>(
+    pub fn diagnose<T>(
         &self,
-        question: impl FnOnce(&Inquest<'_>) -> Result<T, InquestError>,
+        question: impl FnOnce(&Diagnosis<'_>) -> Result<T, DiagnosisError>,
     ) -> Result<T, Exit> {
         let stopped = || self.signals.received().is_some();
-        let case =
-            Inquest::new(&self.plan, &self.result, &self.failure, &stopped).ok_or(Exit::Failed)?;
-        question(&case).map_err(|error| self.signals.received().unwrap_or_else(|| fault(&error)))
+        let case = Diagnosis::new(&self.plan, &self.result, &self.failure, &stopped)
+            .ok_or(Exit::Failed)?;
+        question(&case)
+            .map_err(|error| self.signals.received().unwrap_or_else(|| report_fatal(&error)))
     }
 }

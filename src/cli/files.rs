@@ -7,7 +7,7 @@ use std::io::Read;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_netbios::wins::{identify, is_database};
-use winstorm_serve::{StoreFile, file_number, folder_of, journal_path, recording_begins};
+use winstorm_serve::{StoreFile, file_number, folder_of, has_recording_magic, journal_path};
 
 /// Maximum number of symbolic links followed to a file that does not exist yet. Linux has the same
 /// limit.
@@ -15,42 +15,43 @@ const LINKS_MAX: usize = 40;
 
 /// A file or folder passed to a command.
 #[derive(Clone, Debug)]
-pub(super) struct Named {
+pub(super) struct PathArgument {
     /// The path's role in error messages, usually the name of the option.
-    what: &'static str,
+    role: &'static str,
     path: PathBuf,
     is_written: bool,
 }
 
-impl Named {
-    pub(super) fn read(what: &'static str, path: &Path) -> Named {
-        Named { what, path: path.to_path_buf(), is_written: false }
+impl PathArgument {
+    pub(super) fn read(what: &'static str, path: &Path) -> PathArgument {
+        PathArgument { role: what, path: path.to_path_buf(), is_written: false }
     }
 
-    pub(super) fn written(what: &'static str, path: &Path) -> Named {
-        Named { what, path: path.to_path_buf(), is_written: true }
+    pub(super) fn written(what: &'static str, path: &Path) -> PathArgument {
+        PathArgument { role: what, path: path.to_path_buf(), is_written: true }
     }
 }
 
 /// The identity of the file that a path refers to, independent of how the path is spelled.
 #[derive(PartialEq, Eq, Debug)]
-enum PathEnd {
+enum FileIdentity {
     /// Device and inode number, which are shared by all hard and symbolic links to a file.
-    There(u64, u64),
+    Inode(u64, u64),
     /// The canonical folder joined with the file name, for a file that does not exist yet or has no
     /// inode number.
     Name(PathBuf),
 }
 
 /// Fails if two of `files` are the same file, unless both uses only read it.
-pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
-    let places: Vec<Option<PathEnd>> = files.iter().map(|file| place(&file.path)).collect();
+pub(super) fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
+    let places: Vec<Option<FileIdentity>> =
+        files.iter().map(|file| file_identity(&file.path)).collect();
     for (at, file) in files.iter().enumerate() {
         for (earlier, place) in files.iter().zip(&places).take(at) {
             let is_same = place.is_some() && *place == places[at];
             if is_same && (file.is_written || earlier.is_written) {
                 let [one, other] =
-                    [earlier, file].map(|f| format!("{} {}", f.what, f.path.display()));
+                    [earlier, file].map(|f| format!("{} {}", f.role, f.path.display()));
                 return Err(mistake!("{one} and {other} are the same file"));
             }
         }
@@ -61,7 +62,11 @@ pub(super) fn distinct(files: &[Named]) -> Result<(), Exit> {
 /// Fails if the output folder contains a file that the scenario is read from.
 ///
 /// The new output would replace that file, which may be a registry that winstorm exported earlier.
-pub(super) fn apart_from(option: &str, out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
+pub(super) fn ensure_output_apart_from(
+    option: &str,
+    out: &Path,
+    scenario: &[PathBuf],
+) -> Result<(), Exit> {
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside = |file: &PathBuf| fs::canonicalize(file).is_ok_and(|it| it.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
@@ -73,15 +78,15 @@ pub(super) fn apart_from(option: &str, out: &Path, scenario: &[PathBuf]) -> Resu
 
 /// Identifies the file at `path`. Returns `None` for terminals, pipes and `/dev/null`, which may be
 /// used twice.
-fn place(path: &Path) -> Option<PathEnd> {
+fn file_identity(path: &Path) -> Option<FileIdentity> {
     let mut path = path.to_path_buf();
     for _ in 0..LINKS_MAX {
         if let Ok(found) = fs::metadata(&path) {
             let is_kept = found.is_file() || found.is_dir();
             return match file_number(&found) {
                 _ if !is_kept => None,
-                Some((device, number)) => Some(PathEnd::There(device, number)),
-                None => fs::canonicalize(path).ok().map(PathEnd::Name),
+                Some((device, number)) => Some(FileIdentity::Inode(device, number)),
+                None => fs::canonicalize(path).ok().map(FileIdentity::Name),
             };
         }
         let Ok(target) = fs::read_link(&path) else { break };
@@ -89,12 +94,12 @@ fn place(path: &Path) -> Option<PathEnd> {
     }
     let folder =
         fs::canonicalize(folder_of(&path)).unwrap_or_else(|_| folder_of(&path).to_path_buf());
-    Some(PathEnd::Name(folder.join(path.file_name()?)))
+    Some(FileIdentity::Name(folder.join(path.file_name()?)))
 }
 
 /// Fails if a new database cannot be created at `path`, because a file exists there or another
 /// database left its journal behind.
-pub(super) fn new_database(path: &Path) -> Result<(), Exit> {
+pub(super) fn ensure_new_database(path: &Path) -> Result<(), Exit> {
     let journal = journal_path(path);
     let why = if fs::symlink_metadata(path).is_ok() {
         format!("{} exists already", path.display())
@@ -107,8 +112,8 @@ pub(super) fn new_database(path: &Path) -> Result<(), Exit> {
 }
 
 /// Fails if a recording at `path` would replace anything other than an older recording.
-pub(super) fn replaced_recording(path: &Path) -> Result<(), Exit> {
-    replaced("--record", path, "recording", recording_begins)
+pub(super) fn ensure_recording_replaceable(path: &Path) -> Result<(), Exit> {
+    ensure_replaceable("--record", path, "recording", has_recording_magic)
 }
 
 /// Fails if a backup at `path` would replace anything other than an older backup of the same
@@ -117,7 +122,7 @@ pub(super) fn replaced_recording(path: &Path) -> Result<(), Exit> {
 /// A live database looks much like a backup, so it is rejected explicitly. `own` is the server's
 /// address, or `None` if the address has changed. `beside` is the temporary file to which the
 /// backup is written first.
-pub(super) fn replaced_backup(
+pub(super) fn ensure_backup_replaceable(
     path: &Path,
     beside: &Path,
     own: Option<Ipv4Addr>,
@@ -126,7 +131,7 @@ pub(super) fn replaced_backup(
         let file = StoreFile::read_only(path).map_err(|error| error.to_string());
         file.is_ok_and(|file| is_database(&file).unwrap_or(false))
     };
-    replaced("--backup", path, "WINS database", is_ours)?;
+    ensure_replaceable("--backup", path, "WINS database", is_ours)?;
     let found = StoreFile::read_only(path).ok().and_then(|file| identify(&file).ok().flatten());
     let other =
         found.and_then(|found| found.address).filter(|&other| own.is_some_and(|own| own != other));
@@ -145,10 +150,10 @@ pub(super) fn replaced_backup(
     }
     // An interrupted backup may have left an incomplete file.
     let is_begun = |start: &[u8]| start.starts_with(b"redb") || start.iter().all(|&byte| byte == 0);
-    replaced("--backup", beside, "WINS database", is_begun)
+    ensure_replaceable("--backup", beside, "WINS database", is_begun)
 }
 
-fn replaced(
+fn ensure_replaceable(
     option: &str,
     path: &Path,
     what: &str,

@@ -1,8 +1,8 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::asking::unanswered;
-use super::exit::{Exit, fault, print};
-use super::files::{Named, distinct};
+use super::asking::report_request_error;
+use super::exit::{Exit, print, report_fatal};
+use super::files::{PathArgument, ensure_distinct};
 use super::pull::PartnerArguments;
 use super::traffic;
 use clap::Args;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_import::facts::Export;
 use winstorm_import::{ImportedScenario, anonymous, formats};
-use winstorm_report::{path_word, shell_line};
+use winstorm_report::{path_argument, shell_line};
 use winstorm_serve::partner::pull;
 use winstorm_wire::CodePage;
 
@@ -22,7 +22,7 @@ use winstorm_wire::CodePage;
 /// longest format.
 const EXPORT_LEN_MAX: u64 = 512 << 20;
 /// Number of leading bytes needed to recognize a capture.
-const START_LEN: u64 = 16;
+const MAGIC_LEN: u64 = 16;
 
 #[derive(Args, Debug)]
 #[command(
@@ -57,10 +57,10 @@ pub(super) struct ImportArguments {
 
 pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
-    let paths = paths(&arguments.files)?;
+    let paths = expand_folders(&arguments.files)?;
     if let Some(out) = &arguments.out {
-        let sources = paths.iter().map(|path| Named::read("the source", path));
-        distinct(&Vec::from_iter(sources.chain([Named::written("--out", out)])))?;
+        let sources = paths.iter().map(|path| PathArgument::read("the source", path));
+        ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
         if !arguments.force && out.metadata().is_ok_and(|it| it.len() > 0) {
             return Err(mistake!(
                 "{} exists already: give another name, or --force",
@@ -68,24 +68,25 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
             ));
         }
     }
-    let (mut exports, mut notes) = sources(arguments, &paths)?;
+    let (mut exports, mut notes) = read_sources(arguments, &paths)?;
     if arguments.anonymous {
-        anonymous::disguise(&mut exports);
+        anonymous::anonymize(&mut exports);
         for note in &mut notes {
             eprintln!("warning: {note}");
             *note = "one about the captures is withheld, for it has true names".into();
         }
         notes.dedup();
     }
-    let scenario = ImportedScenario::of(&exports, &notes);
+    let scenario = ImportedScenario::from_exports(&exports, &notes);
     let Some(out) = &arguments.out else {
         eprint!("{}", scenario.summary);
         return print(&scenario.toml).map(|()| Exit::Success);
     };
     let written = fs::create_dir_all(out.parent().unwrap_or(out))
         .and_then(|()| fs::write(out, &scenario.toml));
-    written.map_err(|error| fault(&format_args!("cannot write {}: {error}", out.display())))?;
-    let file = shell_line(&[path_word(out)]);
+    written
+        .map_err(|error| report_fatal(&format_args!("cannot write {}: {error}", out.display())))?;
+    let file = shell_line(&[path_argument(out)]);
     print(&format!(
         "{}\nWritten to {file}. Correct what is guessed wrongly; then see what breaks:\n  winstorm sweep {file} --seeds 1..20\n",
         scenario.summary
@@ -95,7 +96,7 @@ pub(super) fn main(arguments: &ImportArguments) -> Result<Exit, Exit> {
 
 /// Expands each folder to the files in it, because cmd.exe does not expand wildcards. Hidden files
 /// and scenarios are skipped.
-fn paths(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
+fn expand_folders(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
     let is_source = |path: &PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         path.is_file() && !name.starts_with('.') && !name.ends_with(".toml")
@@ -121,13 +122,13 @@ fn paths(given: &[PathBuf]) -> Result<Vec<PathBuf>, Exit> {
 
 /// Reads all sources. Returns the exports in order of precedence, and notes on the unreadable parts
 /// of captures.
-fn sources(
+fn read_sources(
     arguments: &ImportArguments,
     paths: &[PathBuf],
 ) -> Result<(Vec<Export>, Vec<String>), Exit> {
     let (mut exports, mut files, mut captures) = (Vec::new(), Vec::new(), Vec::new());
     // Read the files first, so that an unreadable file is reported before any server is contacted.
-    for (path, read) in Vec::from_iter(paths.iter().map(|path| (path, export(path)))) {
+    for (path, read) in Vec::from_iter(paths.iter().map(|path| (path, read_export(path)))) {
         match read? {
             Some(export) => files.push(export),
             None => captures.push(path.clone()),
@@ -139,17 +140,18 @@ fn sources(
             export.add_replicas(Some(owner), &records);
             Ok(())
         };
-        pull(arguments.partner.pulling(server, None), &mut sink).map_err(unanswered)?;
-        export.doubt_missing_statics();
+        pull(arguments.partner.pull_options(server, None), &mut sink)
+            .map_err(report_request_error)?;
+        export.warn_if_no_statics();
         exports.push(export);
     }
     exports.extend(files);
     let seen = if captures.is_empty() { Default::default() } else { traffic::read(&captures)? };
-    exports.extend(Export::of_traffic(&seen));
+    exports.extend(Export::from_traffic(&seen));
     if exports.iter().all(Export::is_empty) {
         let remarks = exports
             .iter()
-            .flat_map(|it| it.remarks.first())
+            .flat_map(|it| it.warnings.first())
             .map(|it| format!("{}: {}", it.at, it.why));
         let why = String::from_iter(remarks.chain(seen.notes).map(|it| format!("\n  {it}")));
         return Err(mistake!("the sources show no machine, server or subnet{why}"));
@@ -158,12 +160,12 @@ fn sources(
 }
 
 /// Parses the file at `path` as an export, or returns `None` if it is a capture.
-fn export(path: &Path) -> Result<Option<Export>, Exit> {
+fn read_export(path: &Path) -> Result<Option<Export>, Exit> {
     let name = path.display().to_string();
     let unread = |error: io::Error| mistake!("cannot read {name}: {error}");
     let (mut file, mut bytes) = (File::open(path).map_err(unread)?, Vec::new());
-    file.by_ref().take(START_LEN).read_to_end(&mut bytes).map_err(unread)?;
-    if traffic::begins(&bytes) {
+    file.by_ref().take(MAGIC_LEN).read_to_end(&mut bytes).map_err(unread)?;
+    if traffic::is_traffic_file(&bytes) {
         return Ok(None);
     }
     if file.take(EXPORT_LEN_MAX).read_to_end(&mut bytes).map_err(unread)? as u64 == EXPORT_LEN_MAX {

@@ -2,10 +2,10 @@
 
 use super::exit::{Exit, print};
 use super::run::SummaryFormat;
-use super::sweep::usage;
+use super::sweep::invalid_option;
 use clap::Args;
 use serde::Serialize;
-use winstorm_scenario::metrics::definition::{Better, Definition};
+use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 use winstorm_scenario::{Plugins, nearest};
 
 /// Maximum line width in columns.
@@ -14,11 +14,11 @@ const WIDTH: usize = 100;
 const INDENT: usize = 6;
 
 /// Help text for `--measure` in every command that charts many runs.
-pub(super) const DRAWN: &str = "Draw these measures instead of those that matter most: a name as `winstorm \
+pub(super) const METRIC_HELP: &str = "Draw these measures instead of those that matter most: a name as `winstorm \
                                 measures` or a table has it, or its beginning and `*`";
 
 #[derive(Args, Debug)]
-pub(super) struct MeasuresArguments {
+pub(super) struct MetricsArguments {
     /// Only this one, as reports print it, too, or those that begin so: `lookup.time`, `fault`.
     #[arg(value_name = "NAME")]
     name: Option<String>,
@@ -29,7 +29,7 @@ pub(super) struct MeasuresArguments {
 
 /// A metric definition in the JSON output.
 #[derive(Serialize)]
-struct Described {
+struct MetricJson {
     name: String,
     unit: &'static str,
     better: Better,
@@ -37,50 +37,51 @@ struct Described {
     meaning: &'static str,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &MeasuresArguments) -> Result<Exit, Exit> {
-    let chosen: Vec<&Definition> = match arguments.name.as_deref() {
+pub(super) fn main(plugins: &Plugins, arguments: &MetricsArguments) -> Result<Exit, Exit> {
+    let chosen: Vec<&MetricDefinition> = match arguments.name.as_deref() {
         None => plugins.catalogue().metrics().collect(),
-        Some(name) => chosen(plugins, name),
+        Some(name) => matching_metrics(plugins, name),
     };
     if chosen.is_empty() {
         let name = arguments.name.as_deref().unwrap_or_default();
-        let known: Vec<String> = plugins.catalogue().metrics().map(Definition::shown).collect();
+        let known: Vec<String> =
+            plugins.catalogue().metrics().map(MetricDefinition::display_pattern).collect();
         let near = nearest(name, known.iter().map(String::as_str));
         let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
         let help = "`winstorm measures` lists all";
         return Err(mistake!("nothing is measured as `{name}`{near}\n{help}"));
     }
     let text = match arguments.format {
-        SummaryFormat::Text => chosen.into_iter().map(described).collect(),
+        SummaryFormat::Text => chosen.into_iter().map(describe_metric).collect(),
         SummaryFormat::Json => json(&chosen),
     };
     print(&text).map(|()| Exit::Success)
 }
 
 /// Fails if any name in `wanted` matches no metric that a run can record.
-pub(super) fn can_be_drawn(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
+pub(super) fn ensure_known_metrics(plugins: &Plugins, wanted: &[String]) -> Result<(), Exit> {
     let why = "nothing is measured under that name; `winstorm measures` lists all";
-    let unknown = wanted.iter().find(|name| !can_be_measured(plugins, name));
-    unknown.map_or(Ok(()), |name| Err(usage("--measure", name, why)))
+    let unknown = wanted.iter().find(|name| !is_known_metric(plugins, name));
+    unknown.map_or(Ok(()), |name| Err(invalid_option("--measure", name, why)))
 }
 
-fn can_be_measured(plugins: &Plugins, wanted: &str) -> bool {
+fn is_known_metric(plugins: &Plugins, wanted: &str) -> bool {
     match wanted.strip_suffix('*') {
         Some(start) => plugins.catalogue().metrics().any(|measure| measure.may_begin(start)),
         None => {
             let printed = winstorm_report::printed_name(wanted);
             plugins.catalogue().find(wanted).is_some()
-                || plugins.catalogue().printed(printed).next().is_some()
+                || plugins.catalogue().find_by_printed_name(printed).next().is_some()
         }
     }
 }
 
 /// Finds the metric recorded under `name`. Falls back to all metrics with that prefix, then to
 /// those printed under that name.
-fn chosen(plugins: &Plugins, name: &str) -> Vec<&'static Definition> {
+fn matching_metrics(plugins: &Plugins, name: &str) -> Vec<&'static MetricDefinition> {
     let beginning = name.trim_end_matches('*').trim_end_matches('.');
-    let begins = |definition: &&Definition| {
-        let rest = definition.shown().to_lowercase();
+    let begins = |definition: &&MetricDefinition| {
+        let rest = definition.display_pattern().to_lowercase();
         let rest = rest.strip_prefix(&beginning.to_lowercase()).map(str::to_string);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
     };
@@ -89,12 +90,13 @@ fn chosen(plugins: &Plugins, name: &str) -> Vec<&'static Definition> {
         found = plugins.catalogue().metrics().filter(begins).collect();
     }
     if found.is_empty() {
-        found = plugins.catalogue().printed(winstorm_report::printed_name(name)).collect();
+        found =
+            plugins.catalogue().find_by_printed_name(winstorm_report::printed_name(name)).collect();
     }
     found
 }
 
-fn described(measure: &Definition) -> String {
+fn describe_metric(measure: &MetricDefinition) -> String {
     let better = match measure.better {
         Better::Less => " · less is better",
         Better::More => " · more is better",
@@ -107,17 +109,17 @@ fn described(measure: &Definition) -> String {
         (unit, _) => unit.to_string(),
     };
     let meaning = winstorm_base::text::hanging(measure.what, INDENT, WIDTH);
-    format!("{}  {unit}{better}\n{:INDENT$}{meaning}\n", measure.shown(), "")
+    format!("{}  {unit}{better}\n{:INDENT$}{meaning}\n", measure.display_pattern(), "")
 }
 
-fn json(chosen: &[&Definition]) -> String {
-    let described = chosen.iter().map(|measure| Described {
-        name: measure.shown(),
+fn json(chosen: &[&MetricDefinition]) -> String {
+    let described = chosen.iter().map(|measure| MetricJson {
+        name: measure.display_pattern(),
         unit: measure.unit,
         better: measure.better,
         distribution: measure.each,
         meaning: measure.what,
     });
-    let described: Vec<Described> = described.collect();
+    let described: Vec<MetricJson> = described.collect();
     serde_json::to_string(&described).expect("plain data") + "\n"
 }

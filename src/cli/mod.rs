@@ -5,16 +5,16 @@
 /// Like `std::eprintln!`, but keeps control characters from files, packets and options from
 /// reaching the terminal.
 macro_rules! eprintln {
-    ($($text:tt)*) => { $crate::cli::exit::say(&format!("{}\n", format_args!($($text)*))) };
+    ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!("{}\n", format_args!($($text)*))) };
 }
 /// Like `std::eprint!`, but keeps control characters from reaching the terminal.
 macro_rules! eprint {
-    ($($text:tt)*) => { $crate::cli::exit::say(&format!($($text)*)) };
+    ($($text:tt)*) => { $crate::cli::exit::write_stderr(&format!($($text)*)) };
 }
 
 /// Prints a usage error and evaluates to the corresponding exit code.
 macro_rules! mistake {
-    ($($text:tt)*) => { $crate::cli::exit::refused(format_args!("error: {}", format_args!($($text)*))) };
+    ($($text:tt)*) => { $crate::cli::exit::report_invalid_input(format_args!("error: {}", format_args!($($text)*))) };
 }
 
 mod asking;
@@ -54,7 +54,7 @@ use clap::{Parser, Subcommand};
 use exit::{CODES, Exit};
 use std::borrow::Cow;
 use std::process::ExitCode;
-use winstorm_base::visible;
+use winstorm_base::escape_controls;
 use winstorm_scenario::Plugins;
 
 /// A deterministic discrete-event simulator for Windows-style naming and failover.
@@ -95,7 +95,7 @@ enum Command {
     /// Show the expanded plan of a scenario; nothing runs.
     Explain(explain::ExplainArguments),
     /// List what runs measure: meaning, unit, and which direction is better.
-    Measures(measures::MeasuresArguments),
+    Measures(measures::MetricsArguments),
     /// Read captures of a network and say who still depends on WINS, and for what.
     Audit(audit::AuditArguments),
     /// Make a scenario of a living network: from its WINS servers, captures and exports.
@@ -126,9 +126,9 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => {
             // clap also reports `--help` and `--version` as errors, but they exit successfully.
-            let exit = if error.use_stderr() { Exit::Mistake } else { Exit::Success };
+            let exit = if error.use_stderr() { Exit::InvalidInput } else { Exit::Success };
             let plain = error.render().to_string();
-            match visible(&plain) {
+            match escape_controls(&plain) {
                 Cow::Owned(text) => eprint!("{text}"),
                 Cow::Borrowed(_) => drop(error.print()),
             }

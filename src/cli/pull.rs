@@ -1,8 +1,8 @@
 //! `winstorm pull`: reads a WINS server's owner-version map and records by replication.
 
-use super::asking::{ReplyFormat, local_end, parse_from, unanswered};
+use super::asking::{ReplyFormat, local_address, parse_from, report_request_error};
 use super::exit::{Exit, print, print_json};
-use super::files::new_database;
+use super::files::ensure_new_database;
 use clap::Args;
 use serde_json::{Value, json};
 use std::fmt::Write;
@@ -16,7 +16,7 @@ use winstorm_netbios::wire::replication::{
 };
 use winstorm_scenario::parse_interval;
 use winstorm_serve::ask::node_letter;
-use winstorm_serve::partner::{Pulling, RECORDS_MAX, pull};
+use winstorm_serve::partner::{PullOptions, RECORDS_MAX, pull};
 use winstorm_serve::{DatabaseCopy, copy_database};
 use winstorm_wire::CodePage;
 
@@ -64,9 +64,9 @@ pub(super) struct PartnerArguments {
 }
 
 impl PartnerArguments {
-    pub(super) fn pulling(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> Pulling {
-        let (server, from) = (SocketAddrV4::new(server, self.port), local_end(self.from));
-        Pulling {
+    pub(super) fn pull_options(&self, server: Ipv4Addr, owner: Option<Ipv4Addr>) -> PullOptions {
+        let (server, from) = (SocketAddrV4::new(server, self.port), local_address(self.from));
+        PullOptions {
             server,
             from,
             timeout: self.timeout,
@@ -79,21 +79,21 @@ impl PartnerArguments {
 
 pub(super) fn main(arguments: &PullArguments) -> Result<Exit, Exit> {
     arguments.code_page.make_current();
-    let pulling = arguments.partner.pulling(arguments.server, arguments.owner);
+    let pulling = arguments.partner.pull_options(arguments.server, arguments.owner);
     match &arguments.store {
-        Some(path) => keep(pulling, path, arguments.format),
+        Some(path) => pull_into_database(pulling, path, arguments.format),
         None => show(pulling, arguments.format),
     }
 }
 
 /// Pulls and prints the owner-version map and the records.
-fn show(pulling: Pulling, format: ReplyFormat) -> Result<Exit, Exit> {
+fn show(pulling: PullOptions, format: ReplyFormat) -> Result<Exit, Exit> {
     let mut all = Vec::new();
     let mut sink = |owner, records: Vec<_>| {
         all.extend(records.into_iter().map(|record| (owner, record)));
         Ok(())
     };
-    let map = pull(pulling, &mut sink).map_err(unanswered)?;
+    let map = pull(pulling, &mut sink).map_err(report_request_error)?;
     match format {
         ReplyFormat::Text => print(&tables(pulling.server, &map, &all))?,
         ReplyFormat::Json => {
@@ -110,12 +110,12 @@ fn tables(server: SocketAddrV4, map: &[OwnerRecord], all: &[(Ipv4Addr, ReplicaRe
         let _ = writeln!(text, "  {:<15}  highest version {}", owner.owner, owner.version_max);
     }
     let _ = writeln!(text, "records: {}", all.len());
-    text.extend(all.iter().map(|(owner, record)| line(*owner, record) + "\n"));
+    text.extend(all.iter().map(|(owner, record)| record_line(*owner, record) + "\n"));
     text
 }
 
 /// Formats one record: name, kind, state, origin, owner, version and addresses.
-fn line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
+fn record_line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
     let origin = if record.is_static { "static" } else { "dynamic" };
     let scope = match record.scope.is_none() {
         true => String::new(),
@@ -131,8 +131,8 @@ fn line(owner: Ipv4Addr, record: &ReplicaRecord) -> String {
     format!(
         "  {:<19}  {:<14}  {:<9}  {origin:<7}  {owner:<15}  {:>8}  {}",
         format!("{}{scope}", record.name),
-        kind_word(&record.addresses),
-        state_word(record.state),
+        kind_name(&record.addresses),
+        state_name(record.state),
         record.version,
         addresses.join(" "),
     )
@@ -151,7 +151,7 @@ fn addresses(owner: Ipv4Addr, addresses: &ReplicaAddresses) -> Vec<(Ipv4Addr, Ip
     }
 }
 
-fn kind_word(addresses: &ReplicaAddresses) -> &'static str {
+fn kind_name(addresses: &ReplicaAddresses) -> &'static str {
     match addresses {
         ReplicaAddresses::Unique(_) => "unique",
         ReplicaAddresses::NormalGroup(_) => "group",
@@ -160,7 +160,7 @@ fn kind_word(addresses: &ReplicaAddresses) -> &'static str {
     }
 }
 
-fn state_word(state: ReplicaState) -> &'static str {
+fn state_name(state: ReplicaState) -> &'static str {
     match state {
         ReplicaState::Active => "active",
         ReplicaState::Released => "released",
@@ -182,8 +182,8 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
     json!({
         "name": record.name.to_string(),
         "scope": record.scope.text(),
-        "kind": kind_word(&record.addresses),
-        "state": state_word(record.state),
+        "kind": kind_name(&record.addresses),
+        "state": state_name(record.state),
         "static": record.is_static,
         "node_type": node_letter(record.node_type).to_string(),
         "owner": owner.to_string(),
@@ -194,11 +194,15 @@ fn record_json(owner: Ipv4Addr, record: &ReplicaRecord) -> Value {
 
 /// Pulls the owner-version map and the records into a new database, which is removed if the pull
 /// fails.
-fn keep(pulling: Pulling, path: &Path, format: ReplyFormat) -> Result<Exit, Exit> {
-    new_database(path)?;
+fn pull_into_database(
+    pulling: PullOptions,
+    path: &Path,
+    format: ReplyFormat,
+) -> Result<Exit, Exit> {
+    ensure_new_database(path)?;
     let profile = WinsProfile::new(WinsVersion::W2k3, 0);
     let DatabaseCopy { map, records: count, .. } =
-        copy_database(pulling, path, &profile, |_| Ok(())).map_err(unanswered)?;
+        copy_database(pulling, path, &profile, |_| Ok(())).map_err(report_request_error)?;
     let text = format!("{count} records of {} owners kept in {}\n", map.len(), path.display());
     let mut object = pulled_json(pulling.server, &map, count.into());
     object["store"] = json!(path.display().to_string());

@@ -1,6 +1,9 @@
 //! `winstorm query`: asks a WINS server for the addresses of a name.
 
-use super::asking::{AskArguments, NAME_HELP, in_words, object, said_node, typed_name, waits};
+use super::asking::{
+    NAME_HELP, RequestArguments, describe_rcode, describe_wacks, name_parser, reply_json,
+    reported_node_type,
+};
 use super::exit::Exit;
 use clap::Args;
 use std::fmt::Write;
@@ -13,29 +16,30 @@ use winstorm_wire::name_service::Rcode;
     after_help = "Exit codes: 0 found, 1 a negative answer, 2 a mistake in usage, 4 no answer."
 )]
 pub(super) struct QueryArguments {
-    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = typed_name())]
+    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
     /// The WINS server.
     #[arg(long, value_name = "IP")]
     server: Ipv4Addr,
     #[command(flatten)]
-    transport: AskArguments,
+    transport: RequestArguments,
 }
 
 pub(super) fn main(arguments: &QueryArguments) -> Result<Exit, Exit> {
     let QueryArguments { name, server, transport } = arguments;
-    let subject = transport.subject(name)?;
-    let reply = transport.ask(*server, &Request::Query, &subject)?;
+    let subject = transport.parse_name(name)?;
+    let reply = transport.send(*server, &Request::Query, &subject)?;
     let name = &subject.name;
     let positive = reply.rcode == Rcode::Ok;
     let mut text = String::new();
     if !positive {
-        let _ = writeln!(text, "{name}  {}{}", in_words(reply.rcode), waits(&reply));
+        let _ = writeln!(text, "{name}  {}{}", describe_rcode(reply.rcode), describe_wacks(&reply));
     }
     for entry in &reply.entries {
         let kind = if entry.flags.is_group() { "group" } else { "unique" };
-        let node = said_node(entry.flags).map_or(String::new(), |node| format!(", {node} node"));
+        let node =
+            reported_node_type(entry.flags).map_or(String::new(), |node| format!(", {node} node"));
         let _ = writeln!(text, "{name}  {:<15}  {kind}{node}", entry.address);
     }
-    transport.show(positive, &text, &object(name, *server, &reply))
+    transport.show(positive, &text, &reply_json(name, *server, &reply))
 }

@@ -1,6 +1,9 @@
 //! `winstorm register`: registers or refreshes a name at a WINS server.
 
-use super::asking::{AskArguments, NAME_HELP, in_words, is_unlisted, object, typed_name, waits};
+use super::asking::{
+    NAME_HELP, RequestArguments, describe_rcode, describe_wacks, is_unlisted, name_parser,
+    reply_json,
+};
 use super::exit::Exit;
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -22,7 +25,7 @@ const TTL_S: u32 = 300_000;
                   Exit codes: 0 registered, 1 not or not all of it, 2 a mistake in usage, 4 no answer."
 )]
 pub(super) struct RegisterArguments {
-    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = typed_name())]
+    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
     /// The addresses to register.
     #[arg(value_name = "ADDRESS", required = true)]
@@ -40,15 +43,15 @@ pub(super) struct RegisterArguments {
     #[arg(long)]
     refresh: bool,
     /// The node type to claim.
-    #[arg(long, value_enum, default_value_t = ClaimedType::H)]
-    node: ClaimedType,
+    #[arg(long, value_enum, default_value_t = NodeTypeArgument::H)]
+    node: NodeTypeArgument,
     #[command(flatten)]
-    transport: AskArguments,
+    transport: RequestArguments,
 }
 
 /// A node type on the command line.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum ClaimedType {
+pub(super) enum NodeTypeArgument {
     /// Broadcast.
     B,
     /// Name server only.
@@ -59,20 +62,20 @@ pub(super) enum ClaimedType {
     H,
 }
 
-impl From<ClaimedType> for NodeType {
-    fn from(node: ClaimedType) -> NodeType {
+impl From<NodeTypeArgument> for NodeType {
+    fn from(node: NodeTypeArgument) -> NodeType {
         match node {
-            ClaimedType::B => NodeType::B,
-            ClaimedType::P => NodeType::P,
-            ClaimedType::M => NodeType::M,
-            ClaimedType::H => NodeType::H,
+            NodeTypeArgument::B => NodeType::B,
+            NodeTypeArgument::P => NodeType::P,
+            NodeTypeArgument::M => NodeType::M,
+            NodeTypeArgument::H => NodeType::H,
         }
     }
 }
 
 pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     let RegisterArguments { name, server, transport, .. } = arguments;
-    let subject = transport.subject(name)?;
+    let subject = transport.parse_name(name)?;
     let is_group = arguments.group || is_always_group(&subject.name);
     let several = arguments.addresses.len() > 1 && !is_group;
     let kind = match (arguments.refresh, arguments.multihomed || several) {
@@ -84,7 +87,7 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     let (mut claims, mut failure) = (Vec::new(), None);
     for &address in &arguments.addresses {
         let request = Request::Register { address, flags, kind, ttl: TTL_S };
-        match transport.ask(*server, &request, &subject) {
+        match transport.send(*server, &request, &subject) {
             Ok(reply) => claims.push((address, reply)),
             Err(exit) => {
                 // Still print the responses received so far.
@@ -97,7 +100,7 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     // multihomed name that do not answer its challenge, responds before checking when it is busy,
     // and stores no `<1D>` names.
     let after = match claims.iter().any(|(_, reply)| reply.rcode == Rcode::Ok) {
-        true => transport.ask(*server, &Request::Query, &subject).map_err(|exit| {
+        true => transport.send(*server, &Request::Query, &subject).map_err(|exit| {
             failure = failure.or(Some(exit));
         }),
         false => Err(()),
@@ -105,11 +108,11 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
     let (mut text, mut objects, mut positive) = (String::new(), Vec::new(), true);
     for (address, reply) in &claims {
         let kept = after.as_ref().ok().filter(|_| reply.rcode == Rcode::Ok);
-        let kept = kept.map(|after| holds(after, *address));
+        let kept = kept.map(|after| lists_address(after, *address));
         let result = match (reply.rcode, kept) {
             (Rcode::Ok, Some(true)) => {
                 let done = if arguments.refresh { "refreshed" } else { "registered" };
-                format!("{done}, {}", lifetime(reply.ttl))
+                format!("{done}, {}", describe_ttl(reply.ttl))
             }
             // RFC 1001 has no such names. WINS responds positively to satisfy the master browser of
             // each subnet.
@@ -123,11 +126,12 @@ pub(super) fn main(arguments: &RegisterArguments) -> Result<Exit, Exit> {
                 if several { "; each address must answer it on UDP port 137" } else { "" }
             ),
             (Rcode::Ok, None) => "the server said yes, and then nothing more".to_string(),
-            (rcode, _) => in_words(rcode),
+            (rcode, _) => describe_rcode(rcode),
         };
         positive &= kept == Some(true);
-        let _ = writeln!(text, "{}  {address:<15}  {result}{}", subject.name, waits(reply));
-        let mut object = object(&subject.name, *server, reply);
+        let _ =
+            writeln!(text, "{}  {address:<15}  {result}{}", subject.name, describe_wacks(reply));
+        let mut object = reply_json(&subject.name, *server, reply);
         object["address"] = json!(address.to_string());
         object["registered"] = json!(kept.unwrap_or(false));
         objects.push(object);
@@ -144,13 +148,13 @@ fn is_always_group(name: &NetbiosName) -> bool {
 }
 
 /// Returns whether a positive reply lists `address` or denotes a group without a member list.
-fn holds(reply: &Reply, address: Ipv4Addr) -> bool {
+fn lists_address(reply: &Reply, address: Ipv4Addr) -> bool {
     let is_it = |entry: &NbEntry| entry.address == address || is_unlisted(entry);
     reply.rcode == Rcode::Ok && reply.entries.iter().any(is_it)
 }
 
 /// Formats the TTL within which the client must refresh. Zero means infinite (RFC 1002 6).
-fn lifetime(ttl: u32) -> String {
+fn describe_ttl(ttl: u32) -> String {
     match ttl {
         0 => "for ever (TTL 0)".to_string(),
         ttl => format!("TTL {ttl} s"),

@@ -1,13 +1,14 @@
 //! `winstorm release`: releases a name at a WINS server.
 
 use super::asking::{
-    AskArguments, NAME_HELP, addresses, in_words, is_unlisted, object, typed_name, waits,
+    NAME_HELP, RequestArguments, addresses, describe_rcode, describe_wacks, is_unlisted,
+    name_parser, reply_json,
 };
 use super::exit::Exit;
 use clap::Args;
 use serde_json::json;
 use std::net::Ipv4Addr;
-use winstorm_serve::ask::{Reply, Request, rcode_words};
+use winstorm_serve::ask::{Reply, Request, rcode_text};
 use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
 
 #[derive(Args, Debug)]
@@ -19,7 +20,7 @@ use winstorm_wire::name_service::{NbFlags, NodeType, Rcode};
                   in usage, 4 no answer."
 )]
 pub(super) struct ReleaseArguments {
-    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = typed_name())]
+    #[arg(value_name = "NAME[#SUFFIX]", help = NAME_HELP, value_parser = name_parser())]
     name: String,
     /// The WINS server.
     #[arg(long, value_name = "IP")]
@@ -31,35 +32,35 @@ pub(super) struct ReleaseArguments {
     #[arg(long)]
     group: bool,
     #[command(flatten)]
-    transport: AskArguments,
+    transport: RequestArguments,
 }
 
 pub(super) fn main(arguments: &ReleaseArguments) -> Result<Exit, Exit> {
     let ReleaseArguments { name, server, transport, .. } = arguments;
-    let subject = transport.subject(name)?;
+    let subject = transport.parse_name(name)?;
     let name = &subject.name;
-    let before = transport.ask(*server, &Request::Query, &subject)?;
+    let before = transport.send(*server, &Request::Query, &subject)?;
     let is_group = before.entries.iter().any(|entry| entry.flags.is_group());
     if before.rcode != Rcode::Ok || (arguments.group && !is_group) {
         let why = match before.rcode {
             Rcode::Ok => "it is no group".to_string(),
-            rcode => in_words(rcode),
+            rcode => describe_rcode(rcode),
         };
-        let mut object = object(name, *server, &before);
+        let mut object = reply_json(name, *server, &before);
         object["released"] = json!(false);
         return transport.show(false, &format!("{name}  nothing released: {why}\n"), &object);
     }
     let flags = NbFlags::new(is_group, NodeType::H);
     let request = Request::Release { address: arguments.address, flags };
-    let reply = transport.ask(*server, &request, &subject)?;
-    let after = transport.ask(*server, &Request::Query, &subject)?;
+    let reply = transport.send(*server, &request, &subject)?;
+    let after = transport.send(*server, &Request::Query, &subject)?;
     let wanted = arguments.address.unwrap_or(reply.local);
     let (released, result) = outcome(wanted, &before, &reply, &after);
-    let mut object = object(name, *server, &reply);
+    let mut object = reply_json(name, *server, &reply);
     object["from"] = json!(reply.local.to_string());
     object["released"] = json!(released);
     object["left"] = json!(addresses(&after));
-    let text = format!("{name}  {result}{}\n", waits(&reply));
+    let text = format!("{name}  {result}{}\n", describe_wacks(&reply));
     transport.show(released, &text, &object)
 }
 
@@ -80,7 +81,7 @@ fn outcome(wanted: Ipv4Addr, before: &Reply, answer: &Reply, after: &Reply) -> (
     }
     let refusal = match answer.rcode {
         Rcode::Ok => String::new(),
-        rcode => format!(" ({} ({}))", rcode_words(rcode).0, rcode.code()),
+        rcode => format!(" ({} ({}))", rcode_text(rcode).0, rcode.code()),
     };
     let advice = match holds(after) && wanted == answer.local {
         true => "the server keeps it, as it keeps static mappings and its own names".to_string(),

@@ -1,14 +1,14 @@
 //! `winstorm replay`: replays a recording made by `winstorm serve`.
 
-use super::exit::{Exit, fault, print};
-use super::files::{Named, distinct, new_database};
+use super::exit::{Exit, print, report_fatal};
+use super::files::{PathArgument, ensure_distinct, ensure_new_database};
 use clap::Args;
 use std::fs::File;
 use std::io;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use winstorm_scenario::metrics::sweep::VERSION;
-use winstorm_serve::{Recording, ReplayVerdict, Replayed, replay};
+use winstorm_serve::{Recording, ReplayReport, ReplayVerdict, replay};
 
 #[derive(Args, Debug)]
 pub(super) struct ReplayArguments {
@@ -22,11 +22,11 @@ pub(super) struct ReplayArguments {
 
 pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     if let Some(path) = &arguments.store {
-        distinct(&[
-            Named::read("the recording", &arguments.file),
-            Named::written("--store", path),
+        ensure_distinct(&[
+            PathArgument::read("the recording", &arguments.file),
+            PathArgument::written("--store", path),
         ])?;
-        new_database(path)?;
+        ensure_new_database(path)?;
     }
     let unfit = |error| mistake!("{}: {error}", arguments.file.display());
     let recording = Recording::read(&arguments.file).map_err(unfit)?;
@@ -41,9 +41,10 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
         eprintln!("note: this program makes another configuration of the recorded settings");
     }
     // Print the result even if the database cannot be saved.
-    let kept = arguments.store.as_deref().map_or(Ok(()), |path| keep(path, &replayed.store));
-    print(&said(&replayed))?;
-    kept.map_err(|error| fault(&error))?;
+    let kept =
+        arguments.store.as_deref().map_or(Ok(()), |path| save_database(path, &replayed.store));
+    print(&describe_replay(&replayed))?;
+    kept.map_err(|error| report_fatal(&error))?;
     Ok(match replayed.verdict {
         ReplayVerdict::Same | ReplayVerdict::CutOff => Exit::Success,
         ReplayVerdict::Differs(_) | ReplayVerdict::OtherStore { .. } => Exit::NotDeterministic,
@@ -51,7 +52,7 @@ pub(super) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
 }
 
 /// Writes the database to a new file, and removes the file if writing fails.
-fn keep(path: &Path, bytes: &[u8]) -> Result<(), String> {
+fn save_database(path: &Path, bytes: &[u8]) -> Result<(), String> {
     let why = |error: io::Error| format!("{}: {error}", path.display());
     let mut file = File::create_new(path).map_err(why)?;
     file.write_all(bytes).map_err(|error| {
@@ -61,8 +62,8 @@ fn keep(path: &Path, bytes: &[u8]) -> Result<(), String> {
     })
 }
 
-fn said(replayed: &Replayed) -> String {
-    let Replayed { inputs, sent, time, digest, .. } = replayed;
+fn describe_replay(replayed: &ReplayReport) -> String {
+    let ReplayReport { inputs, sent, time, digest, .. } = replayed;
     let what = format!("{inputs} inputs over {time}, {sent} datagrams sent, digest {digest:016x}");
     match &replayed.verdict {
         ReplayVerdict::Same => format!("the same answers and the same database: {what}\n"),

@@ -1,9 +1,11 @@
 //! `winstorm run`: runs one scenario with one seed, evaluates it and prints the result.
 
 use super::capture::CaptureFile;
-use super::chosen::{ChosenRun, moment};
-use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
-use super::files::apart_from;
+use super::chosen::{RunSelection, parse_time_option};
+use super::exit::{
+    Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
+};
+use super::files::ensure_output_apart_from;
 use super::signals::Signals;
 use super::trace::TraceFiles;
 use clap::{Args, ValueEnum};
@@ -11,9 +13,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    ExcerptTaker, Inquest, RunOptions, Tracer, exports, first_difference, run, threads,
+    Diagnosis, ExcerptRecorder, RunOptions, Tracer, exports, first_difference, run, threads,
 };
-use winstorm_report::{Extras, Folder};
+use winstorm_report::{Folder, SummaryExtras};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{HostRef, Plan, Plugins, parse_moment};
 use winstorm_sim::World;
@@ -21,7 +23,7 @@ use winstorm_sim::World;
 #[derive(Args, Debug)]
 pub(super) struct RunArguments {
     #[command(flatten)]
-    chosen: ChosenRun,
+    chosen: RunSelection,
     /// Stop at this simulated time: `9h 30min` or `09:30`.
     #[arg(long, value_name = "T")]
     until: Option<String>,
@@ -63,16 +65,23 @@ pub(super) enum SummaryFormat {
 
 pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
     let plan = arguments.chosen.load(plugins)?;
-    let until =
-        arguments.until.as_deref().map(|text| moment("--until", text, &plan)).transpose()?;
-    let messages = arguments.messages.as_deref().map(|text| stretch(text, &plan)).transpose()?;
+    let until = arguments
+        .until
+        .as_deref()
+        .map(|text| parse_time_option("--until", text, &plan))
+        .transpose()?;
+    let messages =
+        arguments.messages.as_deref().map(|text| parse_time_range(text, &plan)).transpose()?;
     if messages.zip(until).is_some_and(|((from, _), until)| from > until) {
         return Err(mistake!("--messages begins after --until has ended the run"));
     }
-    let asked = asked_hosts(&arguments.registry, &plan)?;
-    arguments.out.as_deref().map_or(Ok(()), |out| apart_from("--out", out, &plan.files))?;
+    let asked = registry_hosts(&arguments.registry, &plan)?;
+    arguments
+        .out
+        .as_deref()
+        .map_or(Ok(()), |out| ensure_output_apart_from("--out", out, &plan.files))?;
     let folder = arguments.out.as_deref().map(Folder::open_finished).transpose();
-    let folder = folder.map_err(|e| unwritten(&e))?;
+    let folder = folder.map_err(|e| output_failure(&e))?;
 
     let signals = Signals::listen();
     let name = arguments.chosen.name();
@@ -82,21 +91,21 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     let mut at_end = |world: &World| exported = exports(&plan, world, &asked);
     let out = |wanted: bool| folder.as_ref().filter(|_| wanted);
     let capture = out(arguments.pcap).map(|folder| CaptureFile::create(folder, &plan));
-    let capture = capture.transpose().map_err(|e| fault(&e))?;
+    let capture = capture.transpose().map_err(|e| report_fatal(&e))?;
     let trace = out(arguments.trace).map(|folder| TraceFiles::create(folder, &plan));
-    let mut trace = trace.transpose().map_err(|e| fault(&e))?;
+    let mut trace = trace.transpose().map_err(|e| report_fatal(&e))?;
     let end = until.map_or(plan.duration, |at| at.since(SimTime::ZERO));
     let bar = progress_bar(end.secs(), "{wide_bar} {percent} % of simulated time, {eta} to go");
     let mut progress = |at: SimTime| {
         bar.set_position(at.0 / 1_000_000_000);
         signals.received().is_none()
     };
-    let mut excerpts = folder.is_some().then(|| ExcerptTaker::new(&plan, messages));
+    let mut excerpts = folder.is_some().then(|| ExcerptRecorder::new(&plan, messages));
     let tracers = trace.iter_mut().map(|it| it as &mut dyn Tracer);
     let options = RunOptions {
         lanes: folder.is_some(),
         is_last: !arguments.twice,
-        is_alone: arguments.threads.map_or_else(threads, usize::from) > 1,
+        has_spare_core: arguments.threads.map_or_else(threads, usize::from) > 1,
         seed: arguments.chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
@@ -105,17 +114,18 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
         at_end: folder.is_some().then_some(&mut at_end),
         ..RunOptions::default()
     };
-    let mut result = run(&name, &plan, options).map_err(|e| fault(&e))?;
+    let mut result = run(&name, &plan, options).map_err(|e| report_fatal(&e))?;
     result.overrides = arguments.chosen.overrides();
-    result.excerpts = excerpts.map(ExcerptTaker::finish).unwrap_or_default();
+    result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
     bar.finish_and_clear();
     let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
     pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
     let wall_s = Some(started.elapsed().as_secs_f64());
 
     let stopped = || signals.received().is_some();
-    let case =
-        result.first_failure().and_then(|failure| Inquest::new(&plan, &result, failure, &stopped));
+    let case = result
+        .first_failure()
+        .and_then(|failure| Diagnosis::new(&plan, &result, failure, &stopped));
     // If the user interrupts the diagnosis, the result is still printed.
     result.why = case.and_then(|case| case.why().ok());
     let written = folder.as_ref().map_or(Ok(Vec::new()), |folder| {
@@ -127,26 +137,26 @@ pub(super) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     });
     // Print the result even if the output files could not be written.
     let files = written.as_ref().cloned().unwrap_or_default();
-    let extras = Extras { wall_s, files, ..Extras::default() };
+    let extras = SummaryExtras { wall_s, files, ..SummaryExtras::default() };
     match arguments.format {
         SummaryFormat::Json => print_json(&winstorm_report::json(&result, wall_s))?,
         SummaryFormat::Text => print_styled(&winstorm_report::text(&result, &extras, style()))?,
     }
-    written.map_err(|e| fault(&e))?;
+    written.map_err(|e| report_fatal(&e))?;
     if let Some(exit) = signals.received() {
         return Ok(exit);
     }
     if arguments.twice {
-        twice(arguments, &name, &plan, until, &result)?;
+        check_determinism(arguments, &name, &plan, until, &result)?;
     }
     Ok(result.verdict().into())
 }
 
-fn stretch(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
+fn parse_time_range(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
     let (from, until) =
         text.split_once("..").ok_or_else(|| mistake!("--messages {text}: write 09:00..09:30"))?;
     let from = parse_moment(from).map_err(|why| mistake!("--messages {from}: {why}"))?;
-    let until = moment("--messages", until, plan)?;
+    let until = parse_time_option("--messages", until, plan)?;
     if from <= until {
         Ok((from, until))
     } else {
@@ -155,7 +165,7 @@ fn stretch(text: &str, plan: &Plan) -> Result<(SimTime, SimTime), Exit> {
 }
 
 /// Resolves the host names given with `--registry`.
-fn asked_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
+fn registry_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
     let host = |name: &String| {
         let place = plan.hosts.iter().position(|host| host.name == *name);
         let why = match place.map(|place| HostRef(place as u32)) {
@@ -169,7 +179,7 @@ fn asked_hosts(names: &[String], plan: &Plan) -> Result<Vec<HostRef>, Exit> {
 }
 
 /// Repeats the run on one thread without tracing, and checks that the history is identical.
-fn twice(
+fn check_determinism(
     arguments: &RunArguments,
     name: &str,
     plan: &Arc<Plan>,
@@ -179,7 +189,7 @@ fn twice(
     let end = SimTime::ZERO + first.sim_time;
     let until = until.or((first.sim_time < plan.duration).then_some(end));
     let options = RunOptions { seed: arguments.chosen.seed, until, ..RunOptions::default() };
-    let second = run(name, plan, options).map_err(|e| fault(&e))?;
+    let second = run(name, plan, options).map_err(|e| report_fatal(&e))?;
     if second.digest == first.digest && second.host_digests == first.host_digests {
         eprintln!("twice: the same {} events, digest {:016x}", first.events, first.digest);
         return Ok(());
@@ -187,7 +197,9 @@ fn twice(
     eprintln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
     let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|(a, _)| a.0.as_str()).take(8).collect::<Vec<_>>().join(", ");
-    match first_difference(name, plan, arguments.chosen.seed, until).map_err(|e| fault(&e))? {
+    match first_difference(name, plan, arguments.chosen.seed, until)
+        .map_err(|e| report_fatal(&e))?
+    {
         Some(difference) => eprintln!("{difference}"),
         None => eprintln!("two further runs did not differ; actors that did: {actors}"),
     }

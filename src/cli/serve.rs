@@ -1,14 +1,17 @@
 //! `winstorm serve`: runs a WINS server or a browser for real clients.
 
-use super::exit::{Exit, fault, print};
-use super::files::{Named, distinct, new_database, replaced_backup, replaced_recording};
+use super::exit::{Exit, print, report_fatal};
+use super::files::{
+    PathArgument, ensure_backup_replaceable, ensure_distinct, ensure_new_database,
+    ensure_recording_replaceable,
+};
 use clap::{Args, Subcommand};
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::path::Path;
-use winstorm_netbios::wins::{Salvaged, salvage};
+use winstorm_netbios::wins::{SalvageReport, salvage};
 use winstorm_serve::{
-    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_part, journal_path, serve,
+    BrowserOptions, LiveOptions, ServeError, StoreFile, backup_temp_path, journal_path, serve,
     serve_browser, start_log,
 };
 
@@ -31,7 +34,7 @@ pub(super) fn main(arguments: &ServeArguments) -> Result<Exit, Exit> {
         ServedProtocol::Wins(options) => wins(options),
         ServedProtocol::Browser(options) => {
             start_log(options.log, options.quiet, options.verbose);
-            ended(serve_browser(options))
+            serve_exit_code(serve_browser(options))
         }
     }
 }
@@ -43,14 +46,14 @@ fn wins(options: &LiveOptions) -> Result<Exit, Exit> {
         let adopted = options.settings.adopt.then_some(options.settings.listen);
         return rescue(&options.store, target, adopted);
     }
-    ended(serve(options))
+    serve_exit_code(serve(options))
 }
 
-fn ended(served: Result<(), ServeError>) -> Result<Exit, Exit> {
+fn serve_exit_code(served: Result<(), ServeError>) -> Result<Exit, Exit> {
     match served {
         Ok(()) => Ok(Exit::Success),
-        Err(error) if error.is_mistake() => Err(mistake!("{error}")),
-        Err(error) => Err(fault(&error)),
+        Err(error) if error.is_usage_error() => Err(mistake!("{error}")),
+        Err(error) => Err(report_fatal(&error)),
     }
 }
 
@@ -58,32 +61,34 @@ fn ended(served: Result<(), ServeError>) -> Result<Exit, Exit> {
 /// be replaced.
 fn check_files(arguments: &LiveOptions) -> Result<(), Exit> {
     let mut files = vec![
-        Named::written("--store", &arguments.store),
-        Named::written("the journal of --store", &journal_path(&arguments.store)),
+        PathArgument::written("--store", &arguments.store),
+        PathArgument::written("the journal of --store", &journal_path(&arguments.store)),
     ];
     if let Some(backup) = &arguments.backup {
-        let part = backup_part(backup);
-        files.push(Named::written("--backup", backup));
-        files.push(Named::written("a part of --backup", &part));
+        let part = backup_temp_path(backup);
+        files.push(PathArgument::written("--backup", backup));
+        files.push(PathArgument::written("a part of --backup", &part));
     }
-    files.extend(arguments.record.iter().map(|path| Named::written("--record", path)));
-    files.extend(arguments.salvage.iter().map(|path| Named::written("--salvage", path)));
-    files.extend(arguments.statics.iter().map(|path| Named::read("--static", path)));
-    files.extend(arguments.on_change.iter().map(|path| Named::read("--on-change", path)));
-    distinct(&files)?;
+    files.extend(arguments.record.iter().map(|path| PathArgument::written("--record", path)));
+    files.extend(arguments.salvage.iter().map(|path| PathArgument::written("--salvage", path)));
+    files.extend(arguments.statics.iter().map(|path| PathArgument::read("--static", path)));
+    files.extend(arguments.on_change.iter().map(|path| PathArgument::read("--on-change", path)));
+    ensure_distinct(&files)?;
     if let Some(target) = &arguments.salvage {
-        return new_database(target);
+        return ensure_new_database(target);
     }
     if let Some(backup) = &arguments.backup {
         let own = (!arguments.settings.adopt).then_some(arguments.settings.listen);
-        replaced_backup(backup, &backup_part(backup), own)?;
+        ensure_backup_replaceable(backup, &backup_temp_path(backup), own)?;
     }
-    arguments.record.as_deref().map_or(Ok(()), replaced_recording)
+    arguments.record.as_deref().map_or(Ok(()), ensure_recording_replaceable)
 }
 
 /// Copies the intact records of a damaged database to `target`. The original is not modified.
 fn rescue(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit, Exit> {
-    let at = |path: &Path, error: &dyn Display| fault(&format_args!("{}: {error}", path.display()));
+    let at = |path: &Path, error: &dyn Display| {
+        report_fatal(&format_args!("{}: {error}", path.display()))
+    };
     let file = StoreFile::open_existing(store).map_err(|error| at(store, &error))?;
     let beside = journal_path(store);
     let journal = StoreFile::read_or_empty(&beside).map_err(|error| at(&beside, &error))?;
@@ -92,9 +97,9 @@ fn rescue(store: &Path, target: &Path, address: Option<Ipv4Addr>) -> Result<Exit
         // The partial file is useless, and a retry needs the same name.
         let _ = std::fs::remove_file(target);
         let exit = at(store, &error);
-        if error.is_foreign() { Exit::Mistake } else { exit }
+        if error.is_foreign() { Exit::InvalidInput } else { exit }
     })?;
-    let Salvaged { recovered, from_old_pages, lost, lost_commits, .. } = saved;
+    let SalvageReport { recovered, from_old_pages, lost, lost_commits, .. } = saved;
     // The contents of a missing commit are unknown, so the count may only be a lower bound.
     let lost = match lost {
         Some(lost) if lost_commits == Some(0) => format!("{lost} are lost"),

@@ -1,17 +1,18 @@
 //! `winstorm sweep --share`: one of any number of processes that cooperate on a sweep through a
 //! shared folder.
 
-use super::exit::{Exit, fault, not_deterministic, progress_bar, unwritten};
+use super::exit::{Exit, not_deterministic, output_failure, progress_bar, report_fatal};
 use super::run::SummaryFormat;
 use super::signals::Signals;
-use super::sweep::{RUNS_MAX, broken, tell_of_twins, write_and_show};
+use super::sweep::{RUNS_MAX, print_identical_settings, sweep_failure, write_and_show};
 use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_explore::{SweepOptions, on_threads, sweep_block};
 use winstorm_report::{
-    BlockClaim, Extras, RowWriter, Share, ShareError, path_word, remove, share_command, shell_line,
+    BlockClaim, RowWriter, ShareError, SharedSweep, SummaryExtras, path_argument, remove,
+    share_command, shell_line,
 };
 use winstorm_scenario::SweepPlan;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -20,50 +21,51 @@ use winstorm_scenario::metrics::sweep::Sweep;
 const ROUNDS_MAX: usize = 3;
 
 /// The parameters with which this process takes part in a shared sweep.
-pub(super) struct Sharer<'a> {
+pub(super) struct SharedSweepWorker<'a> {
     pub dir: &'a Path,
     pub plan: &'a SweepPlan,
     pub options: &'a SweepOptions<'a>,
     /// The sweep before any run has been added.
-    pub begun: &'a Sweep,
+    pub empty_sweep: &'a Sweep,
     pub signals: &'a Signals,
-    pub measures: &'a [String],
+    pub metrics: &'a [String],
     pub format: SummaryFormat,
 }
 
-impl Sharer<'_> {
+impl SharedSweepWorker<'_> {
     /// Runs blocks until none is left, then ensures that the results are written.
     pub(super) fn main(&self) -> Result<Exit, Exit> {
-        let share = Share::join(self.dir, self.begun).map_err(unshared)?;
-        let all = share.list().map_err(|e| fault(&e))?.seeds_with(&self.options.seeds);
+        let share = SharedSweep::join(self.dir, self.empty_sweep).map_err(share_failure)?;
+        let all = share.list().map_err(|e| report_fatal(&e))?.seeds_with(&self.options.seeds);
         let seeds = (all.end() - all.start()).saturating_add(1);
-        if seeds.saturating_mul(self.begun.combinations.len() as u64) > RUNS_MAX {
+        if seeds.saturating_mul(self.empty_sweep.combinations.len() as u64) > RUNS_MAX {
             let (dir, from, until) = (self.dir.display(), all.start(), all.end());
             return Err(mistake!(
                 "--seeds: with those in {dir} they are {from}..{until}, more than {RUNS_MAX} runs"
             ));
         }
-        share.want(&self.options.seeds).map_err(|e| fault(&e))?;
+        share.request_seeds(&self.options.seeds).map_err(|e| report_fatal(&e))?;
         for _ in 0..ROUNDS_MAX {
             self.work(&share)?;
             if self.merge(&share)? {
                 return Ok(Exit::Success);
             }
         }
-        Err(fault(&format_args!(
+        Err(report_fatal(&format_args!(
             "blocks in `{}` do not stay as they were written",
             self.dir.display()
         )))
     }
 
     /// Claims and runs blocks, one per thread at a time.
-    fn work(&self, share: &Share) -> Result<(), Exit> {
-        let (made, failed, planned) = (AtomicU64::new(0), OnceLock::new(), self.begun.planned());
+    fn work(&self, share: &SharedSweep) -> Result<(), Exit> {
+        let (made, failed, planned) =
+            (AtomicU64::new(0), OnceLock::new(), self.empty_sweep.planned());
         let bar = progress_bar(planned, "{wide_bar} {pos} of {len} runs, {eta} to go");
         let stopped = || self.signals.received().is_some() || failed.get().is_some();
         let blocks = || {
             while !stopped() {
-                let claim = share.claim(&self.options.seeds).map_err(|e| fault(&e))?;
+                let claim = share.claim(&self.options.seeds).map_err(|e| report_fatal(&e))?;
                 let Some((claim, left)) = claim else { break };
                 bar.set_position(planned - left);
                 made.fetch_add(self.run(claim, &stopped)?, Ordering::Relaxed);
@@ -76,7 +78,7 @@ impl Sharer<'_> {
             }
         });
         bar.finish_and_clear();
-        eprintln!("this process made {} of {}", made.into_inner(), so_many(planned, "run"));
+        eprintln!("this process made {} of {}", made.into_inner(), pluralize(planned, "run"));
         let Some(exit) = failed.into_inner().or(self.signals.received()) else { return Ok(()) };
         eprintln!("what was written is kept: the same command goes on with it");
         Err(exit)
@@ -90,56 +92,56 @@ impl Sharer<'_> {
             SweepOptions { stopped: &stopped, seeds: self.options.seeds.clone(), ..*self.options };
         let (mut writer, mut rows) = (RowWriter::default(), Vec::new());
         let runs = (block.combination, block.from..=block.until);
-        sweep_block(self.plan, &options, self.begun.clone(), runs, |sweep, faults| {
+        sweep_block(self.plan, &options, self.empty_sweep.clone(), runs, |sweep, faults| {
             rows.push(writer.row(sweep, faults));
-            outdone.fetch_or(claim.is_outdone(), Ordering::Relaxed);
+            outdone.fetch_or(claim.is_superseded(), Ordering::Relaxed);
         })
-        .map_err(broken)?;
+        .map_err(sweep_failure)?;
         // Store the rows even if another process finished first: it is cheap, and it exposes
         // machines that disagree.
-        claim.finish(&rows).map_err(|e| fault(&e))?;
+        claim.finish(&rows).map_err(|e| report_fatal(&e))?;
         Ok(rows.len() as u64)
     }
 
     /// Writes the results unless they already exist. Returns `false` if some runs must be repeated
     /// first.
-    fn merge(&self, share: &Share) -> Result<bool, Exit> {
-        let turn = share.take_turn().map_err(|e| fault(&e))?;
-        let list = share.list().map_err(|e| fault(&e))?;
-        if !list.open(self.begun.combinations.len(), &self.options.seeds).is_empty() {
+    fn merge(&self, share: &SharedSweep) -> Result<bool, Exit> {
+        let turn = share.lock_for_merge().map_err(|e| report_fatal(&e))?;
+        let list = share.list().map_err(|e| report_fatal(&e))?;
+        if !list.open(self.empty_sweep.combinations.len(), &self.options.seeds).is_empty() {
             return Ok(false);
         }
         // Avoid having many processes that finish together each read every row, unless they must
         // print it all.
-        if self.format == SummaryFormat::Text && turn.is_merged(&list, self.measures) {
-            let chart = shell_line(&["winstorm".into(), "chart".into(), path_word(self.dir)]);
+        if self.format == SummaryFormat::Text && turn.is_merged(&list, self.metrics) {
+            let chart = shell_line(&["winstorm".into(), "chart".into(), path_argument(self.dir)]);
             eprintln!("no block is left, and the results are written; `{chart}` shows them");
             return Ok(true);
         }
-        let (sweep, damaged) = share.gather(&list).map_err(unshared)?;
+        let (sweep, damaged) = share.gather(&list).map_err(share_failure)?;
         for path in &damaged {
             eprintln!("warning: `{}` is damaged, and is removed", path.display());
-            remove(path).map_err(|e| fault(&e))?;
+            remove(path).map_err(|e| report_fatal(&e))?;
         }
         if !damaged.is_empty() {
             return Ok(false);
         }
-        tell_of_twins(&sweep);
-        let again = || share_command(&sweep, self.measures, self.dir);
+        print_identical_settings(&sweep);
+        let again = || share_command(&sweep, self.metrics, self.dir);
         let completing = (sweep.missing() > 0).then(again).into_iter().collect();
-        let extras = Extras { completing, ..Extras::default() };
-        let folder = turn.folder().map_err(|e| unwritten(&e))?;
-        write_and_show(&sweep, self.measures, &folder, self.format, extras)?;
+        let extras = SummaryExtras { resume_commands: completing, ..SummaryExtras::default() };
+        let folder = turn.folder().map_err(|e| output_failure(&e))?;
+        write_and_show(&sweep, self.metrics, &folder, self.format, extras)?;
         drop(folder);
-        turn.merged(&list, self.measures).map_err(|e| fault(&e))?;
+        turn.mark_merged(&list, self.metrics).map_err(|e| report_fatal(&e))?;
         Ok(true)
     }
 }
 
 /// Prints why a shared folder cannot be used and returns the exit code.
-pub(super) fn unshared(error: ShareError) -> Exit {
+pub(super) fn share_failure(error: ShareError) -> Exit {
     match error {
-        ShareError::Output(error) => unwritten(&error),
+        ShareError::Output(error) => output_failure(&error),
         ShareError::Other { .. } => mistake!("{error}"),
         ShareError::Differs { .. } => not_deterministic(&error),
     }

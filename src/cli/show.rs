@@ -1,7 +1,7 @@
 //! `winstorm show`: prints the state of hosts at a given time in a run.
 
-use super::chosen::{ChosenRun, moment};
-use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style};
+use super::chosen::{RunSelection, parse_time_option};
+use super::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use super::run::SummaryFormat;
 use clap::Args;
 use winstorm_base::SimTime;
@@ -13,7 +13,7 @@ use winstorm_sim::World;
 #[derive(Args, Debug)]
 pub(super) struct ShowArguments {
     #[command(flatten)]
-    chosen: ChosenRun,
+    chosen: RunSelection,
     /// The moment: `09:05` or `9h 5min`. What happens at that very time has happened. Default: the end.
     #[arg(long, value_name = "T")]
     at: Option<String>,
@@ -50,7 +50,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
     let at = arguments
         .at
         .as_deref()
-        .map_or(Ok(SimTime::ZERO + plan.duration), |text| moment("--at", text, &plan))?;
+        .map_or(Ok(SimTime::ZERO + plan.duration), |text| parse_time_option("--at", text, &plan))?;
     let mut hosts =
         arguments.host.iter().map(|name| host(name, &plan)).collect::<Result<Vec<_>, _>>()?;
     if hosts.is_empty() {
@@ -71,7 +71,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
         at_end: Some(&mut at_end),
         ..RunOptions::default()
     };
-    let result = run(&arguments.chosen.name(), &plan, options).map_err(|e| fault(&e))?;
+    let result = run(&arguments.chosen.name(), &plan, options).map_err(|e| report_fatal(&e))?;
     bar.finish_and_clear();
     let lasting = result
         .faults

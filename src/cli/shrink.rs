@@ -1,21 +1,21 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure.
 
-use super::exit::{Exit, fault, print, progress_bar};
-use super::failed::{CODES, ChosenFailure};
-use super::files::{Named, distinct};
+use super::exit::{Exit, print, progress_bar, report_fatal};
+use super::failed::{CODES, FailureSelection};
+use super::files::{PathArgument, ensure_distinct};
 use clap::{Args, value_parser};
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::SimDuration;
-use winstorm_explore::{ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink, threads};
-use winstorm_report::{path_word, shell_line};
+use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink, threads};
+use winstorm_report::{path_argument, shell_line};
 use winstorm_scenario::{Plugins, parse_interval};
 
 #[derive(Args, Debug)]
 #[command(after_help = CODES)]
 pub(super) struct ShrinkArguments {
     #[command(flatten)]
-    chosen: ChosenFailure,
+    chosen: FailureSelection,
     /// How long it may take; the smallest scenario found until then is the result.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     budget: SimDuration,
@@ -43,8 +43,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     let mut log = |tried: &TriedChange| {
         let seconds = began.elapsed().as_secs_f64();
         let line = match &tried.outcome {
-            Ok(left) => format!("{seconds:5.1}s  kept     {}: {left}\n", tried.says),
-            Err(why) => format!("{seconds:5.1}s  refused  {}: {why}\n", tried.says),
+            Ok(left) => format!("{seconds:5.1}s  kept     {}: {left}\n", tried.description),
+            Err(why) => format!("{seconds:5.1}s  refused  {}: {why}\n", tried.description),
         };
         bar.set_position(spent().into());
         if tried.outcome.is_ok() {
@@ -59,9 +59,9 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
     if let Some(file) = &arguments.log {
         fs::write(file, lines.concat()).map_err(cannot_write(file))?;
     }
-    let shrunk =
-        shrunk.map_err(|error| failed.signals.received().unwrap_or_else(|| gives_up(&error)))?;
-    let text = placed(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
+    let shrunk = shrunk
+        .map_err(|error| failed.signals.received().unwrap_or_else(|| shrink_failure(&error)))?;
+    let text = relocate_scenario(&shrunk, &arguments.chosen.run.file, arguments.out.as_deref())?;
     let seconds = began.elapsed().as_secs_f64();
     eprintln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
     eprintln!(
@@ -70,32 +70,32 @@ pub(super) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         shrunk.after,
         text.lines().count()
     );
-    eprintln!("  fails   as {} {}", shrunk.fingerprint, shrunk.seeds_in_words());
+    eprintln!("  fails   as {} {}", shrunk.fingerprint, shrunk.describe_seeds());
     shrunk.passes.iter().for_each(|control| eprintln!("  passes  {control}"));
-    shrunk.remarks.iter().for_each(|remark| eprintln!("  note    {remark}"));
+    shrunk.warnings.iter().for_each(|remark| eprintln!("  note    {remark}"));
     match &arguments.out {
         None => print(&text)?,
         Some(file) => {
             fs::write(file, text).map_err(cannot_write(file))?;
             eprintln!(
                 "  again   {}",
-                shell_line(&["winstorm".into(), "run".into(), path_word(file)])
+                shell_line(&["winstorm".into(), "run".into(), path_argument(file)])
             );
         }
     }
     Ok(failed.signals.received().unwrap_or(Exit::Success))
 }
 
-fn gives_up(error: &ShrinkError) -> Exit {
+fn shrink_failure(error: &ShrinkError) -> Exit {
     if let ShrinkError::NotRepeated(_) = error {
-        return fault(error);
+        return report_fatal(error);
     }
     eprintln!("{error}");
     Exit::Failed
 }
 
 fn cannot_write(file: &Path) -> impl Fn(io::Error) -> Exit {
-    move |error| fault(&format_args!("cannot write {}: {error}", file.display()))
+    move |error| report_fatal(&format_args!("cannot write {}: {error}", file.display()))
 }
 
 fn folder_of(file: &Path) -> &Path {
@@ -105,16 +105,16 @@ fn folder_of(file: &Path) -> &Path {
 /// Checks that no input file would be overwritten and creates the output folders, before any of the
 /// budget is spent.
 fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Exit> {
-    let mut all = Vec::from_iter(read.iter().map(|file| Named::read("the scenario", file)));
+    let mut all = Vec::from_iter(read.iter().map(|file| PathArgument::read("the scenario", file)));
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
         let Some(file) = file else { continue };
         if file.is_dir() {
             return Err(mistake!("{option} {} is a folder: name a file", file.display()));
         }
         fs::create_dir_all(folder_of(file)).map_err(cannot_write(file))?;
-        all.push(Named::written(option, file));
+        all.push(PathArgument::written(option, file));
     }
-    distinct(&all)
+    ensure_distinct(&all)
 }
 
 /// Returns the scenario text with paths relative to `out`, or to the working folder if `out` is
@@ -122,11 +122,15 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
 ///
 /// Files that are referenced only by other files are looked up next to the scenario, so they are
 /// copied there.
-fn placed(shrunk: &Shrunk, original: &Path, out: Option<&Path>) -> Result<String, Exit> {
+fn relocate_scenario(
+    shrunk: &ShrunkScenario,
+    original: &Path,
+    out: Option<&Path>,
+) -> Result<String, Exit> {
     let (folder, mut included) = (out.map_or(Path::new("."), folder_of), shrunk.files.clone());
     let text = shrunk.text(|file| {
         included.retain(|other| other != file);
-        way_to(file, folder).unwrap_or_else(|_| file.to_path_buf()).display().to_string()
+        relative_path(file, folder).unwrap_or_else(|_| file.to_path_buf()).display().to_string()
     });
     for file in included.iter().filter(|file| file.is_file()) {
         let copy = folder.join(file.strip_prefix(folder_of(original)).unwrap_or(file));
@@ -142,7 +146,7 @@ fn placed(shrunk: &Shrunk, original: &Path, out: Option<&Path>) -> Result<String
 }
 
 /// Returns the relative path from `folder` to `file`.
-fn way_to(file: &Path, folder: &Path) -> io::Result<PathBuf> {
+fn relative_path(file: &Path, folder: &Path) -> io::Result<PathBuf> {
     let (file, folder) = (file.canonicalize()?, folder.canonicalize()?);
     let shared = file.components().zip(folder.components()).take_while(|(a, b)| a == b).count();
     let up = folder.components().skip(shared).map(|_| Component::ParentDir);

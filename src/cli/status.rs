@@ -1,6 +1,6 @@
 //! `winstorm status`: prints the name table of a host, like `nbtstat -A` (RFC 1002 4.2.18).
 
-use super::asking::{AskArguments, in_words, object, typed_name};
+use super::asking::{RequestArguments, describe_rcode, name_parser, reply_json};
 use super::exit::Exit;
 use clap::Args;
 use serde_json::{Value, json};
@@ -20,20 +20,20 @@ pub(super) struct StatusArguments {
     machine: Ipv4Addr,
     /// Ask for this name instead of `*`, which every machine knows.
     #[arg(long, value_name = "NAME[#SUFFIX]", default_value = "*", hide_default_value = true,
-          value_parser = typed_name())]
+          value_parser = name_parser())]
     name: String,
     #[command(flatten)]
-    transport: AskArguments,
+    transport: RequestArguments,
 }
 
 pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {
     let StatusArguments { machine, transport, name } = arguments;
-    let subject = transport.subject(name)?;
-    let reply = transport.ask(*machine, &Request::Status, &subject)?;
+    let subject = transport.parse_name(name)?;
+    let reply = transport.send(*machine, &Request::Status, &subject)?;
     let name = &subject.name;
     let Some(status) = &reply.status else {
-        let text = format!("{machine}  {}\n", in_words(reply.rcode));
-        return transport.show(false, &text, &object(name, *machine, &reply));
+        let text = format!("{machine}  {}\n", describe_rcode(reply.rcode));
+        return transport.show(false, &text, &reply_json(name, *machine, &reply));
     };
     transport.show(true, &table(*machine, status), &as_json(name, *machine, &reply, status))
 }
@@ -41,7 +41,7 @@ pub(super) fn main(arguments: &StatusArguments) -> Result<Exit, Exit> {
 fn table(machine: Ipv4Addr, status: &Status) -> String {
     let mut text = format!("names of {machine}\n");
     for entry in &status.names {
-        let what = words(entry.flags).join(", ");
+        let what = status_labels(entry.flags).join(", ");
         let node = node_letter(entry.flags.node_type());
         // The suffix gets its own column so that the names line up.
         let (base, Suffix(suffix)) = (entry.name.text(), entry.name.suffix());
@@ -62,7 +62,7 @@ fn kind(entry: &NodeStatusName) -> &'static str {
 }
 
 /// Returns the status of a name in the terms of `nbtstat`, followed by its other flags.
-fn words(flags: NameFlags) -> Vec<&'static str> {
+fn status_labels(flags: NameFlags) -> Vec<&'static str> {
     let all = [
         (flags.is_conflict(), "conflict"),
         (flags.is_deregistering(), "being released"),
@@ -89,7 +89,7 @@ fn as_json(name: &NetbiosName, machine: Ipv4Addr, reply: &Reply, status: &Status
             "permanent": entry.flags.is_permanent(),
         })
     });
-    let mut object = object(name, machine, reply);
+    let mut object = reply_json(name, machine, reply);
     object["names"] = names.collect();
     object["mac"] = json!(status.statistics.as_ref().map(|it| mac(&it.unit_id)));
     object

@@ -1,14 +1,14 @@
 //! `winstorm sweep`: runs every combination of the varied values with every seed.
 
-use super::chosen::sets_seed;
+use super::chosen::seed_override;
 use super::exit::{
-    Exit, fault, not_deterministic, of_sweep, print_json, print_styled, progress_bar, refused,
-    style, tell, unwritten,
+    Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
+    progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
-use super::files::apart_from;
-use super::measures::{DRAWN, can_be_drawn};
+use super::files::ensure_output_apart_from;
+use super::measures::{METRIC_HELP, ensure_known_metrics};
 use super::run::SummaryFormat;
-use super::share::Sharer;
+use super::share::SharedSweepWorker;
 use super::signals::Signals;
 use clap::Args;
 use std::collections::BTreeMap;
@@ -17,9 +17,9 @@ use std::io::Write;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep, threads};
-use winstorm_report::{Extras, Folder, OutputError, RowWriter, take_rows};
+use winstorm_report::{Folder, OutputError, RowWriter, SummaryExtras, resume_rows};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::{Plugins, load_sweep, parse_interval};
@@ -62,7 +62,7 @@ pub(super) struct SweepArguments {
     /// with 0 when no run is left, whatever they found; `winstorm chart DIR` exits with the verdict.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "budget", "until_failure", "out", "exit_zero"])]
     share: Option<PathBuf>,
-    #[arg(long, value_name = "NAME", help = DRAWN)]
+    #[arg(long, value_name = "NAME", help = METRIC_HELP)]
     measure: Vec<String>,
     /// Exit with 0 when the runs were made, whatever they found: schedulers take another code for a task that
     /// has to be tried again.
@@ -79,33 +79,35 @@ pub(super) struct SweepArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit, Exit> {
     let given = arguments.seeds.as_deref();
-    let seeds =
-        given.map(|text| seeds(text).map_err(|why| usage("--seeds", text, &why))).transpose()?;
+    let seeds = given
+        .map(|text| parse_seeds(text).map_err(|why| invalid_option("--seeds", text, &why)))
+        .transpose()?;
     let budget = arguments.budget.as_deref();
     let budget = budget
-        .map(|text| parse_interval(text).map_err(|why| usage("--budget", text, &why)))
+        .map(|text| parse_interval(text).map_err(|why| invalid_option("--budget", text, &why)))
         .transpose()?;
     let shard = arguments.shard.as_deref();
-    let shard = shard.map(|text| part(text).map_err(|why| usage("--shard", text, &why)));
+    let shard =
+        shard.map(|text| parse_shard(text).map_err(|why| invalid_option("--shard", text, &why)));
     let shard = shard.transpose()?;
-    can_be_drawn(plugins, &arguments.measure)?;
-    if let Some(set) = sets_seed(&arguments.set) {
-        return Err(usage("--set", set, "the seeds of a sweep are those of --seeds"));
+    ensure_known_metrics(plugins, &arguments.measure)?;
+    if let Some(set) = seed_override(&arguments.set) {
+        return Err(invalid_option("--set", set, "the seeds of a sweep are those of --seeds"));
     }
     let jobs = arguments.jobs.unwrap_or_else(threads);
     if jobs == 0 {
-        return Err(usage("--jobs", "0", "somebody has to run them"));
+        return Err(invalid_option("--jobs", "0", "somebody has to run them"));
     }
-    let plan =
-        load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary).map_err(refused)?;
-    tell(&plan.plan.notes);
+    let plan = load_sweep(plugins, &arguments.file, &arguments.set, &arguments.vary)
+        .map_err(report_invalid_input)?;
+    print_warnings(&plan.plan.notes);
     let seeds = seeds.unwrap_or(1..=RUNS_MAX / plan.combinations.len() as u64);
     let count = (seeds.end() - seeds.start()).saturating_add(1);
     if count.saturating_mul(plan.combinations.len() as u64) > RUNS_MAX {
         let settings = plan.combinations.len();
         let each = if settings == 1 { String::new() } else { format!("with {settings} settings ") };
         let why = format!("{each}more than {RUNS_MAX} runs");
-        return Err(usage("--seeds", given.unwrap_or_default(), &why));
+        return Err(invalid_option("--seeds", given.unwrap_or_default(), &why));
     }
     let name = arguments.file.display().to_string();
     let (signals, unwritable) = (Signals::listen(), AtomicBool::new(false));
@@ -130,18 +132,27 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         stopped: &stopped,
     };
     if let Some(dir) = &arguments.share {
-        apart_from("--share", dir, &plan.plan.files)?;
-        let begun = &begin_sweep(&plan, &options).map_err(broken)?;
+        ensure_output_apart_from("--share", dir, &plan.plan.files)?;
+        let begun = &begin_sweep(&plan, &options).map_err(sweep_failure)?;
         let (measures, format) = (&arguments.measure, arguments.format);
         let (plan, options, signals) = (&plan, &options, &signals);
-        return Sharer { dir, plan, options, begun, signals, measures, format }.main();
+        return SharedSweepWorker {
+            dir,
+            plan,
+            options,
+            empty_sweep: begun,
+            signals,
+            metrics: measures,
+            format,
+        }
+        .main();
     }
     let named = || PathBuf::from("out").join(arguments.file.file_stem().unwrap_or_default());
     let out = arguments.out.clone().unwrap_or_else(named);
-    apart_from("--out", &out, &plan.plan.files)?;
-    let folder = Folder::open(&out).map_err(|e| unwritten(&e))?;
-    let mut begun = begin_sweep(&plan, &options).map_err(broken)?;
-    let mut rows = Rows::go_on(&folder, &mut begun)?;
+    ensure_output_apart_from("--out", &out, &plan.plan.files)?;
+    let folder = Folder::open(&out).map_err(|e| output_failure(&e))?;
+    let mut begun = begin_sweep(&plan, &options).map_err(sweep_failure)?;
+    let mut rows = RowLog::resume(&folder, &mut begun)?;
     let template = match budget {
         None => "{wide_bar} {pos} of {len} runs, {msg}{eta} to go",
         Some(_) => "{pos} runs, {msg}{elapsed}",
@@ -160,20 +171,20 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         }
     });
     bar.finish_and_clear();
-    let swept = swept.map_err(broken)?;
+    let swept = swept.map_err(sweep_failure)?;
     if let Err(error) = kept {
         eprintln!("what was written is kept: the same command goes on with it");
-        return Err(fault(&error));
+        return Err(report_fatal(&error));
     }
     if is_spent() && swept.missing() == 0 && swept.seeds != options.seeds {
         eprintln!("the budget is spent after seed {}", swept.seeds.end());
     }
-    tell_of_twins(&swept);
+    print_identical_settings(&swept);
     let again = || winstorm_report::sweep_command(&swept, shard, &arguments.measure, &out);
-    let extras = Extras {
+    let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
-        completing: (swept.missing() > 0).then(again).into_iter().collect(),
-        ..Extras::default()
+        resume_commands: (swept.missing() > 0).then(again).into_iter().collect(),
+        ..SummaryExtras::default()
     };
     write_and_show(&swept, &arguments.measure, &folder, arguments.format, extras)?;
     let interrupted = signals.received().filter(|_| may_end_early || swept.missing() > 0);
@@ -181,8 +192,8 @@ pub(super) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         rows.remove(&folder)?;
     }
     interrupted.map_or(Ok(()), Err)?;
-    Ok(match of_sweep(&swept) {
-        Exit::Failed | Exit::NotJudged if arguments.exit_zero => Exit::Success,
+    Ok(match sweep_exit_code(&swept) {
+        Exit::Failed | Exit::Inconclusive if arguments.exit_zero => Exit::Success,
         exit => exit,
     })
 }
@@ -191,40 +202,40 @@ fn has_just_failed(sweep: &Sweep) -> bool {
     sweep.rows.last().is_some_and(|row| !row.failures.is_empty())
 }
 
-pub(super) fn broken(error: SweepError) -> Exit {
+pub(super) fn sweep_failure(error: SweepError) -> Exit {
     match error {
-        SweepError::Changed(mistakes) => refused(mistakes),
-        SweepError::Build(why) => fault(&why),
+        SweepError::Changed(mistakes) => report_invalid_input(mistakes),
+        SweepError::Build(why) => report_fatal(&why),
     }
 }
 
 /// The file to which the rows of a sweep are appended as runs finish.
-struct Rows {
+struct RowLog {
     path: PathBuf,
     file: File,
     writer: RowWriter,
 }
 
-impl Rows {
+impl RowLog {
     /// Loads the rows left by an earlier invocation of the same command, and creates a file for new
     /// rows.
-    fn go_on(folder: &Folder, sweep: &mut Sweep) -> Result<Rows, Exit> {
-        let head = RowWriter::head(sweep);
+    fn resume(folder: &Folder, sweep: &mut Sweep) -> Result<RowLog, Exit> {
+        let head = RowWriter::header(sweep);
         for path in folder.unfinished() {
             let text = std::fs::read_to_string(path);
-            let text = text.map_err(|e| fault(&OutputError::other("read", path, &e)))?;
-            take_rows(sweep, &head, &text, folder.path())
-                .map_err(|why| unwritten(&folder.refused(&why)))?;
+            let text = text.map_err(|e| report_fatal(&OutputError::other("read", path, &e)))?;
+            resume_rows(sweep, &head, &text, folder.path())
+                .map_err(|why| output_failure(&folder.refused(&why)))?;
         }
         sweep.rows.sort_by_key(|row| (row.combination, row.seed));
-        sweep.keep_each_run_once().map_err(|error| not_deterministic(&error))?;
+        sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
         if !sweep.rows.is_empty() {
-            let planned = so_many(sweep.planned(), "run");
+            let planned = pluralize(sweep.planned(), "run");
             eprintln!("goes on after {} of {planned}", sweep.rows.len());
         }
-        let (path, file) = folder.create_rows().map_err(|e| fault(&e))?;
-        let mut rows = Rows { path, file, writer: RowWriter::default() };
-        rows.append(&head).map(|()| rows).map_err(|e| fault(&e))
+        let (path, file) = folder.create_rows().map_err(|e| report_fatal(&e))?;
+        let mut rows = RowLog { path, file, writer: RowWriter::default() };
+        rows.append(&head).map(|()| rows).map_err(|e| report_fatal(&e))
     }
 
     /// Appends the latest row of `sweep`.
@@ -242,7 +253,7 @@ impl Rows {
     /// Removes the row files once the sweep's tables have been written.
     fn remove(self, folder: &Folder) -> Result<(), Exit> {
         for path in folder.unfinished().iter().chain([&self.path]) {
-            winstorm_report::remove(path).map_err(|e| fault(&e))?;
+            winstorm_report::remove(path).map_err(|e| report_fatal(&e))?;
         }
         Ok(())
     }
@@ -254,27 +265,29 @@ pub(super) fn write_and_show(
     measures: &[String],
     folder: &Folder,
     format: SummaryFormat,
-    extras: Extras,
+    extras: SummaryExtras,
 ) -> Result<(), Exit> {
     for wanted in measures.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted)) {
         eprintln!("warning: --measure {wanted}: no run measured that; runs.csv has the names");
     }
-    let files = winstorm_report::sweep_files(sweep, measures, &extras.completing);
+    let files = winstorm_report::sweep_files(sweep, measures, &extras.resume_commands);
     // Print the summary even if the files could not be written.
     let written = folder.replace(&files, Vec::new());
     let (files, unkept) = written.map_or_else(|e| (Vec::new(), Some(e)), |files| (files, None));
     match format {
         SummaryFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
-        SummaryFormat::Text => {
-            print_styled(&winstorm_report::sweep_text(sweep, &Extras { files, ..extras }, style()))?
-        }
+        SummaryFormat::Text => print_styled(&winstorm_report::sweep_text(
+            sweep,
+            &SummaryExtras { files, ..extras },
+            style(),
+        ))?,
     }
-    unkept.map_or(Ok(()), |error| Err(fault(&error)))
+    unkept.map_or(Ok(()), |error| Err(report_fatal(&error)))
 }
 
 /// Prints a note for each setting whose runs had exactly the same history as those of another
 /// setting, which means that the varied value had no effect.
-pub(super) fn tell_of_twins(sweep: &Sweep) {
+pub(super) fn print_identical_settings(sweep: &Sweep) {
     let mut known = BTreeMap::new();
     for (place, combination) in sweep.combinations.iter().enumerate() {
         let runs = sweep.rows_of(place).iter();
@@ -289,11 +302,11 @@ pub(super) fn tell_of_twins(sweep: &Sweep) {
 }
 
 /// Prints why an option's value is invalid and returns the exit code.
-pub(super) fn usage(option: &str, text: &str, why: &str) -> Exit {
+pub(super) fn invalid_option(option: &str, text: &str, why: &str) -> Exit {
     mistake!("{option} {text}: {why}")
 }
 
-fn seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
+fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     let number = |text: &str| {
         let number = text.trim().parse::<u64>();
         number.map_err(|_| format!("`{}` is no seed; write 1..1000, or one seed", text.trim()))
@@ -309,7 +322,7 @@ fn seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     Ok(from..=until)
 }
 
-fn part(text: &str) -> Result<(u32, u32), String> {
+fn parse_shard(text: &str) -> Result<(u32, u32), String> {
     let parts = text.split_once('/').map(|(i, n)| (i.trim().parse(), n.trim().parse()));
     match parts {
         Some((Ok(i), Ok(n))) if (1..=n).contains(&i) && n <= SHARDS_MAX => Ok((i, n)),
@@ -325,13 +338,17 @@ mod tests {
 
     #[test]
     fn seeds_and_parts_are_read_with_both_ends() {
-        assert_eq!(seeds("3..7"), Ok(3..=7));
-        assert_eq!(seeds("9"), Ok(9..=9));
-        assert!(seeds("7..3").unwrap_err().contains("3..7"));
-        assert!(seeds("1..many").is_err() && seeds("..").is_err() && seeds("-1..4").is_err());
-        assert_eq!(part("2/5"), Ok((2, 5)));
+        assert_eq!(parse_seeds("3..7"), Ok(3..=7));
+        assert_eq!(parse_seeds("9"), Ok(9..=9));
+        assert!(parse_seeds("7..3").unwrap_err().contains("3..7"));
+        assert!(
+            parse_seeds("1..many").is_err()
+                && parse_seeds("..").is_err()
+                && parse_seeds("-1..4").is_err()
+        );
+        assert_eq!(parse_shard("2/5"), Ok((2, 5)));
         for bad in ["0/5", "6/5", "2", "a/b", "1/0", "1/999999"] {
-            assert!(part(bad).is_err(), "{bad} passed");
+            assert!(parse_shard(bad).is_err(), "{bad} passed");
         }
     }
 }

@@ -6,12 +6,12 @@ use serde_json::{Value, json};
 use std::io;
 use std::io::Write;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_explore::{TraceLine, Tracer, packet_in_words};
+use winstorm_explore::{TraceLine, Tracer, describe_packet};
 use winstorm_report::{Folder, OutputError, PendingFile, PerfettoWriter};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_sim::kind::kind_of;
-use winstorm_sim::net::Postmark;
+use winstorm_sim::net::PacketEvent;
 
 /// Name of the JSON event trace in the output folder.
 const EVENTS: &str = "events.jsonl";
@@ -62,23 +62,23 @@ impl<'a> TraceFiles<'a> {
             (&line.dispatched.event, |actor: ActorId| &self.actors[actor.0 as usize]);
         let (mut takes, mut sends, mut loses, mut incidents) =
             (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        for mark in line.postmarks {
+        for mark in line.packet_events {
             match *mark {
-                Postmark::Taken { message, by } => {
-                    self.perfetto.taken(event.time, message, by)?;
+                PacketEvent::Taken { message, by } => {
+                    self.perfetto.received(event.time, message, by)?;
                     takes.push(json!({ "message": message, "by": name(by) }));
                 }
-                Postmark::Sent { message, by, to, ref header, ref payload } => {
-                    let words = packet_in_words(self.plan, header, payload);
+                PacketEvent::Sent { message, by, to, ref header, ref payload } => {
+                    let words = describe_packet(self.plan, header, payload);
                     self.perfetto.sent(event.time, message, by, &words)?;
                     sends.push(json!({
                         "message": message, "by": name(by), "to": to.map(name), "bytes": payload.len(),
                         "source": header.source, "destination": header.destination,
-                        "label": words.label, "says": words.says, "about": words.about,
+                        "label": words.label, "says": words.description, "about": words.about,
                         "transaction": words.transaction.map(|key| format!("{key:016x}")),
                     }));
                 }
-                Postmark::Lost { message, cause, missed_by } => {
+                PacketEvent::Lost { message, cause, missed_by } => {
                     self.perfetto.lost(event.time, message, cause)?;
                     let (cause, missed_by) = (cause.to_string(), missed_by.map(name));
                     loses.push(
@@ -89,7 +89,7 @@ impl<'a> TraceFiles<'a> {
         }
         for it in line.incidents {
             self.perfetto.incident(it)?;
-            incidents.push(json!({ "by": name(it.actor), "kind": it.kind, "says": it.says, "about": it.about }));
+            incidents.push(json!({ "by": name(it.actor), "kind": it.kind, "says": it.description, "about": it.about }));
         }
         let (kind, index) = kind_of(event.payload);
         let line = EventJson {

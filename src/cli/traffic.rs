@@ -1,35 +1,36 @@
 //! Reads captures and recordings for `audit` and `import`.
 
-use super::exit::{Exit, fault, progress_bar};
+use super::exit::{Exit, progress_bar, report_fatal};
 use std::fs::File;
 use std::io;
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 use winstorm_import::traffic::{
-    CaptureEnd, SeenTraffic, TrafficDigest, UnreadCapture, capture_begins,
+    CaptureReadError, CaptureSummary, SeenTraffic, TrafficDigest, has_capture_magic,
 };
-use winstorm_serve::{Recording, ReplayVerdict, recording_begins, replay_tapped};
+use winstorm_serve::{Recording, ReplayVerdict, has_recording_magic, replay_tapped};
 
 /// Returns whether `start`, the first 16 bytes of a file, identifies a format that [`read`]
 /// accepts.
-pub(super) fn begins(start: &[u8]) -> bool {
-    capture_begins(start) || recording_begins(start)
+pub(super) fn is_traffic_file(start: &[u8]) -> bool {
+    has_capture_magic(start) || has_recording_magic(start)
 }
 
 /// Reads all files and returns a combined summary of their traffic.
 pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
     // Check all paths before the slow work begins.
     for (at, path) in paths.iter().enumerate() {
-        path.metadata().map_err(|error| unread(path, &error))?;
+        path.metadata().map_err(|error| read_failure(path, &error))?;
         if paths[..at].contains(path) {
             return Err(mistake!("{} is named twice", path.display()));
         }
     }
     let mut digest = TrafficDigest::default();
     for path in paths {
-        let mut file = BufReader::new(File::open(path).map_err(|error| unread(path, &error))?);
-        if recording_begins(file.fill_buf().map_err(|error| unread(path, &error))?) {
-            recording(path, &mut digest)?;
+        let mut file =
+            BufReader::new(File::open(path).map_err(|error| read_failure(path, &error))?);
+        if has_recording_magic(file.fill_buf().map_err(|error| read_failure(path, &error))?) {
+            read_recording(path, &mut digest)?;
             continue;
         }
         let bar = progress_bar(
@@ -39,7 +40,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
         let read = digest.capture(&path.display().to_string(), &mut bar.wrap_read(file));
         bar.finish_and_clear();
         read.map_err(|error| match error {
-            UnreadCapture::Io(error) => unread(path, &error),
+            CaptureReadError::Io(error) => read_failure(path, &error),
             error => mistake!("{}: {error}", path.display()),
         })?;
     }
@@ -48,8 +49,8 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SeenTraffic, Exit> {
 
 /// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
 /// replayed to obtain the responses.
-fn recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
-    let (name, mut end) = (path.display().to_string(), CaptureEnd::default());
+fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
+    let (name, mut end) = (path.display().to_string(), CaptureSummary::default());
     let replayed = Recording::read(path).and_then(|recording| {
         replay_tapped(recording, &mut |packet| {
             end.packets += 1;
@@ -68,11 +69,11 @@ fn recording(path: &Path, digest: &mut TrafficDigest) -> Result<(), Exit> {
     Ok(())
 }
 
-fn unread(path: &Path, error: &io::Error) -> Exit {
+fn read_failure(path: &Path, error: &io::Error) -> Exit {
     let text = format!("cannot read {}: {error}", path.display());
     if error.kind() == ErrorKind::NotFound || path.is_dir() {
         mistake!("{text}")
     } else {
-        fault(&text)
+        report_fatal(&text)
     }
 }

@@ -1,8 +1,10 @@
 //! `winstorm when`: finds the time from which a failure was inevitable.
 
-use super::exit::{Exit, fault, print_json, print_styled, progress_bar, style, unwritten};
-use super::failed::{CODES, ChosenFailure};
-use super::files::apart_from;
+use super::exit::{
+    Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
+};
+use super::failed::{CODES, FailureSelection};
+use super::files::ensure_output_apart_from;
 use super::run::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
@@ -14,7 +16,7 @@ use winstorm_scenario::Plugins;
 #[command(after_help = CODES)]
 pub(super) struct WhenArguments {
     #[command(flatten)]
-    chosen: ChosenFailure,
+    chosen: FailureSelection,
     /// Moments up to the failure, equally far apart; up to ten more narrow the step down.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = value_parser!(u32).range(2..=1000))]
     moments: u32,
@@ -32,15 +34,15 @@ pub(super) struct WhenArguments {
 pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
     let out = arguments.out.as_deref();
-    out.map_or(Ok(()), |out| apart_from("--out", out, &failed.plan.files))?;
-    let folder = out.map(Folder::open_finished).transpose().map_err(|e| unwritten(&e))?;
+    out.map_or(Ok(()), |out| ensure_output_apart_from("--out", out, &failed.plan.files))?;
+    let folder = out.map(Folder::open_finished).transpose().map_err(|e| output_failure(&e))?;
     let bar = progress_bar(1, "{wide_bar} {pos} of at most {len} moments, {eta} to go");
     let progress = |done: usize, all: usize| {
         bar.set_length(all as u64);
         bar.set_position(done as u64);
     };
-    let curve =
-        failed.ask(|case| case.when((arguments.moments, arguments.tries), threads(), progress));
+    let curve = failed
+        .diagnose(|case| case.when((arguments.moments, arguments.tries), threads(), progress));
     bar.finish_and_clear();
     let curve = curve?;
     match arguments.format {
@@ -50,7 +52,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &WhenArguments) -> Result<Exit,
     if let Some(folder) = folder {
         let files = folder
             .replace(&when_files(&failed.result, &curve), Vec::new())
-            .map_err(|e| fault(&e))?;
+            .map_err(|e| report_fatal(&e))?;
         files.iter().for_each(|file| eprintln!("written: {}", file.display()));
     }
     Ok(if curve.step().is_some() { Exit::Success } else { Exit::Failed })

@@ -1,7 +1,7 @@
 //! `winstorm why`: explains what led to a failure.
 
 use super::exit::{Exit, print_json, print_styled, style};
-use super::failed::{CODES, ChosenFailure};
+use super::failed::{CODES, FailureSelection};
 use super::run::SummaryFormat;
 use clap::Args;
 use winstorm_report::{why_json, why_text};
@@ -11,7 +11,7 @@ use winstorm_scenario::Plugins;
 #[command(after_help = CODES)]
 pub(super) struct WhyArguments {
     #[command(flatten)]
-    chosen: ChosenFailure,
+    chosen: FailureSelection,
     /// Everything that happened to the hosts and objects of the failure, messages included.
     #[arg(long)]
     full: bool,
@@ -22,7 +22,7 @@ pub(super) struct WhyArguments {
 
 pub(super) fn main(plugins: &Plugins, arguments: &WhyArguments) -> Result<Exit, Exit> {
     let failed = arguments.chosen.find(plugins)?;
-    let why = failed.ask(|case| case.why())?;
+    let why = failed.diagnose(|case| case.why())?;
     match arguments.format {
         SummaryFormat::Text => {
             print_styled(&why_text(&failed.result, &why, arguments.full, style()))?

@@ -23,11 +23,11 @@
 //! (Q316772, Q192493). The next save then overwrites the good file with those contents. If the file
 //! is missing, nothing is restored.
 
-use super::step::{Asker, Notice, Turn};
+use super::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
 use crate::{
-    ClusterError, ClusterEvent, DbChange, Part, Planted, RegistryAction, RegistryReply, ResourceId,
-    SaveCause, Sighting, Ticket, Update,
+    ClusterError, ClusterEvent, ClusterInjectedBugs, ClusterObservation, DbChange, Part,
+    RegistryAction, RegistryReply, ResourceId, SaveCause, Ticket, Update,
 };
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime, hash_bytes};
@@ -55,7 +55,7 @@ pub(super) struct ListedCheckpoint {
 /// The operation in progress on a checkpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum CheckpointActivity {
-    Nothing,
+    Idle,
     /// The file is being read for a restore.
     Reading,
     /// The file's contents, which have this digest, are being loaded into the registry.
@@ -68,9 +68,9 @@ enum CheckpointActivity {
 
 /// The run-time state of one checkpoint.
 #[derive(Clone, Debug)]
-struct KeptCheckpoint {
+struct CheckpointSlot {
     listed: ListedCheckpoint,
-    doing: CheckpointActivity,
+    activity: CheckpointActivity,
     /// The ticket number of the operation in progress.
     ticket: u32,
     /// The cause of the current or most recent save.
@@ -93,8 +93,8 @@ enum Wait {
 
 /// A key that is being added to a resource's checkpoint list.
 #[derive(Clone, Debug)]
-struct Adding {
-    asker: Asker,
+struct PendingAdd {
+    asker: Proposer,
     listed: ListedCheckpoint,
     changes: Vec<DbChange>,
     online: bool,
@@ -104,13 +104,13 @@ struct Adding {
 /// The registry checkpoints of one node.
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
-    slots: Vec<Option<KeptCheckpoint>>,
+    slots: Vec<Option<CheckpointSlot>>,
     waits: BTreeMap<ResourceId, Wait>,
-    adding: BTreeMap<u32, Adding>,
+    adding: BTreeMap<u32, PendingAdd>,
     /// The requesters waiting for the first save of a key, by slot index.
-    asked: BTreeMap<usize, Asker>,
+    asked: BTreeMap<usize, Proposer>,
     /// Abandoned writes by ticket number, each with its resource, checkpoint number and digest.
-    given_up: BTreeMap<u32, (ResourceId, u32, u64)>,
+    abandoned_writes: BTreeMap<u32, (ResourceId, u32, u64)>,
     tickets: u32,
 }
 
@@ -119,12 +119,17 @@ impl Checkpoints {
     ///
     /// The file of a removed checkpoint is deleted by the node that holds the quorum. It is deleted
     /// again by the node that was saving it, which may learn of the removal last.
-    pub fn load(&mut self, listed: Vec<ListedCheckpoint>, holds_quorum: bool, step: &mut Turn<'_>) {
+    pub fn load(
+        &mut self,
+        listed: Vec<ListedCheckpoint>,
+        holds_quorum: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         for at in 0..self.slots.len() {
             let Some(slot) = &self.slots[at] else { continue };
             if !listed.contains(&slot.listed) {
                 let file = slot.listed.file.clone();
-                let saves = slot.watched || slot.doing != CheckpointActivity::Nothing;
+                let saves = slot.watched || slot.activity != CheckpointActivity::Idle;
                 self.unwatch(at, step);
                 self.slots[at] = None;
                 if holds_quorum || saves {
@@ -137,13 +142,13 @@ impl Checkpoints {
                 self.insert(listed);
             }
         }
-        self.look_at_waits(step);
+        self.complete_waits(step);
     }
 
     fn insert(&mut self, listed: ListedCheckpoint) {
-        let slot = KeptCheckpoint {
+        let slot = CheckpointSlot {
             listed,
-            doing: CheckpointActivity::Nothing,
+            activity: CheckpointActivity::Idle,
             ticket: 0,
             cause: SaveCause::Added,
             watched: false,
@@ -157,36 +162,36 @@ impl Checkpoints {
         }
     }
 
-    fn of(&self, resource: ResourceId) -> Vec<usize> {
-        let there = |slot: &Option<KeptCheckpoint>| {
+    fn slots_of(&self, resource: ResourceId) -> Vec<usize> {
+        let there = |slot: &Option<CheckpointSlot>| {
             slot.as_ref().is_some_and(|slot| slot.listed.resource == resource)
         };
         (0..self.slots.len()).filter(|&at| there(&self.slots[at])).collect()
     }
 
-    fn slot(&mut self, at: usize) -> &mut KeptCheckpoint {
+    fn slot(&mut self, at: usize) -> &mut CheckpointSlot {
         self.slots[at].as_mut().expect("slots are only named while they are there")
     }
 
-    /// Restores the resource's keys. Completes with a `Restored` notice.
-    pub fn restore(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
+    /// Restores the resource's keys. Completes with a `RestoreOutcome` notice.
+    pub fn restore(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
         self.waits.insert(resource, Wait::Restore);
-        for at in self.of(resource) {
+        for at in self.slots_of(resource) {
             self.unwatch(at, step);
             let slot = self.slot(at);
             (slot.changed, slot.due) = (false, None);
-            self.give_up(at);
+            self.abandon(at);
             let slot = self.slot(at);
-            slot.doing = CheckpointActivity::Reading;
+            slot.activity = CheckpointActivity::Reading;
             let file = slot.listed.file.clone();
             self.file(Some(at), file, QuorumFileOperation::Read, step);
         }
-        self.look_at_waits(step);
+        self.complete_waits(step);
     }
 
     /// Watches the resource's keys, except those that the restore has already armed.
-    pub fn watch(&mut self, resource: ResourceId, step: &mut Turn<'_>) {
-        for at in self.of(resource) {
+    pub fn watch(&mut self, resource: ResourceId, step: &mut ClusterContext<'_>) {
+        for at in self.slots_of(resource) {
             if !self.slot(at).watched {
                 self.arm(at, step);
             }
@@ -195,44 +200,44 @@ impl Checkpoints {
 
     /// Stops watching the resource's keys, after a final save if `save` is set. Completes with a
     /// `Saved` notice.
-    pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut Turn<'_>) {
+    pub fn close(&mut self, resource: ResourceId, save: bool, step: &mut ClusterContext<'_>) {
         self.waits.insert(resource, Wait::Save);
-        for at in self.of(resource) {
+        for at in self.slots_of(resource) {
             self.unwatch(at, step);
             let slot = self.slot(at);
             (slot.changed, slot.due) = (false, None);
-            match slot.doing {
-                _ if !save => self.give_up(at),
+            match slot.activity {
+                _ if !save => self.abandon(at),
                 CheckpointActivity::Saving | CheckpointActivity::Writing(_) => {
                     slot.last_save = true
                 }
-                CheckpointActivity::Nothing
+                CheckpointActivity::Idle
                 | CheckpointActivity::Reading
                 | CheckpointActivity::Restoring(_) => {
                     self.save(at, SaveCause::Offline, step);
                 }
             }
         }
-        self.look_at_waits(step);
+        self.complete_waits(step);
     }
 
     /// Abandons the operation in progress on a checkpoint.
-    fn give_up(&mut self, at: usize) {
+    fn abandon(&mut self, at: usize) {
         let slot = self.slot(at);
         slot.last_save = false;
         if let CheckpointActivity::Writing(digest) =
-            std::mem::replace(&mut slot.doing, CheckpointActivity::Nothing)
+            std::mem::replace(&mut slot.activity, CheckpointActivity::Idle)
         {
             let write = (slot.ticket, (slot.listed.resource, slot.listed.number, digest));
-            self.given_up.insert(write.0, write.1);
+            self.abandoned_writes.insert(write.0, write.1);
         }
     }
 
     /// Saves every key of these resources again, as ClusterRecovery does to recreate lost files.
-    pub fn save_all(&mut self, resources: &[ResourceId], step: &mut Turn<'_>) {
+    pub fn save_all(&mut self, resources: &[ResourceId], step: &mut ClusterContext<'_>) {
         for &resource in resources {
-            for at in self.of(resource) {
-                if self.slot(at).doing == CheckpointActivity::Nothing {
+            for at in self.slots_of(resource) {
+                if self.slot(at).activity == CheckpointActivity::Idle {
                     self.save(at, SaveCause::Recovered, step);
                 }
             }
@@ -245,23 +250,28 @@ impl Checkpoints {
     /// for `asker`.
     pub fn add(
         &mut self,
-        asker: Asker,
+        asker: Proposer,
         listed: ListedCheckpoint,
         changes: Vec<DbChange>,
         online: bool,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let number = self.ticket();
         let ticket = Ticket { part: Part::Checkpoints, number };
         step.registry(ticket, RegistryAction::Save(listed.key.clone()));
         let bytes = Vec::new();
-        self.adding.insert(number, Adding { asker, listed, changes, online, bytes });
+        self.adding.insert(number, PendingAdd { asker, listed, changes, online, bytes });
     }
 
     /// Handles the outcome of the database update that `add` proposed.
-    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
+    pub fn proposed(
+        &mut self,
+        number: u32,
+        result: Result<(), ClusterError>,
+        step: &mut ClusterContext<'_>,
+    ) {
         let Some(adding) = self.adding.remove(&number) else { return };
-        let there = |slot: &Option<KeptCheckpoint>| {
+        let there = |slot: &Option<CheckpointSlot>| {
             slot.as_ref().is_some_and(|slot| slot.listed == adding.listed)
         };
         let at = self.slots.iter().position(there);
@@ -282,23 +292,28 @@ impl Checkpoints {
     }
 
     /// Handles a reply from the registry.
-    pub fn registry(&mut self, ticket: Ticket, reply: RegistryReply, step: &mut Turn<'_>) {
+    pub fn registry(
+        &mut self,
+        ticket: Ticket,
+        reply: RegistryReply,
+        step: &mut ClusterContext<'_>,
+    ) {
         if ticket.number & WATCH != 0 {
             return self.signalled((ticket.number & !WATCH) as usize, step);
         }
         if self.adding.contains_key(&ticket.number) {
             return self.first_read(ticket.number, reply, step);
         }
-        let Some(at) = self.doing(ticket.number) else { return };
+        let Some(at) = self.slot_for_ticket(ticket.number) else { return };
         let slot = self.slot(at);
-        match (slot.doing.clone(), reply) {
+        match (slot.activity.clone(), reply) {
             (CheckpointActivity::Saving, RegistryReply::Saved(Ok(bytes))) => {
                 self.write(at, bytes, step)
             }
             (CheckpointActivity::Saving, RegistryReply::Saved(Err(_))) => {
                 // The key is gone or the service lacks access, so there is nothing to save.
-                slot.doing = CheckpointActivity::Nothing;
-                self.done(at, Err(errors::FILE_NOT_FOUND), step);
+                slot.activity = CheckpointActivity::Idle;
+                self.finish_save(at, Err(errors::FILE_NOT_FOUND), step);
             }
             (CheckpointActivity::Restoring(digest), RegistryReply::Restored(result)) => {
                 self.restored(at, result.is_ok().then_some(digest), step);
@@ -309,13 +324,13 @@ impl Checkpoints {
 
     /// Handles the first read of a key that is being added: proposes the database update, or
     /// reports the error.
-    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut Turn<'_>) {
+    fn first_read(&mut self, number: u32, reply: RegistryReply, step: &mut ClusterContext<'_>) {
         let Some(adding) = self.adding.get_mut(&number) else { return };
         match reply {
             RegistryReply::Saved(Ok(bytes)) => {
                 adding.bytes = bytes;
                 let update = Update::Database(adding.changes.clone());
-                step.notice(Notice::Propose { asker: Asker::Checkpoints(number), update });
+                step.notice(Notice::Propose { asker: Proposer::Checkpoints(number), update });
             }
             RegistryReply::Saved(Err(error)) => {
                 let asker = adding.asker;
@@ -329,21 +344,26 @@ impl Checkpoints {
     }
 
     /// Handles the completion of a file operation.
-    pub fn file_done(&mut self, ticket: Ticket, result: QuorumFileResult, step: &mut Turn<'_>) {
-        if let Some((resource, number, digest)) = self.given_up.remove(&ticket.number) {
+    pub fn file_done(
+        &mut self,
+        ticket: Ticket,
+        result: QuorumFileResult,
+        step: &mut ClusterContext<'_>,
+    ) {
+        if let Some((resource, number, digest)) = self.abandoned_writes.remove(&ticket.number) {
             if result == QuorumFileResult::Done {
-                step.observe(Sighting::CheckpointSaved { resource, number, digest });
+                step.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
             }
             return;
         }
-        let Some(at) = self.doing(ticket.number) else { return };
-        match (self.slot(at).doing.clone(), result) {
+        let Some(at) = self.slot_for_ticket(ticket.number) else { return };
+        match (self.slot(at).activity.clone(), result) {
             (CheckpointActivity::Reading, QuorumFileResult::Content(bytes)) => {
                 let checked = step.config.profile.checkpoint_checked;
                 let digest = hash_bytes(&bytes);
                 let number = self.ticket();
                 let slot = self.slot(at);
-                (slot.doing, slot.ticket) = (CheckpointActivity::Restoring(digest), number);
+                (slot.activity, slot.ticket) = (CheckpointActivity::Restoring(digest), number);
                 let key = slot.listed.key.clone();
                 let ticket = Ticket { part: Part::Checkpoints, number };
                 step.registry(ticket, RegistryAction::Restore { key, bytes, checked });
@@ -351,78 +371,82 @@ impl Checkpoints {
             (CheckpointActivity::Reading, QuorumFileResult::Missing) => {
                 // The file was lost with its disk or folder. The node keeps its current key and
                 // logs nothing.
-                self.slot(at).doing = CheckpointActivity::Nothing;
+                self.slot(at).activity = CheckpointActivity::Idle;
                 self.begin_watch(at, step);
-                self.look_at_waits(step);
+                self.complete_waits(step);
             }
             (CheckpointActivity::Reading, _) => self.restored(at, None, step),
             (CheckpointActivity::Writing(digest), QuorumFileResult::Done) => {
                 let slot = self.slot(at);
-                slot.doing = CheckpointActivity::Nothing;
+                slot.activity = CheckpointActivity::Idle;
                 let (resource, number) = (slot.listed.resource, slot.listed.number);
-                step.observe(Sighting::CheckpointSaved { resource, number, digest });
-                self.done(at, Ok(()), step);
+                step.observe(ClusterObservation::CheckpointSaved { resource, number, digest });
+                self.finish_save(at, Ok(()), step);
             }
             (CheckpointActivity::Writing(_), result) => {
                 let full = result == QuorumFileResult::Full;
                 let error = if full { errors::DISK_FULL } else { errors::FILE_NOT_FOUND };
                 let slot = self.slot(at);
-                slot.doing = CheckpointActivity::Nothing;
+                slot.activity = CheckpointActivity::Idle;
                 if slot.watched {
                     slot.changed = true;
                     slot.due = Some(step.now.time + RETRY);
                 }
                 step.log(ClusterEvent::QuorumWriteFailed { error });
-                self.done(at, Err(error), step);
+                self.finish_save(at, Err(error), step);
             }
             _ => {}
         }
     }
 
-    fn restored(&mut self, at: usize, digest: Option<u64>, step: &mut Turn<'_>) {
+    fn restored(&mut self, at: usize, digest: Option<u64>, step: &mut ClusterContext<'_>) {
         let slot = self.slot(at);
-        slot.doing = CheckpointActivity::Nothing;
+        slot.activity = CheckpointActivity::Idle;
         let (resource, number) = (slot.listed.resource, slot.listed.number);
         if digest.is_none() {
             let key = slot.listed.key.clone();
             step.log(ClusterEvent::CheckpointNotRestored { resource, key });
         }
-        step.observe(Sighting::CheckpointRestored { resource, number, digest });
+        step.observe(ClusterObservation::CheckpointRestored { resource, number, digest });
         self.begin_watch(at, step);
-        self.look_at_waits(step);
+        self.complete_waits(step);
     }
 
     /// Arms the watch after the restore and before the resource starts.
-    fn begin_watch(&mut self, at: usize, step: &mut Turn<'_>) {
-        let Planted { restore_after_online, .. } = step.config.profile.planted;
+    fn begin_watch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
+        let ClusterInjectedBugs { restore_after_online, .. } = step.config.profile.planted;
         if !restore_after_online {
             self.arm(at, step);
         }
     }
 
-    fn arm(&mut self, at: usize, step: &mut Turn<'_>) {
+    fn arm(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let slot = self.slot(at);
         let key = slot.listed.key.clone();
         if !std::mem::replace(&mut slot.watched, true) {
             let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(Sighting::CheckpointWatched { resource, number, watched: true });
+            step.observe(ClusterObservation::CheckpointWatched { resource, number, watched: true });
         }
         let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
         step.registry(ticket, RegistryAction::Watch(key));
     }
 
-    fn unwatch(&mut self, at: usize, step: &mut Turn<'_>) {
+    fn unwatch(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let slot = self.slot(at);
         if std::mem::replace(&mut slot.watched, false) {
             let (resource, number) = (slot.listed.resource, slot.listed.number);
-            step.observe(Sighting::CheckpointWatched { resource, number, watched: false });
+            step.observe(ClusterObservation::CheckpointWatched {
+                resource,
+                number,
+                watched: false,
+            });
             let ticket = Ticket { part: Part::Checkpoints, number: WATCH | at as u32 };
             step.registry(ticket, RegistryAction::Unwatch);
         }
     }
 
     /// Handles a change below a watched key. The watch has fired and must be re-armed.
-    fn signalled(&mut self, at: usize, step: &mut Turn<'_>) {
+    fn signalled(&mut self, at: usize, step: &mut ClusterContext<'_>) {
         let Some(slot) = self.slots.get_mut(at).and_then(Option::as_mut) else { return };
         if !slot.watched {
             return;
@@ -436,32 +460,37 @@ impl Checkpoints {
         }
     }
 
-    fn save(&mut self, at: usize, cause: SaveCause, step: &mut Turn<'_>) {
+    fn save(&mut self, at: usize, cause: SaveCause, step: &mut ClusterContext<'_>) {
         let number = self.ticket();
         let slot = self.slot(at);
         slot.cause = cause;
         (slot.changed, slot.due, slot.last_save) = (false, None, false);
-        (slot.doing, slot.ticket) = (CheckpointActivity::Saving, number);
+        (slot.activity, slot.ticket) = (CheckpointActivity::Saving, number);
         let key = slot.listed.key.clone();
         step.registry(Ticket { part: Part::Checkpoints, number }, RegistryAction::Save(key));
     }
 
-    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut Turn<'_>) {
+    fn write(&mut self, at: usize, bytes: Vec<u8>, step: &mut ClusterContext<'_>) {
         let digest = hash_bytes(&bytes);
         let operation = match step.config.profile.checkpoint_atomic {
             true => QuorumFileOperation::Replace(bytes),
             false => QuorumFileOperation::Overwrite(bytes),
         };
         let slot = self.slot(at);
-        slot.doing = CheckpointActivity::Writing(digest);
+        slot.activity = CheckpointActivity::Writing(digest);
         let (resource, number, cause) = (slot.listed.resource, slot.listed.number, slot.cause);
         let file = slot.listed.file.clone();
-        step.observe(Sighting::CheckpointSaving { resource, number, cause, digest });
+        step.observe(ClusterObservation::CheckpointSaving { resource, number, cause, digest });
         self.file(Some(at), file, operation, step);
     }
 
     /// Finishes a save: answers the requester and starts or schedules the next save, if any.
-    fn done(&mut self, at: usize, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
+    fn finish_save(
+        &mut self,
+        at: usize,
+        result: Result<(), ClusterError>,
+        step: &mut ClusterContext<'_>,
+    ) {
         if let Some(asker) = self.asked.remove(&at) {
             answer(asker, result, step);
         }
@@ -475,15 +504,15 @@ impl Checkpoints {
         if step.config.profile.planted.late_rearm && slot.watched {
             self.arm(at, step);
         }
-        self.look_at_waits(step);
+        self.complete_waits(step);
     }
 
     /// Sends a notice for each waiting resource whose keys have all been restored or saved.
-    fn look_at_waits(&mut self, step: &mut Turn<'_>) {
+    fn complete_waits(&mut self, step: &mut ClusterContext<'_>) {
         let waiting: Vec<(ResourceId, Wait)> = self.waits.iter().map(|(&r, &w)| (r, w)).collect();
         for (resource, wait) in waiting {
             let busy =
-                |slot: &KeptCheckpoint| slot.doing != CheckpointActivity::Nothing || slot.last_save;
+                |slot: &CheckpointSlot| slot.activity != CheckpointActivity::Idle || slot.last_save;
             let slots = self.slots.iter().flatten();
             if slots.filter(|slot| slot.listed.resource == resource).any(busy) {
                 continue;
@@ -497,13 +526,13 @@ impl Checkpoints {
     }
 
     /// Starts the saves that are due.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         for at in 0..self.slots.len() {
-            let due = |slot: &KeptCheckpoint| slot.due.is_some_and(|due| due <= step.now.time);
+            let due = |slot: &CheckpointSlot| slot.due.is_some_and(|due| due <= step.now.time);
             if self.slots[at].as_ref().is_some_and(due) {
-                match self.slot(at).doing {
-                    CheckpointActivity::Nothing => self.save(at, SaveCause::Changed, step),
-                    // An earlier operation is still running. `done` schedules the save again.
+                match self.slot(at).activity {
+                    CheckpointActivity::Idle => self.save(at, SaveCause::Changed, step),
+                    // An earlier operation is still running. `finish_save` schedules the save again.
                     _ => self.slot(at).due = None,
                 }
             }
@@ -515,10 +544,10 @@ impl Checkpoints {
         self.slots.iter().flatten().filter_map(|slot| slot.due).min()
     }
 
-    fn doing(&self, ticket: u32) -> Option<usize> {
-        let there = |slot: &Option<KeptCheckpoint>| {
+    fn slot_for_ticket(&self, ticket: u32) -> Option<usize> {
+        let there = |slot: &Option<CheckpointSlot>| {
             slot.as_ref().is_some_and(|slot| {
-                slot.doing != CheckpointActivity::Nothing && slot.ticket == ticket
+                slot.activity != CheckpointActivity::Idle && slot.ticket == ticket
             })
         };
         self.slots.iter().position(there)
@@ -534,7 +563,7 @@ impl Checkpoints {
         slot: Option<usize>,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let number = self.ticket();
         if let Some(at) = slot {
@@ -545,7 +574,7 @@ impl Checkpoints {
     }
 }
 
-fn answer(asker: Asker, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
+fn answer(asker: Proposer, result: Result<(), ClusterError>, step: &mut ClusterContext<'_>) {
     step.notice(Notice::Proposed { asker, result });
 }
 

@@ -3,17 +3,17 @@
 
 use super::*;
 use crate::unit_tests::devices::{ME, NodeKeys, path};
-use crate::unit_tests::lab::{Around, Lab, cluster};
+use crate::unit_tests::lab::{Harness, Lab, cluster};
 use crate::wire::{QuorumFileOperation, QuorumFileResult, errors};
 use crate::{
     ClusterError, ClusterOutput, ClusterProfile, NodeId, RegistryReply, ResourceId, Ticket, Update,
 };
 use std::collections::VecDeque;
-use winstorm_base::{Stream, Streams};
-use winstorm_registry::{Registry, Restore, Rights, Security, Value};
+use winstorm_base::{RngFactory, RngStream};
+use winstorm_registry::{Registry, RestoreOptions, Rights, SecurityDescriptor, Value};
 
 /// An operation on the checkpoints under test.
-type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a>;
+type Act<'a> = Box<dyn FnOnce(&mut Checkpoints, &mut ClusterContext<'_>) + 'a>;
 
 /// The part of a write that has reached the disk when the power fails.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -24,10 +24,10 @@ enum Tear {
     Whole,
 }
 
-type CheckpointLab = Lab<AroundCheckpoints>;
+type CheckpointLab = Lab<CheckpointEnvironment>;
 
 #[derive(Default)]
-struct AroundCheckpoints {
+struct CheckpointEnvironment {
     parts: Checkpoints,
     files: BTreeMap<String, Vec<u8>>,
     /// File operations queued at the disk.
@@ -40,10 +40,10 @@ struct AroundCheckpoints {
     keys: NodeKeys,
 }
 
-impl Around for AroundCheckpoints {
-    type Later = ();
+impl Harness for CheckpointEnvironment {
+    type Event = ();
 
-    fn happen(lab: &mut CheckpointLab, (): ()) {
+    fn handle_event(lab: &mut CheckpointLab, (): ()) {
         lab.act(|parts, step| parts.on_deadline(step));
     }
 
@@ -66,7 +66,8 @@ fn listed(number: u32, key: &str) -> ListedCheckpoint {
 
 impl CheckpointLab {
     fn new(profile: ClusterProfile, keys: &[&str]) -> CheckpointLab {
-        let mut lab = Lab::of(AroundCheckpoints::default(), cluster(1, 0, 0, profile), 0);
+        let mut lab =
+            Lab::with_harness(CheckpointEnvironment::default(), cluster(1, 0, 0, profile), 0);
         lab.listed = (1..).zip(keys).map(|(number, key)| listed(number, key)).collect();
         lab.load();
         lab
@@ -77,7 +78,7 @@ impl CheckpointLab {
         self.act(|parts, step| parts.load(listed, true, step));
     }
 
-    fn act<'a>(&mut self, act: impl FnOnce(&mut Checkpoints, &mut Turn<'_>) + 'a) {
+    fn act<'a>(&mut self, act: impl FnOnce(&mut Checkpoints, &mut ClusterContext<'_>) + 'a) {
         self.act_boxed(Box::new(act));
     }
 
@@ -90,10 +91,10 @@ impl CheckpointLab {
                 }
                 Notice::Restored { resource } => self.restored.push(resource),
                 Notice::Saved { resource } => self.saved.push(resource),
-                Notice::Proposed { asker: Asker::Control(request), result } => {
+                Notice::Proposed { asker: Proposer::Control(request), result } => {
                     self.answers.push((request, result));
                 }
-                Notice::Propose { asker: Asker::Checkpoints(number), update } => {
+                Notice::Propose { asker: Proposer::Checkpoints(number), update } => {
                     assert_eq!(update, Update::Database(Vec::new()));
                     let number = (number, self.listed.len() as u32 + 1);
                     self.listed.push(listed(number.1, "Software\\Added"));
@@ -240,7 +241,7 @@ impl CheckpointLab {
     fn saved_in(&self, file: &str, value: &str) -> Option<u32> {
         let bytes = self.files.get(file)?;
         let mut other = Registry::with_hives();
-        other.restore(&path(KEY), bytes, &Restore::by(ME)).expect("a whole file");
+        other.restore(&path(KEY), bytes, &RestoreOptions::new(ME)).expect("a whole file");
         other.get(&path(KEY), value).map(|value| value.as_dword().expect("a number"))
     }
 }
@@ -270,7 +271,7 @@ fn the_four_conditions() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.set("Software\\Added", 1);
     lab.act(|parts, step| {
-        parts.add(Asker::Control(77), listed(1, "Software\\Added"), Vec::new(), false, step);
+        parts.add(Proposer::Control(77), listed(1, "Software\\Added"), Vec::new(), false, step);
     });
     lab.rest();
     assert_eq!((lab.saved_value(1), lab.answers.as_slice()), (Some(1), [(77, Ok(()))].as_slice()));
@@ -353,7 +354,7 @@ fn a_key_closed_to_the_service_is_event_1024() {
     let mut lab = lab();
     lab.online();
     lab.offline(true);
-    let only = Security::of([("administrators", Rights::FULL)]);
+    let only = SecurityDescriptor::from_grants([("administrators", Rights::FULL)]);
     lab.keys.registry.set_security(&path(KEY), Some(only)).expect("a descriptor");
     lab.online();
     assert_eq!(lab.event_ids(), [1024]);
@@ -441,7 +442,7 @@ fn a_power_cut_at_any_save_leaves_the_old_state_or_the_new() {
 
 /// NT 4.0 writes in place and accepts whatever it can read as the saved state.
 #[test]
-fn a_power_cut_on_nt40_leaves_a_mixture_that_nobody_notices() {
+fn a_power_cut_on_nt40_leaves_an_undetected_mixture() {
     for save in 1..=3 {
         for (tear, a, p) in [
             (Tear::Nothing, save - 1, save - 1),
@@ -503,7 +504,7 @@ fn a_damaged_file_is_event_1024_or_on_nt40_loaded_as_it_is() {
 /// keys).
 // cluster rule: checkpoint/shared-key
 #[test]
-fn two_resources_with_one_key_take_what_is_the_others() {
+fn two_resources_with_one_key_overwrite_each_other() {
     const S: ResourceId = ResourceId(4);
     let of_s =
         ListedCheckpoint { resource: S, file: "MSCS\\{4}\\00000001.CPT".into(), ..listed(1, KEY) };
@@ -556,7 +557,7 @@ fn a_deleted_checkpoint_leaves_no_file() {
 /// The node that runs the resource learns of the deletion last, after it has recreated the file
 /// that the quorum owner deleted.
 #[test]
-fn who_still_saves_what_was_deleted_deletes_it_too() {
+fn a_node_still_saving_a_deleted_checkpoint_deletes_its_file() {
     for (watches, left) in [(true, 0), (false, 1)] {
         let mut lab = lab();
         lab.online();
@@ -575,7 +576,7 @@ fn who_still_saves_what_was_deleted_deletes_it_too() {
 fn a_key_that_is_not_there_cannot_be_added() {
     let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &[]);
     lab.act(|parts, step| {
-        parts.add(Asker::Control(1), listed(1, "Software\\None"), Vec::new(), true, step)
+        parts.add(Proposer::Control(1), listed(1, "Software\\None"), Vec::new(), true, step)
     });
     assert_eq!(lab.answers, [(1, Err(errors::FILE_NOT_FOUND))]);
 }
@@ -586,7 +587,7 @@ fn a_key_that_is_not_there_cannot_be_added() {
 #[test]
 fn whatever_happens_while_online_the_last_state_is_saved() {
     for seed in 0..2000 {
-        let mut chance: Stream = Streams::new(seed).stream("lab");
+        let mut chance: RngStream = RngFactory::new(seed).stream("lab");
         let keys = [KEY, "Software\\Other"];
         let mut lab = CheckpointLab::new(ClusterProfile::w2k(4), &keys);
         keys.iter().for_each(|key| lab.set(key, 0));

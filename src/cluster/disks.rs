@@ -10,10 +10,10 @@
 //! All disks of a node are renewed together, so an owner of many disks wakes no more often than an
 //! owner of one. A disk is renewed from its first reservation until it is released or lost.
 
-use super::step::{Notice, Turn};
+use super::step::{ClusterContext, Notice};
 use crate::{
-    ClusterConfig, ClusterEvent, DiskId, HaltReason, Part, ResourceKind, ScsiCommand, ScsiResult,
-    Sighting, Ticket,
+    ClusterConfig, ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind,
+    ScsiCommand, ScsiResult, Ticket,
 };
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
@@ -54,7 +54,7 @@ struct ManagedDisk {
     renewing: Option<(u32, SimTime)>,
     /// The ticket number, kind and send time of the command in progress.
     busy: Option<(u32, DiskActivity, SimTime)>,
-    wish: Wish,
+    goal: DiskGoal,
     /// The number of times a reservation was broken for the current goal.
     breaks: u8,
     /// The time until which a broken reservation is left alone, so that a live owner can restore
@@ -64,7 +64,7 @@ struct ManagedDisk {
 
 /// The state that a disk has been requested to reach.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-enum Wish {
+enum DiskGoal {
     #[default]
     Nothing,
     Take {
@@ -109,9 +109,15 @@ impl DiskDriver {
 
     /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
     /// `DiskOnline` notice.
-    pub fn take(&mut self, disk: DiskId, skip: bool, conditional: bool, step: &mut Turn<'_>) {
+    pub fn take(
+        &mut self,
+        disk: DiskId,
+        skip: bool,
+        conditional: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         let it = self.disks.entry(disk).or_default();
-        it.wish = Wish::Take { skip_chkdsk: skip, conditional_mount: conditional };
+        it.goal = DiskGoal::Take { skip_chkdsk: skip, conditional_mount: conditional };
         it.breaks = 0;
         self.advance(disk, step);
     }
@@ -119,18 +125,18 @@ impl DiskDriver {
     /// Releases a disk. Completes with a `DiskOffline` notice.
     ///
     /// If `orderly` is `false`, the volume is not dismounted first and unwritten data may be lost.
-    pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
+    pub fn give(&mut self, disk: DiskId, orderly: bool, step: &mut ClusterContext<'_>) {
         let it = self.disks.entry(disk).or_default();
-        it.wish = Wish::Give { orderly };
+        it.goal = DiskGoal::Give { orderly };
         it.wait = None;
         self.advance(disk, step);
     }
 
     /// Takes over the renewal of a disk that arbitration reserved with a command sent at `sent`.
-    pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
+    pub fn adopt(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
         let it = self.disks.entry(disk).or_default();
         if std::mem::take(&mut it.yielded) {
-            step.observe(Sighting::DiskHeld { disk, held: true });
+            step.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
         it.renewed = it.renewed.max(sent);
         self.held(disk, step);
@@ -138,37 +144,37 @@ impl DiskDriver {
 
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
-    pub fn yield_to_others(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub fn yield_to_others(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && !std::mem::replace(&mut it.yielded, true)
         {
-            step.observe(Sighting::DiskHeld { disk, held: false });
+            step.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
     }
 
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
-    pub fn lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub fn lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-        step.observe(Sighting::DiskHeld { disk, held: false });
-        match it.wish {
-            Wish::Take { .. } => {
-                (it.wish, it.busy) = (Wish::Nothing, None);
+        step.observe(ClusterObservation::DiskHeld { disk, held: false });
+        match it.goal {
+            DiskGoal::Take { .. } => {
+                (it.goal, it.busy) = (DiskGoal::Nothing, None);
                 step.notice(Notice::DiskOnline { disk, ok: false });
             }
-            Wish::Give { .. } => self.advance(disk, step),
-            Wish::Nothing => {}
+            DiskGoal::Give { .. } => self.advance(disk, step),
+            DiskGoal::Nothing => {}
         }
         step.notice(Notice::ReservationLost { disk });
         if step.config.quorum_disk() == Some(disk) {
             step.notice(Notice::Halt(HaltReason::LostQuorum));
         }
-        self.rest_if_idle();
+        self.stop_renewal_if_idle();
     }
 
     /// Handles the completion of one of the driver's SCSI commands.
-    pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut Turn<'_>) {
+    pub fn scsi(&mut self, ticket: Ticket, result: ScsiResult, step: &mut ClusterContext<'_>) {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if let Some((_, sent)) = it.renewing.filter(|(number, _)| *number == ticket.number) {
@@ -183,15 +189,15 @@ impl DiskDriver {
     /// Drops all disks immediately without sending any command.
     ///
     /// Unwritten data is lost, and the reservations remain until another node breaks them.
-    pub fn halt(&mut self, step: &mut Turn<'_>) {
+    pub fn halt(&mut self, step: &mut ClusterContext<'_>) {
         for (disk, _) in self.disks.iter().filter(|(_, it)| it.held) {
-            step.observe(Sighting::DiskHeld { disk: *disk, held: false });
+            step.observe(ClusterObservation::DiskHeld { disk: *disk, held: false });
         }
         *self = DiskDriver { commands: self.commands, ..DiskDriver::default() };
     }
 
     /// Retries the disks whose wait has ended, and renews the reservations if that is due.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         let is_due = |it: &ManagedDisk| it.wait.is_some_and(|wait| wait <= now);
         let due: Vec<DiskId> =
@@ -214,7 +220,7 @@ impl DiskDriver {
     }
 
     /// Renews every reservation.
-    fn renew(&mut self, step: &mut Turn<'_>) {
+    fn renew(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         let profile = &step.config.profile;
         let mut late = Vec::new();
@@ -246,7 +252,7 @@ impl DiskDriver {
         disk: DiskId,
         sent: SimTime,
         result: ScsiResult,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Some(it) = self.disks.get_mut(&disk).filter(|it| it.held) else { return };
         match result {
@@ -282,7 +288,7 @@ impl DiskDriver {
         doing: DiskActivity,
         sent: SimTime,
         result: ScsiResult,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         let now = step.now.time;
@@ -292,7 +298,7 @@ impl DiskDriver {
                 self.held(disk, step);
             }
             (DiskActivity::Reserve, ScsiResult::Conflict) => {
-                if matches!(it.wish, Wish::Take { .. }) {
+                if matches!(it.goal, DiskGoal::Take { .. }) {
                     return self.break_reservation(disk, sent, step);
                 }
             }
@@ -314,31 +320,31 @@ impl DiskDriver {
     }
 
     /// Sends the next command for a disk, unless one is in progress.
-    fn advance(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    fn advance(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         if it.busy.is_some() {
             return;
         }
-        let (doing, command) = match it.wish {
-            Wish::Nothing => return,
-            Wish::Take { .. } if it.mounted => {
-                it.wish = Wish::Nothing;
+        let (doing, command) = match it.goal {
+            DiskGoal::Nothing => return,
+            DiskGoal::Take { .. } if it.mounted => {
+                it.goal = DiskGoal::Nothing;
                 return step.notice(Notice::DiskOnline { disk, ok: true });
             }
-            Wish::Take { .. } if it.wait.is_some() => return,
-            Wish::Take { .. } if !it.held => (DiskActivity::Reserve, ScsiCommand::Reserve),
-            Wish::Take { skip_chkdsk, conditional_mount } => {
+            DiskGoal::Take { .. } if it.wait.is_some() => return,
+            DiskGoal::Take { .. } if !it.held => (DiskActivity::Reserve, ScsiCommand::Reserve),
+            DiskGoal::Take { skip_chkdsk, conditional_mount } => {
                 (DiskActivity::Mount, ScsiCommand::Mount { skip_chkdsk, conditional_mount })
             }
-            Wish::Give { orderly: true } if it.mounted => {
+            DiskGoal::Give { orderly: true } if it.mounted => {
                 (DiskActivity::Dismount, ScsiCommand::Dismount)
             }
-            Wish::Give { .. } if it.held => {
+            DiskGoal::Give { .. } if it.held => {
                 it.mounted = false;
                 (DiskActivity::Release, ScsiCommand::Release)
             }
-            Wish::Give { .. } => {
-                it.wish = Wish::Nothing;
+            DiskGoal::Give { .. } => {
+                it.goal = DiskGoal::Nothing;
                 return step.notice(Notice::DiskOffline { disk });
             }
         };
@@ -351,7 +357,7 @@ impl DiskDriver {
     ///
     /// Disks that hit the conflict before the same reset share that reset, unless the version
     /// resets once per disk (Q234544).
-    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut Turn<'_>) {
+    fn break_reservation(&mut self, disk: DiskId, sent: SimTime, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         let Some(it) = self.disks.get_mut(&disk) else { return };
         it.breaks += 1;
@@ -373,7 +379,7 @@ impl DiskDriver {
 
     /// Handles a failure to reserve or mount a disk. A reserved disk is released so that another
     /// node can try.
-    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut Turn<'_>) {
+    fn take_failed(&mut self, disk: DiskId, why: ScsiResult, step: &mut ClusterContext<'_>) {
         let Some(it) = self.disks.get_mut(&disk) else { return };
         match why {
             ScsiResult::Missing => step.log(ClusterEvent::DiskMissing { disk }),
@@ -381,10 +387,10 @@ impl DiskDriver {
             _ if it.held => step.log(ClusterEvent::DiskNotMounted { disk }),
             _ => {}
         }
-        if !matches!(it.wish, Wish::Take { .. }) {
+        if !matches!(it.goal, DiskGoal::Take { .. }) {
             return self.advance(disk, step);
         }
-        it.wish = Wish::Nothing;
+        it.goal = DiskGoal::Nothing;
         if it.held {
             let ticket = next_ticket(&mut self.commands, disk);
             it.busy = Some((ticket.number, DiskActivity::Release, step.now.time));
@@ -393,28 +399,28 @@ impl DiskDriver {
         step.notice(Notice::DiskOnline { disk, ok: false });
     }
 
-    fn held(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    fn held(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let next = step.now.time + step.config.profile.reservation_renewal;
         self.renewal.get_or_insert(next);
         if let Some(it) = self.disks.get_mut(&disk)
             && !it.held
         {
             it.held = true;
-            step.observe(Sighting::DiskHeld { disk, held: true });
+            step.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
     }
 
-    fn released(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    fn released(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         if let Some(it) = self.disks.get_mut(&disk)
             && it.held
         {
             (it.held, it.mounted, it.renewing, it.yielded) = (false, false, None, false);
-            step.observe(Sighting::DiskHeld { disk, held: false });
+            step.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
-        self.rest_if_idle();
+        self.stop_renewal_if_idle();
     }
 
-    fn rest_if_idle(&mut self) {
+    fn stop_renewal_if_idle(&mut self) {
         if self.disks.values().all(|it| !it.held) {
             self.renewal = None;
         }

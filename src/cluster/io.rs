@@ -140,7 +140,7 @@ pub enum ClusterOutput {
         /// The ticket to return with the result.
         ticket: Ticket,
         /// The location that `path` is relative to.
-        place: FilePlace,
+        place: FileLocation,
         /// The relative path with backslashes, such as `MSCS\quolog.log`.
         path: String,
         operation: FileOperation,
@@ -168,7 +168,7 @@ pub enum ClusterOutput {
     /// The service has stopped gracefully.
     Stopped,
     /// An observation for metrics and invariants. It requires no action.
-    Observe(Sighting),
+    Observe(ClusterObservation),
 }
 
 /// A SCSI command, or a file system operation on the disk's volume.
@@ -222,7 +222,7 @@ pub const CLUSDB: &str = "CLUSDB";
 
 /// The location of a file.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum FilePlace {
+pub enum FileLocation {
     /// On the node's own system disk, below `%SystemRoot%\Cluster`.
     Own,
     /// On a disk of the shared bus that this node has mounted.
@@ -452,7 +452,7 @@ pub enum HaltReason {
 /// The reason that a failed resource is not restarted (SDK: RestartAction, RestartThreshold,
 /// FailoverThreshold).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum GaveUp {
+pub enum GiveUpReason {
     /// The resource's RestartAction forbids restarts.
     NeverRestarted,
     /// The resource failed more often within its RestartPeriod than its RestartThreshold allows.
@@ -491,7 +491,7 @@ pub enum SaveCause {
 
 /// An event that the service reports for metrics and invariants.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Sighting {
+pub enum ClusterObservation {
     /// The node has formed a cluster.
     Formed,
     /// The node has joined a cluster.
@@ -553,7 +553,7 @@ pub enum Sighting {
     GaveUp {
         resource: ResourceId,
         /// The reason that the resource is not restarted.
-        why: GaveUp,
+        why: GiveUpReason,
     },
     /// A checkpoint file is being written. Until `CheckpointSaved`, the file may hold the old or
     /// the new contents.

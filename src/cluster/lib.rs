@@ -52,12 +52,14 @@ pub use config::{
 pub use database::Database;
 pub use events::ClusterEvent;
 pub use io::{
-    CLUSDB, ClusterInput, ClusterOutput, Control, FailureCause, FileOperation, FilePlace,
-    FileResult, GaveUp, HaltReason, Part, RegistryAction, RegistryReply, ResourceCall,
-    ResourceEvent, SaveCause, ScsiCommand, ScsiResult, Sighting, StartSwitches, Ticket,
+    CLUSDB, ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
+    FileOperation, FileResult, GiveUpReason, HaltReason, Part, RegistryAction, RegistryReply,
+    ResourceCall, ResourceEvent, SaveCause, ScsiCommand, ScsiResult, StartSwitches, Ticket,
 };
 pub use node::{ClusterNode, PORT};
-pub use profile::{BadLog, ClusterProfile, ClusterVersion, Planted, Survival};
+pub use profile::{
+    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, ClusterVersion, SurvivalRule,
+};
 pub use resource::ResourceState;
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ pub enum ClusterVersion {
 
 /// The behaviour at startup when the quorum log is missing or damaged.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum BadLog {
+pub enum BadLogPolicy {
     /// The log is silently rebuilt from the node's own copy of the database (NT 4.0).
     Rebuild,
     /// The service does not start: events 1019 and 1148 (Windows 2000, KB 257905).
@@ -32,7 +32,7 @@ pub enum BadLog {
 /// The rule that decides which partition survives when members are lost, in clusters with a quorum
 /// resource.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Survival {
+pub enum SurvivalRule {
     /// The partition whose node wins the quorum survives (KB 309186). The shipped product works
     /// this way.
     QuorumOwner,
@@ -76,7 +76,7 @@ profile! {
     /// The silence of a node during a regroup after which the regroup restarts. Not published.
     regroup_silence: SimDuration = SimDuration::from_secs(3);
     /// The rule that decides which partition survives.
-    survival: Survival = Survival::QuorumOwner;
+    survival: SurvivalRule = SurvivalRule::QuorumOwner;
 
     /// The interval at which a joining node probes all nodes for a cluster. Not published.
     join_probe: SimDuration = SimDuration::from_secs(1);
@@ -163,9 +163,9 @@ profile! {
     ///
     /// Later builds create a new log automatically, but the checkpoint must exist before 2003 SP1
     /// (KB 258078).
-    bad_log: BadLog = if version == W2k { BadLog::Refuse } else { BadLog::Rebuild };
+    bad_log: BadLogPolicy = if version == W2k { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
     /// The response to a missing or damaged hive checkpoint, in versions that verify it.
-    bad_checkpoint: BadLog = if from(W2k, 0) && !from(W2k3, 1) { BadLog::Refuse } else { BadLog::Rebuild };
+    bad_checkpoint: BadLogPolicy = if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse } else { BadLogPolicy::Rebuild };
     /// Whether a quorum resource without any cluster files counts as new, so that the node's own
     /// copy is used (Q217147, Q243195). Otherwise its log counts as missing.
     empty_quorum_is_new: bool = true;
@@ -259,13 +259,13 @@ profile! {
     detects_link_failure: bool = from(W2k, 0);
 
     /// The bugs to inject, to show that the invariants catch them.
-    planted: Planted = Planted::default();
+    planted: ClusterInjectedBugs = ClusterInjectedBugs::default();
 }
 
 /// Injected bugs that no real version had. An invariant catches each of them, and a sweep measures
 /// how soon.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Planted {
+pub struct ClusterInjectedBugs {
     /// The registry watch is re-armed only after the save completes, so changes in between are
     /// missed.
     pub late_rearm: bool,

@@ -5,16 +5,16 @@
 
 use crate::wire::{QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterOutput, DbChange, DiskId, FileOperation,
-    FilePlace, GroupId, HaltReason, NodeId, NodeSet, Part, RegistryAction, ResourceId,
-    ResourceState, ScsiCommand, Sighting, Ticket, Update,
+    ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DbChange, DiskId,
+    FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, Part, RegistryAction,
+    ResourceId, ResourceState, ScsiCommand, Ticket, Update,
 };
 use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox};
 use winstorm_registry::KeyPath;
 
 /// The time, configuration, outbox and notice queue that a part uses while it handles one input.
-pub(super) struct Turn<'a> {
+pub(super) struct ClusterContext<'a> {
     pub now: Now,
     /// The cluster's initial configuration.
     pub config: &'a ClusterConfig,
@@ -50,7 +50,7 @@ pub(super) enum Notice {
     JoinRefused { error: ClusterError },
     /// A node is joining through this one and needs the database and the state of the parts.
     SnapshotWanted { joiner: NodeId },
-    /// The sponsor's snapshot has arrived. Load it, then call `Membership::loaded`.
+    /// The sponsor's snapshot has arrived. Load it, then call `Membership::on_snapshot_loaded`.
     SnapshotArrived { members: NodeSet, sequence: u64, bytes: Vec<u8> },
 
     // From the disk driver and the quorum.
@@ -86,12 +86,12 @@ pub(super) enum Notice {
     /// Answered by `Logged`.
     WriteLog { sequence: u64, changes: Vec<DbChange> },
     /// An update that this node proposed has been applied on all members, or never will be.
-    Proposed { asker: Asker, result: Result<(), ClusterError> },
+    Proposed { asker: Proposer, result: Result<(), ClusterError> },
 
     // From the failover manager.
     /// Propose a global update.
-    Propose { asker: Asker, update: Update },
-    /// Restore the resource's keys, then reply with `Restored`.
+    Propose { asker: Proposer, update: Update },
+    /// Restore the resource's keys, then reply with `RestoreOutcome`.
     RestoreKeys { resource: ResourceId },
     /// The restore of the keys has succeeded or failed (event 1024), and the resource may start.
     Restored { resource: ResourceId },
@@ -111,10 +111,10 @@ pub(super) enum Notice {
     /// Ownership of a group has passed to the node `to`.
     GroupMoved { group: GroupId, to: NodeId },
     /// A resource of this node has fully stopped. Remove it from the database on behalf of `asker`.
-    DeleteResource { asker: Asker, resource: ResourceId },
+    DeleteResource { asker: Proposer, resource: ResourceId },
     /// Add the key to the checkpoint list of a resource that this node owns, and save it, on behalf
     /// of `asker`.
-    AddCheckpoint { asker: Asker, resource: ResourceId, key: KeyPath },
+    AddCheckpoint { asker: Proposer, resource: ResourceId, key: KeyPath },
 
     // From any part.
     /// The service must halt immediately.
@@ -123,7 +123,7 @@ pub(super) enum Notice {
 
 /// The originator of a global update, used to route the result back.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Asker {
+pub(super) enum Proposer {
     /// The failover manager, with its own request number.
     Failover(u32),
     /// The registry checkpoint part, with its own request number.
@@ -134,7 +134,7 @@ pub(super) enum Asker {
     Control(u32),
 }
 
-impl Turn<'_> {
+impl ClusterContext<'_> {
     /// Queues a notice for the other parts.
     pub fn notice(&mut self, notice: Notice) {
         self.notices.push_back(notice);
@@ -146,7 +146,7 @@ impl Turn<'_> {
     }
 
     /// Emits an observation for metrics and invariants.
-    pub fn observe(&mut self, observation: Sighting) {
+    pub fn observe(&mut self, observation: ClusterObservation) {
         self.out.push(ClusterOutput::Observe(observation));
     }
 
@@ -157,7 +157,7 @@ impl Turn<'_> {
 
     /// Emits an observation that a resource has changed state.
     pub fn resource_state(&mut self, resource: ResourceId, state: ResourceState) {
-        self.observe(Sighting::Resource { resource, state });
+        self.observe(ClusterObservation::Resource { resource, state });
     }
 
     /// Issues a SCSI command.
@@ -169,7 +169,7 @@ impl Turn<'_> {
     pub fn file(
         &mut self,
         ticket: Ticket,
-        place: FilePlace,
+        place: FileLocation,
         path: String,
         operation: FileOperation,
     ) {

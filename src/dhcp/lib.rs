@@ -23,20 +23,20 @@ mod relay;
 mod server;
 
 pub use client::{
-    ClientInput, ClientOutput, ClientProfile, DhcpClient, HOST_NAME_MAX, Lease, LeaseOptions, Lost,
-    Obtained, SharedOptions,
+    ClientInput, ClientOutput, ClientProfile, DhcpClient, HOST_NAME_MAX, Lease, LeaseOptions,
+    LeaseOrigin, LossReason, SharedOptions,
 };
 pub use client_id::ClientId;
 pub use destination::Destination;
 pub use dhcproto::v4::{MessageType, OptionCode};
 pub use message::{
-    CLIENT_PORT, DamagedMessage, DhcpMessage, HardwareAddress, MESSAGE_MIN, SERVER_PORT,
+    CLIENT_PORT, DhcpMessage, HardwareAddress, MESSAGE_MIN, MessageError, SERVER_PORT,
 };
-pub use options::{DamagedOption, Options};
-pub use planted::{DhcpClientMistake, DhcpServerMistake};
+pub use options::{OptionError, Options};
+pub use planted::{DhcpClientInjectedBug, DhcpServerInjectedBug};
 pub use relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
 pub use server::{
-    AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionPlace,
+    AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionLevel,
     Refusal, Reservation, ScopeConfig, ScopeSubnet, ServerEvent, ServerInput, ServerOutput,
     StoredLease,
 };

@@ -5,7 +5,7 @@
 //! an error. Options may continue in the `file` and `sname` fields (option 52) and may be split
 //! into several pieces (RFC 3396).
 
-use super::options::{DamagedOption, Options};
+use super::options::{OptionError, Options};
 use dhcproto::v4::{Encoder, Flags, MessageType, Opcode, OptionCode, borrowed};
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -29,7 +29,7 @@ const OPTIONS: usize = 240;
 
 /// An error from decoding a DHCP message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
-pub enum DamagedMessage {
+pub enum MessageError {
     /// The message, whose length is given, ends before the options field.
     #[error("{0} bytes, a message has 240 at least")]
     Short(usize),
@@ -47,7 +47,7 @@ pub enum DamagedMessage {
     NoType,
     /// An option is malformed.
     #[error(transparent)]
-    Option(#[from] DamagedOption),
+    Option(#[from] OptionError),
 }
 
 /// The address of a network adapter.
@@ -163,21 +163,21 @@ impl DhcpMessage {
     ///
     /// Returns an error if the header or any option is malformed, or if the message is BOOTP rather
     /// than DHCP.
-    pub fn decode(bytes: &[u8]) -> Result<DhcpMessage, DamagedMessage> {
+    pub fn decode(bytes: &[u8]) -> Result<DhcpMessage, MessageError> {
         let Ok(header) = borrowed::Message::new(bytes) else {
-            return Err(DamagedMessage::Short(bytes.len()));
+            return Err(MessageError::Short(bytes.len()));
         };
         let is_request = match header.opcode() {
             Opcode::BootRequest => true,
             Opcode::BootReply => false,
-            Opcode::Unknown(code) => return Err(DamagedMessage::Operation(code)),
+            Opcode::Unknown(code) => return Err(MessageError::Operation(code)),
         };
         // The codec would panic on a longer hardware address.
         if header.hlen() > 16 {
-            return Err(DamagedMessage::HardwareLength(header.hlen()));
+            return Err(MessageError::HardwareLength(header.hlen()));
         }
         if bytes[MAGIC..OPTIONS] != dhcproto::v4::MAGIC {
-            return Err(DamagedMessage::Magic);
+            return Err(MessageError::Magic);
         }
         let mut options = Options::decode(&[&bytes[OPTIONS..]])?;
         // RFC 2131 4.1: read the options field first, then `file`, then `sname`.
@@ -187,10 +187,10 @@ impl DhcpMessage {
             Some(1) => options = Options::decode(&[&bytes[OPTIONS..], file])?,
             Some(2) => options = Options::decode(&[&bytes[OPTIONS..], sname])?,
             Some(3) => options = Options::decode(&[&bytes[OPTIONS..], file, sname])?,
-            Some(_) => return Err(DamagedOption::Value(OptionCode::OptionOverload.into()).into()),
+            Some(_) => return Err(OptionError::Value(OptionCode::OptionOverload.into()).into()),
         }
         options.remove(OptionCode::OptionOverload);
-        let kind = options.byte(OptionCode::MessageType).ok_or(DamagedMessage::NoType)?;
+        let kind = options.byte(OptionCode::MessageType).ok_or(MessageError::NoType)?;
         options.remove(OptionCode::MessageType);
         let mut hardware =
             HardwareAddress { kind: bytes[1], len: header.hlen(), ..HardwareAddress::default() };

@@ -7,7 +7,7 @@ use thiserror::Error;
 
 /// An error from decoding DHCP options.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
-pub enum DamagedOption {
+pub enum OptionError {
     /// The option with this code extends past the end of its field.
     #[error("option {0} is cut off")]
     CutOff(u8),
@@ -51,12 +51,12 @@ impl Options {
 
     /// Returns the options and their values, in order.
     pub fn iter(&self) -> impl Iterator<Item = (OptionCode, &[u8])> {
-        self.places().map(|(code, start, end)| (code.into(), &self.bytes[start + HEAD..end]))
+        self.entries().map(|(code, start, end)| (code.into(), &self.bytes[start + HEAD..end]))
     }
 
     /// Returns the raw value of an option, if present.
     pub fn get(&self, code: OptionCode) -> Option<&[u8]> {
-        self.place(code).map(|(start, end)| &self.bytes[start + HEAD..end])
+        self.find_entry(code).map(|(start, end)| &self.bytes[start + HEAD..end])
     }
 
     /// Sets an option. An existing option keeps its position; a new one is appended.
@@ -65,14 +65,14 @@ impl Options {
         let value = &value[..value.len().min(usize::from(u16::MAX))];
         let length = (value.len() as u16).to_be_bytes();
         let entry = [code.into(), length[0], length[1]].into_iter().chain(value.iter().copied());
-        let (start, end) = self.place(code).unwrap_or((self.bytes.len(), self.bytes.len()));
+        let (start, end) = self.find_entry(code).unwrap_or((self.bytes.len(), self.bytes.len()));
         self.bytes.splice(start..end, entry);
         self
     }
 
     /// Removes an option, if present.
     pub fn remove(&mut self, code: OptionCode) {
-        if let Some((start, end)) = self.place(code) {
+        if let Some((start, end)) = self.find_entry(code) {
             self.bytes.drain(start..end);
         }
     }
@@ -135,29 +135,29 @@ impl Options {
     }
 
     /// Decodes the options in several fields as one list, concatenating split options (RFC 3396).
-    pub(super) fn decode(fields: &[&[u8]]) -> Result<Options, DamagedOption> {
+    pub(super) fn decode(fields: &[&[u8]]) -> Result<Options, OptionError> {
         let mut options = Options::default();
         for field in fields {
             options.read(field)?;
         }
         for (code, value) in options.iter() {
             if !length_fits(code, value.len()) {
-                return Err(DamagedOption::Length { code: code.into(), length: value.len() });
+                return Err(OptionError::Length { code: code.into(), length: value.len() });
             }
         }
         Ok(options)
     }
 
-    fn read(&mut self, mut rest: &[u8]) -> Result<(), DamagedOption> {
+    fn read(&mut self, mut rest: &[u8]) -> Result<(), OptionError> {
         loop {
             let Some((&code, behind)) = rest.split_first() else {
-                return Err(DamagedOption::NoEnd);
+                return Err(OptionError::NoEnd);
             };
             match OptionCode::from(code) {
                 OptionCode::Pad => rest = behind,
                 OptionCode::End => return Ok(()),
                 option => {
-                    let cut_off = DamagedOption::CutOff(code);
+                    let cut_off = OptionError::CutOff(code);
                     let (&length, behind) = behind.split_first().ok_or(cut_off)?;
                     let value = behind.get(..length.into()).ok_or(cut_off)?;
                     match self.get(option) {
@@ -194,13 +194,13 @@ impl Options {
         left_out
     }
 
-    fn place(&self, code: OptionCode) -> Option<(usize, usize)> {
-        let place = self.places().find(|place| place.0 == u8::from(code));
+    fn find_entry(&self, code: OptionCode) -> Option<(usize, usize)> {
+        let place = self.entries().find(|place| place.0 == u8::from(code));
         place.map(|(_, start, end)| (start, end))
     }
 
     /// Returns the code, start offset and end offset of every entry.
-    fn places(&self) -> impl Iterator<Item = (u8, usize, usize)> {
+    fn entries(&self) -> impl Iterator<Item = (u8, usize, usize)> {
         let mut start = 0;
         std::iter::from_fn(move || {
             let head = self.bytes.get(start..start + HEAD)?;

@@ -3,7 +3,7 @@
 
 /// A bug that can be injected into a DHCP server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum DhcpServerMistake {
+pub enum DhcpServerInjectedBug {
     /// A new lease is not written to disk until it is renewed.
     LeaseNotWritten,
     /// The DHCPACK is sent before the lease is on disk.
@@ -16,7 +16,7 @@ pub enum DhcpServerMistake {
 
 /// A bug that can be injected into a DHCP client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum DhcpClientMistake {
+pub enum DhcpClientInjectedBug {
     /// The client keeps its address after the lease expires, and continues to request it.
     KeepsExpiredAddress,
 }

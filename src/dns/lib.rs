@@ -18,7 +18,7 @@ mod name;
 mod server;
 
 pub use client::{
-    AskingProgram, NameSource, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
+    CallerKind, NameSource, Resolver, ResolverConfig, ResolverInput, ResolverOutput,
     ResolverProfile, RetrySchedule, SourceOrder,
 };
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};

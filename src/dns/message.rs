@@ -81,8 +81,10 @@ impl DnsMessage {
     /// Encodes the message. Set `on_link` for LLMNR and mDNS, where the recursion bits are unused
     /// or have another meaning.
     pub fn encode(&self, on_link: bool) -> Vec<u8> {
-        let (name, zone) =
-            (on_wire(&self.name), self.name.parent().as_ref().map_or_else(Name::root, on_wire));
+        let (name, zone) = (
+            to_wire_name(&self.name),
+            self.name.parent().as_ref().map_or_else(Name::root, to_wire_name),
+        );
         let is_service = self.name.as_str().starts_with(CONTROLLERS);
         let asked =
             Query::query(name.clone(), if is_service { RecordType::SRV } else { RecordType::A });
@@ -146,7 +148,7 @@ impl DnsMessage {
             (OpCode::Query, MessageType::Response, RecordType::A | RecordType::SRV) => {
                 let aliases = message.answers.iter().filter_map(|record| match &record.data {
                     RData::CNAME(CNAME(target)) | RData::SRV(SRV { target, .. }) => {
-                        off_wire(target)
+                        from_wire_name(target)
                     }
                     _ => None,
                 });
@@ -170,7 +172,7 @@ impl DnsMessage {
             }
             _ => return None,
         };
-        Some(DnsMessage { id: message.id, name: off_wire(name)?, body })
+        Some(DnsMessage { id: message.id, name: from_wire_name(name)?, body })
     }
 }
 
@@ -181,7 +183,7 @@ fn add_answer(
     answer: &DnsAnswer,
     is_service: bool,
 ) {
-    for target in answer.aliases.iter().map(on_wire) {
+    for target in answer.aliases.iter().map(to_wire_name) {
         let data = match is_service && message.answers.is_empty() {
             true => RData::SRV(SRV::new(0, 0, LDAP_PORT, target.clone())),
             false => RData::CNAME(CNAME(target.clone())),
@@ -207,12 +209,12 @@ fn a_records(name: &Name, addresses: &[Ipv4Addr], ttl: u32) -> impl Iterator<Ite
         .map(move |&address| Record::from_rdata(name.clone(), ttl, RData::A(A(address))))
 }
 
-fn on_wire(name: &DnsName) -> Name {
+fn to_wire_name(name: &DnsName) -> Name {
     Name::from_labels(name.as_str().split('.').map(str::as_bytes))
         .expect("the lengths were checked")
 }
 
-fn off_wire(name: &Name) -> Option<DnsName> {
+fn from_wire_name(name: &Name) -> Option<DnsName> {
     str::from_utf8(&Vec::from_iter(name.iter()).join(&b'.')).ok()?.parse().ok()
 }
 

@@ -46,7 +46,7 @@ impl DnsName {
     }
 
     /// Returns the first label.
-    pub fn label(&self) -> DnsName {
+    pub fn first_label(&self) -> DnsName {
         self.0.split_once('.').map_or_else(|| self.clone(), |(first, _)| DnsName(first.into()))
     }
 
@@ -61,7 +61,7 @@ impl DnsName {
     }
 
     /// Appends `suffix` to the name. Returns `None` if the result would be too long.
-    pub fn under(&self, suffix: &DnsName) -> Option<DnsName> {
+    pub fn with_suffix(&self, suffix: &DnsName) -> Option<DnsName> {
         (self.0.len() + suffix.0.len() < NAME_MAX)
             .then(|| DnsName([&*self.0, &suffix.0].join(".").into()))
     }

@@ -8,7 +8,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::{LookupResult, Outage};
-use winstorm_scenario::metrics::{Measure, faults};
+use winstorm_scenario::metrics::{Metric, faults};
 use winstorm_scenario::{Occurrence, Plan};
 
 /// The time after a fault's end during which failed lookups and wrong answers still count against
@@ -38,7 +38,7 @@ struct Damage {
 pub(super) struct Damages(Vec<Damage>);
 
 impl Damages {
-    pub(super) fn of(occurrences: &[Occurrence]) -> Damages {
+    pub(super) fn new(occurrences: &[Occurrence]) -> Damages {
         let damage = |(index, o): (usize, &Occurrence)| {
             let mut later = occurrences[index + 1..].iter();
             let again = later.find(|other| other.fault == o.fault).map_or(SimTime::MAX, |o| o.from);
@@ -83,17 +83,11 @@ impl Damages {
 
     /// Appends the client metrics of the occurrence `index` to `out`. `lookups` is whether the run
     /// had any lookups.
-    pub(super) fn measures(
-        &self,
-        index: usize,
-        label: &str,
-        lookups: bool,
-        out: &mut Vec<Measure>,
-    ) {
+    pub(super) fn metrics(&self, index: usize, label: &str, lookups: bool, out: &mut Vec<Metric>) {
         let Some(damage) = self.0.get(index) else { return };
         let of = [label];
-        out.extend(faults::DETECT_TIME.of(&of, &damage.detect));
-        out.extend(faults::UNRESOLVED_TIME.of(&of, &damage.unresolved));
+        out.extend(faults::DETECT_TIME.summarize(&of, &damage.detect));
+        out.extend(faults::UNRESOLVED_TIME.summarize(&of, &damage.unresolved));
         if let Some(at) = damage.recovered {
             let took = at.since(damage.from).as_secs_f64();
             out.push(faults::RECOVER_TIME.count(&of, took));

@@ -8,37 +8,37 @@
 use super::swarm::Budgets;
 use super::timeline::Timeline;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, ManyStreams, Scheduler, SimTime, Streams};
+use winstorm_base::{ActorId, Event, Fork, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::{
-    Boot, DrawnFault, EntryRef, HostRef, Lasting, Occurrence, Places, Plan, Source, Stage, StepRef,
-    WorkloadRef,
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, HostRef, Occurrence, Plan, PlanActors,
+    ProbeSource, StepRef, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{World, kind};
 
 /// Schedules and executes the boots, faults, steps, workloads and probes of a plan.
-pub(super) struct Director {
+pub(super) struct Driver {
     pub(super) plan: Arc<Plan>,
-    streams: Streams,
-    pub(super) lasting: Lasting,
+    rng_factory: RngFactory,
+    pub(super) action_state: ActionState,
     /// All fault occurrences, in order of start time.
     pub(super) occurrences: Vec<Occurrence>,
     pub(super) budgets: Budgets,
     /// For each workload, the random number stream of each of its hosts, in the workload's order.
-    chances: Vec<ManyStreams>,
+    workload_rngs: Vec<RngStreamPool>,
     /// The scenario entry that is disabled in this run, if any.
     pub(super) without: Option<EntryRef>,
     pub(super) skipped: Vec<usize>,
 }
 
-impl Director {
+impl Driver {
     pub(super) fn new(
         plan: Arc<Plan>,
-        streams: Streams,
-        places: Places,
+        streams: RngFactory,
+        places: PlanActors,
         occurrences: Vec<Occurrence>,
-    ) -> Director {
+    ) -> Driver {
         let chances = plan
             .workloads
             .iter()
@@ -46,15 +46,15 @@ impl Director {
                 let path = |h: &HostRef| {
                     format!("workload/{}/{}", workload.name, plan.hosts[h.index()].name)
                 };
-                streams.many(workload.what.hosts.iter().map(path))
+                streams.pool(workload.workload.hosts.iter().map(path))
             })
             .collect();
-        let lasting = Lasting::new(places, streams);
-        Director {
-            streams,
-            lasting,
+        let lasting = ActionState::new(places, streams);
+        Driver {
+            rng_factory: streams,
+            action_state: lasting,
             occurrences,
-            chances,
+            workload_rngs: chances,
             without: None,
             budgets: Budgets::new(&plan, streams),
             skipped: Vec::new(),
@@ -65,13 +65,14 @@ impl Director {
     /// Schedules everything that is known before the run: boots, faults, steps and first lookups.
     /// Each event belongs to the actor that causes it.
     pub(super) fn schedule(&mut self, sched: &mut Kernel, fork: Fork) {
-        let (plan, places) = (self.plan.clone(), &self.lasting.places);
+        let (plan, places) = (self.plan.clone(), &self.action_state.actors);
         for (index, host) in plan.hosts.iter().enumerate() {
             let actor = ActorId(index as u32);
             if let Boot::Between { low, high } = host.boot {
-                let mut stream = self.streams.stream(&format!("host/{}/first-boot", host.name));
+                let mut stream = self.rng_factory.stream(&format!("host/{}/first-boot", host.name));
                 sched.set_lane(actor);
-                let at = fork.ahead(&mut stream, |stream| SimTime(stream.between(low.0, high.0)));
+                let at = fork
+                    .draw_future_time(&mut stream, |stream| SimTime(stream.between(low.0, high.0)));
                 sched.schedule(at, actor, kind::BOOT);
             }
         }
@@ -85,7 +86,7 @@ impl Director {
             sched.schedule(step.at, places.operator, kind::STEP | index as u32);
         }
         for (index, probe) in plan.probes.iter().enumerate() {
-            if let Source::Lookup(..) = probe.what.from {
+            if let ProbeSource::Lookup(..) = probe.probe.source {
                 sched.set_lane(places.operator);
                 let at = SimTime::ZERO + probe.every;
                 sched.schedule(at, places.operator, kind::PROBE | index as u32);
@@ -93,10 +94,10 @@ impl Director {
         }
         for (index, workload) in plan.workloads.iter().enumerate() {
             sched.set_lane(places.workload_actors[index]);
-            for (place, host) in workload.what.hosts.iter().enumerate() {
-                let at = self.chances[index]
-                    .draw(place, |stream| fork.ahead(stream, &workload.what.first));
-                let works = workload.what.work.is_some();
+            for (place, host) in workload.workload.hosts.iter().enumerate() {
+                let at = self.workload_rngs[index]
+                    .draw(place, |stream| fork.draw_future_time(stream, &workload.workload.first));
+                let works = workload.workload.work.is_some();
                 let payload = if works { kind::WORK | index as u32 } else { kind::BOOT };
                 sched.schedule(at, ActorId(host.0), payload);
             }
@@ -118,10 +119,11 @@ impl Director {
                 (IncidentKind::Life, "is switched on".into(), Vec::new())
             });
         }
-        let mut stage = Stage { plan: &self.plan, world, sched, lasting: &mut self.lasting };
+        let mut stage =
+            ActionContext { plan: &self.plan, world, sched, state: &mut self.action_state };
         match event.payload & !kind::INDEX {
             kind::BOOT => {
-                if let Some(drawn) = &mut stage.lasting.drawn {
+                if let Some(drawn) = &mut stage.state.drawn {
                     drawn.boots.push((host, event.time));
                 }
                 stage.boot(host);
@@ -136,7 +138,7 @@ impl Director {
                 }
                 self.plan.faults[occurrence.fault.index()].begin(occurrence, &mut stage);
                 timeline.fault_moment(event.time, event.target, occurrence, IncidentKind::Fault);
-                if let Some(drawn) = &mut stage.lasting.drawn {
+                if let Some(drawn) = &mut stage.state.drawn {
                     let Occurrence { fault, from, until, .. } = *occurrence;
                     drawn.faults.push(DrawnFault {
                         fault,
@@ -146,7 +148,7 @@ impl Director {
                     });
                 }
                 if let Some(until) = occurrence.until {
-                    let actor = stage.lasting.places.fault_actors[occurrence.fault.index()];
+                    let actor = stage.state.actors.fault_actors[occurrence.fault.index()];
                     stage.sched.schedule(until, actor, kind::END | index as u32);
                 }
             }
@@ -161,22 +163,27 @@ impl Director {
             }
             kind::STEP => {
                 let step = StepRef(index as u32);
-                timeline.stepped(event.time, step, self.plan.steps[index].make(step, &mut stage));
+                timeline.record_step(
+                    event.time,
+                    step,
+                    self.plan.steps[index].execute(step, &mut stage),
+                );
             }
             kind::WORK => {
-                let workload = &self.plan.workloads[index].what;
-                let Some(place) = host.place_in(&workload.hosts) else { return };
+                let workload = &self.plan.workloads[index].workload;
+                let Some(place) = host.index_in(&workload.hosts) else { return };
                 let work = workload
                     .work
                     .as_ref()
                     .expect("work is scheduled only for workloads that have any");
-                if let Some(drawn) = &mut stage.lasting.drawn {
-                    drawn.turn_to(WorkloadRef(index as u32));
+                if let Some(drawn) = &mut stage.state.drawn {
+                    drawn.set_current_workload(WorkloadRef(index as u32));
                 }
-                let next = self.chances[index].draw(place, |stream| work(host, &mut stage, stream));
+                let next =
+                    self.workload_rngs[index].draw(place, |stream| work(host, &mut stage, stream));
                 let now = stage.now();
                 let payload = index as u32;
-                if let Some(back) = next.back {
+                if let Some(back) = next.returns_at {
                     stage.sched.schedule(back, event.target, kind::BACK | payload);
                 }
                 if let Some(after) = next.after {
@@ -185,26 +192,27 @@ impl Director {
             }
             kind::PROBE => {
                 let probe = &self.plan.probes[index];
-                if let Source::Lookup(.., ask) = &probe.what.from {
+                if let ProbeSource::Lookup(.., ask) = &probe.probe.source {
                     ask(&mut stage);
                 }
                 let at = stage.now() + probe.every;
                 stage.sched.schedule(at, event.target, kind::PROBE | index as u32);
             }
-            kind::LATER => stage.go_on(host),
+            kind::LATER => stage.run_deferred(host),
             other => debug_assert!(false, "an event of kind {other:#x} is nobody's"),
         }
     }
 
     /// Returns whether `event` is suppressed in this run.
-    pub(super) fn leaves_out(&self, event: Event) -> bool {
+    pub(super) fn suppresses(&self, event: Event) -> bool {
         let index = (event.payload & kind::INDEX) as usize;
         if event.payload & !kind::INDEX == kind::BEGIN && self.skipped.binary_search(&index).is_ok()
         {
             return true;
         }
         let Some(without) = self.without else { return false };
-        self.entry_of(event).is_some_and(|entry| [entry, self.plan.whole(entry)].contains(&without))
+        self.entry_of(event)
+            .is_some_and(|entry| [entry, self.plan.enclosing_entry(entry)].contains(&without))
     }
 
     /// Returns the scenario entry that `event` executes. Returns `None` for the routine events of

@@ -17,29 +17,29 @@ use winstorm_scenario::{
 
 /// The result of running a scenario without each of its entries in turn.
 #[derive(Clone, PartialEq, Debug)]
-pub struct WithoutEach {
+pub struct AblationResult {
     /// The expectations that do not pass even with every entry enabled, about which nothing can be
     /// concluded.
     pub unsound: Vec<ExpectationResult>,
     /// The result for each entry, in the order of [`Plan::entries`].
-    pub entries: Vec<Missed>,
+    pub entries: Vec<EntryDependents>,
 }
 
 /// A scenario entry and the expectations that depend on it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Missed {
+pub struct EntryDependents {
     /// The disabled entry.
     pub entry: EntryRef,
     /// The indices in [`Plan::expects`] of the expectations that pass with the entry and fail
     /// without it.
-    pub by: Vec<usize>,
+    pub dependents: Vec<usize>,
 }
 
-impl Missed {
+impl EntryDependents {
     /// Returns whether the entry's `background` key is wrong: absent although nothing depends on
     /// the entry, or present although something does.
     pub fn is_wrong(&self, plan: &Plan) -> bool {
-        self.by.is_empty() == plan.background_of(self.entry).is_none()
+        self.dependents.is_empty() == plan.background_of(self.entry).is_none()
     }
 }
 
@@ -51,7 +51,7 @@ impl Missed {
 pub fn without_each_entry(
     scenarios: &[(String, Arc<Plan>)],
     threads: usize,
-    mut take: impl FnMut(usize, Result<WithoutEach, String>),
+    mut take: impl FnMut(usize, Result<AblationResult, String>),
 ) {
     let jobs: Vec<(usize, Option<EntryRef>)> = (scenarios.iter().enumerate())
         .flat_map(|(index, (_, plan))| {
@@ -76,13 +76,18 @@ pub fn without_each_entry(
         let (index, _) = jobs[job as usize];
         if jobs.get(job as usize + 1).is_none_or(|(next, _)| *next != index) {
             let outcomes = std::mem::take(&mut outcomes);
-            take(index, error.take().map_or_else(|| Ok(told(&scenarios[index].1, outcomes)), Err));
+            take(
+                index,
+                error
+                    .take()
+                    .map_or_else(|| Ok(compare_outcomes(&scenarios[index].1, outcomes)), Err),
+            );
         }
     });
 }
 
 /// Compares the outcomes of a scenario's runs. The first outcome is that of the unchanged run.
-fn told(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> WithoutEach {
+fn compare_outcomes(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> AblationResult {
     let whole = outcomes.remove(0);
     let missed = |(entry, left): (EntryRef, Vec<ExpectationResult>)| {
         let by = (0..plan.expects.len()).filter(|&place| {
@@ -90,9 +95,9 @@ fn told(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> WithoutEach {
                 && left[place].verdict == Verdict::Fail
                 && !is_echo(plan, entry, &plan.expects[place])
         });
-        Missed { entry, by: by.collect() }
+        EntryDependents { entry, dependents: by.collect() }
     };
-    WithoutEach {
+    AblationResult {
         entries: plan.entries().into_iter().zip(outcomes).map(missed).collect(),
         unsound: whole.into_iter().filter(|e| e.verdict != Verdict::Pass).collect(),
     }
@@ -119,7 +124,7 @@ fn time_of(plan: &Plan, entry: EntryRef) -> SimTime {
 fn parts(plan: &Plan, entry: EntryRef) -> impl Iterator<Item = EntryRef> {
     let faults = (0..plan.faults.len() as u32).map(FaultRef).map(EntryRef::Fault);
     let steps = (0..plan.steps.len() as u32).map(StepRef).map(EntryRef::Step);
-    faults.chain(steps).filter(move |&part| part == entry || plan.whole(part) == entry)
+    faults.chain(steps).filter(move |&part| part == entry || plan.enclosing_entry(part) == entry)
 }
 
 fn time_of_moment(plan: &Plan, moment: Moment) -> SimTime {
@@ -147,7 +152,7 @@ fn is_echo(plan: &Plan, entry: EntryRef, expect: &ExpectPlan) -> bool {
 
 fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
     let step = &plan.steps[step.index()];
-    let same = (expect.condition.echoes)(&step.what);
+    let same = (expect.condition.echoes)(&step.action);
     if !same {
         return false;
     }
@@ -166,7 +171,7 @@ fn is_echo_of(plan: &Plan, step: StepRef, expect: &ExpectPlan) -> bool {
         let at = time_of(plan, *other);
         at > step.at && at < asked_until
     };
-    let registry = step.what.facts.of::<Edits>().next().is_some();
+    let registry = step.action.facts.of::<Edits>().next().is_some();
     let at_once = registry || asked_until <= step.at + SimDuration::from_secs(60);
     at_once && asked_until != SimTime::MAX && !plan.entries().iter().any(between)
 }

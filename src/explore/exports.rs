@@ -1,6 +1,6 @@
 //! The files that a run exports for other tools, such as registries as `.reg` files.
 
-use super::watch::witnesses;
+use super::watch::oracles;
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::{HostRef, Plan};
@@ -12,14 +12,14 @@ use winstorm_sim::{HostId, World};
 /// fills or a protocol shows, plus the files that protocols add. For a host that is off, the
 /// registry on its disk is exported.
 pub fn exports(plan: &Arc<Plan>, world: &World, asked: &[HostRef]) -> Vec<(String, Vec<u8>)> {
-    let (mut files, witnesses) = (Vec::new(), witnesses(plan));
+    let (mut files, witnesses) = (Vec::new(), oracles(plan));
     for (index, host) in plan.hosts.iter().enumerate() {
         let me = HostRef(index as u32);
         let shown = witnesses.iter().any(|witness| witness.shows_registry(me));
         let wanted = shown || !plan.group_of(me).registry.is_empty();
         let one = world.host(HostId(me.0));
         if let Some(system) = one.system().filter(|_| wanted || asked.contains(&me)) {
-            let lasting = (!one.is_up()).then(|| system.lasting_registry());
+            let lasting = (!one.is_up()).then(|| system.stored_registry());
             let registry = lasting.as_ref().unwrap_or(system.registry());
             let name = format!("registry/{}.reg", file_name(&host.name));
             files.extend(registry.reg_file(&KeyPath::root()).map(|bytes| (name, bytes)));

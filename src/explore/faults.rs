@@ -5,7 +5,7 @@
 //! others. Charts shade these occurrences, and expectations refer to them.
 
 use super::swarm::thin_out;
-use winstorm_base::{Fork, SimDuration, SimTime, Stream, Streams};
+use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
 use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan};
 
 /// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
@@ -13,17 +13,19 @@ use winstorm_scenario::{FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, 
 const OCCURRENCES_MAX: usize = 100_000;
 
 /// Returns all fault occurrences of a run, in order of start time.
-pub(super) fn occurrences(plan: &Plan, streams: Streams, fork: Fork) -> Vec<Occurrence> {
+pub(super) fn occurrences(plan: &Plan, streams: RngFactory, fork: Fork) -> Vec<Occurrence> {
     let mut all = Vec::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
-        for from in begins(fault, plan.duration, &mut when, fork) {
+        for from in start_times(fault, plan.duration, &mut when, fork) {
             let until = fault.length().map(|range| {
-                fork.ahead(&mut lasts, |lasts| from + lasts.duration(range.low, range.high))
+                fork.draw_future_time(&mut lasts, |lasts| {
+                    from + lasts.duration(range.low, range.high)
+                })
             });
-            let _fresh = fork.take(from).filter(|_| from > fork.at);
+            let _fresh = fork.activate(from).filter(|_| from > fork.at);
             let hosts = fault.what.hosts.as_ref();
             let hosts = hosts.map_or(Vec::new(), |t| t.draw(&mut target));
             all.push(Occurrence::new(FaultRef(index as u32), from, until, hosts));
@@ -35,17 +37,17 @@ pub(super) fn occurrences(plan: &Plan, streams: Streams, fork: Fork) -> Vec<Occu
     all
 }
 
-fn begins(
+fn start_times(
     fault: &FaultPlan,
     duration: SimDuration,
-    stream: &mut Stream,
+    stream: &mut RngStream,
     fork: Fork,
 ) -> Vec<SimTime> {
     let end = SimTime::ZERO + duration;
     match fault.schedule {
         FaultSchedule::At(at) => vec![at],
         FaultSchedule::Between(low, high) => {
-            vec![fork.ahead(stream, |stream| SimTime(stream.between(low.0, high.0)))]
+            vec![fork.draw_future_time(stream, |stream| SimTime(stream.between(low.0, high.0)))]
         }
         FaultSchedule::Every { first, every, until } => {
             let mut times = Vec::new();
@@ -53,7 +55,7 @@ fn begins(
             while at < until.min(end) && times.len() < OCCURRENCES_MAX {
                 times.push(at);
                 // A gap of zero would never advance the time.
-                at = fork.ahead(stream, |stream| {
+                at = fork.draw_future_time(stream, |stream| {
                     at + stream.duration(every.low, every.high).max(SimDuration(1))
                 });
             }

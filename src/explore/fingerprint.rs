@@ -19,7 +19,7 @@ const HOSTS_MAX: usize = 2;
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Fingerprint {
     /// The short name of the invariant, or the title of the expectation.
-    pub broken: String,
+    pub violated: String,
     /// The first hosts that the violation names, without their distinguishing number or letter,
     /// such as `desk` or `wins`.
     pub roles: BTreeSet<String>,
@@ -41,8 +41,8 @@ pub enum FaultPhase {
 impl Fingerprint {
     /// Returns the fingerprint of `failure` in a run of `plan`.
     pub fn of(plan: &Plan, result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
-        let breach = failure.breach.as_ref();
-        let words = breach.map_or(&failure.detail, |breach| &breach.what);
+        let breach = failure.violation.as_ref();
+        let words = breach.map_or(&failure.detail, |breach| &breach.description);
         let words = words.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
         let hosts = words.filter(|word| plan.hosts.iter().any(|host| host.name == *word));
         let at = breach.map_or(result.sim_time, |breach| breach.at.since(SimTime::ZERO));
@@ -53,7 +53,7 @@ impl Fingerprint {
             false => FaultPhase::AfterHeal,
         });
         Fingerprint {
-            broken: breach.and_then(|it| it.rule.clone()).unwrap_or_else(|| failure.title()),
+            violated: breach.and_then(|it| it.invariant.clone()).unwrap_or_else(|| failure.title()),
             roles: hosts.take(HOSTS_MAX).map(|name| role_of(name).to_string()).collect(),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }
@@ -62,7 +62,7 @@ impl Fingerprint {
 
 impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/", slug(&self.broken))?;
+        write!(f, "{}/", slug(&self.violated))?;
         if !self.roles.is_empty() {
             write!(f, "{}/", Vec::from_iter(self.roles.iter().cloned()).join("+"))?;
         }

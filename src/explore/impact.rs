@@ -4,34 +4,36 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::impact::{
-    HarmDone, Impact, ImpactKind, LookupSpell, NOTICED_NS, NameNeed,
+    AdverseEffect, Impact, ImpactKind, LookupPeriod, NOTICED_NS, NameNeed,
 };
-use winstorm_scenario::metrics::lookups::{JUDGED, LookupResult};
-use winstorm_scenario::{Ended, GroupRef, HostRef, LooksUp, NamesWanted, Plan, TakesUpTo};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
+use winstorm_scenario::{
+    CompletedLookup, GroupRef, HostRef, NamesWanted, PerformsLookups, Plan, PropagationDelay,
+};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::LookupWay;
+use winstorm_wire::name_calls::LookupOutcome;
 
 /// The maximum number of hosts named individually. For more, only their entry is named.
 const NAMED_MAX: usize = 3;
 
 /// How long caches can hide damage: a typical server cache lifetime, followed by that of a client.
-const CACHES_HIDE: SimDuration = SimDuration::from_mins(30);
+const CACHE_MASKING_TIME: SimDuration = SimDuration::from_mins(30);
 
-pub(super) struct ImpactWatch {
+pub(super) struct ImpactCollector {
     since: SimTime,
     /// The time by which the last step has taken effect on every host.
     settled: SimTime,
-    needs: BTreeMap<(GroupRef, NetbiosName), FollowedNeed>,
+    needs: BTreeMap<(GroupRef, NetbiosName), TrackedNeed>,
 }
 
 #[derive(Default)]
-struct FollowedNeed {
-    before: LookupSpell,
-    after: LookupSpell,
-    is_judged: bool,
-    pasts: BTreeMap<HostRef, HostPast>,
+struct TrackedNeed {
+    before: LookupPeriod,
+    after: LookupPeriod,
+    is_evaluated: bool,
+    baselines: BTreeMap<HostRef, HostBaseline>,
     /// The addresses that the name resolved to before the change.
-    led_to: BTreeSet<Ipv4Addr>,
+    known_addresses: BTreeSet<Ipv4Addr>,
     harmed: BTreeMap<HostRef, HostHarm>,
     /// The latest time at which a host that had failed to resolve the name resolved it again.
     healed: SimTime,
@@ -39,7 +41,7 @@ struct FollowedNeed {
 
 /// The lookup history of one host before the change. Hosts of the same entry may differ.
 #[derive(Copy, Clone, Default)]
-struct HostPast {
+struct HostBaseline {
     asked: u64,
     has_found: bool,
     took_ns: Option<u64>,
@@ -50,47 +52,49 @@ struct HostHarm {
     harm: ImpactKind,
     first: SimTime,
     last: SimTime,
-    way: LookupWay,
+    way: LookupOutcome,
 }
 
-impl ImpactWatch {
-    pub fn new(plan: &Plan) -> Option<ImpactWatch> {
+impl ImpactCollector {
+    pub fn new(plan: &Plan) -> Option<ImpactCollector> {
         let (since, mut needs) = (plan.impact_since?, BTreeMap::new());
         // Register every wanted name up front, so that a name that is never looked up is not
         // reported as healthy.
-        for workload in plan.workloads.iter().map(|it| &it.what) {
+        for workload in plan.workloads.iter().map(|it| &it.workload) {
             let host = |host: &HostRef| &plan.hosts[host.index()];
             for hosts in workload.hosts.chunk_by(|a, b| host(a).group == host(b).group) {
                 let names = workload.facts.of::<NamesWanted>().flat_map(|wanted| &wanted.0);
                 let others =
                     names.filter(|name| hosts.iter().any(|it| host(it).computer != name.text()));
                 needs.extend(
-                    others.map(|&name| ((host(&hosts[0]).group, name), FollowedNeed::default())),
+                    others.map(|&name| ((host(&hosts[0]).group, name), TrackedNeed::default())),
                 );
             }
         }
-        let changes =
-            plan.steps.iter().filter(|step| step.what.facts.of::<LooksUp>().next().is_none());
-        let slow = plan.facts().map(|(at, TakesUpTo(time))| at + *time);
+        let changes = plan
+            .steps
+            .iter()
+            .filter(|step| step.action.facts.of::<PerformsLookups>().next().is_none());
+        let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
         let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
-        Some(ImpactWatch { since, settled, needs })
+        Some(ImpactCollector { since, settled, needs })
     }
 
-    pub fn looked_up(&mut self, plan: &Plan, ended: &Ended<'_>) {
+    pub fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
         let (lookup, name) = (&ended.lookup, ended.name);
         let need = self.needs.entry((plan.hosts[lookup.client as usize].group, name)).or_default();
-        if !JUDGED.contains(&lookup.answer) {
-            need.is_judged = false;
+        if !EVALUATED_RESULTS.contains(&lookup.answer) {
+            need.is_evaluated = false;
             return;
         }
-        need.is_judged |= lookup.started >= self.settled && ended.way != LookupWay::Cache;
+        need.is_evaluated |= lookup.started >= self.settled && ended.method != LookupOutcome::Cache;
         // A host's address may change, and any member of a domain is a correct answer. For other
         // names, only the address identifies the target.
         let is_by_address =
-            lookup.target as usize >= plan.hosts.len() && !name.suffix().is_of_domain();
+            lookup.target as usize >= plan.hosts.len() && !name.suffix().is_domain_suffix();
         match lookup.started < self.since {
-            true => need.earlier(ended, is_by_address),
-            false => need.later(ended),
+            true => need.record_before(ended, is_by_address),
+            false => need.record_after(ended),
         }
     }
 
@@ -102,10 +106,10 @@ impl ImpactWatch {
             caveats: plan.impact_caveats.clone(),
             ..Impact::default()
         };
-        if end < self.settled + CACHES_HIDE {
+        if end < self.settled + CACHE_MASKING_TIME {
             impact.caveats.push(format!(
                 "the run is too short: caches or leases may hide damage until {}",
-                self.settled + CACHES_HIDE
+                self.settled + CACHE_MASKING_TIME
             ));
         }
         let (mut cut_off, mut touched) = (BTreeSet::new(), BTreeSet::new());
@@ -120,10 +124,10 @@ impl ImpactWatch {
                 .clone(),
                 of: hosts.len() as u64,
                 name: name.to_string(),
-                is_of_domain: name.suffix().is_of_domain(),
+                is_of_domain: name.suffix().is_domain_suffix(),
                 before: followed.before,
                 after: followed.after,
-                is_judged: followed.is_judged,
+                is_judged: followed.is_evaluated,
                 worst,
             };
             for (&host, own) in
@@ -133,7 +137,7 @@ impl ImpactWatch {
                 cut_off.extend((own.harm <= ImpactKind::Elsewhere).then_some(host));
             }
             let says_nothing = matches!(need.harm(), Some(ImpactKind::NotAsked))
-                || need.harm() == Some(ImpactKind::FailedBefore) && need.before.is_in_vain();
+                || need.harm() == Some(ImpactKind::FailedBefore) && need.before.always_failed();
             impact.lookups += if says_nothing { 0 } else { need.after.asked };
             impact.needs.extend(need.harm().map(|_| need));
         }
@@ -145,40 +149,43 @@ impl ImpactWatch {
     }
 }
 
-fn time_of(ended: &Ended<'_>) -> Option<u64> {
-    (ended.way != LookupWay::Cache).then(|| ended.lookup.ended.since(ended.lookup.started).nanos())
+fn uncached_latency_ns(ended: &CompletedLookup<'_>) -> Option<u64> {
+    (ended.method != LookupOutcome::Cache)
+        .then(|| ended.lookup.ended.since(ended.lookup.started).nanos())
 }
 
-impl FollowedNeed {
-    fn earlier(&mut self, ended: &Ended<'_>, is_by_address: bool) {
+impl TrackedNeed {
+    fn record_before(&mut self, ended: &CompletedLookup<'_>, is_by_address: bool) {
         let (before, is_right) = (&mut self.before, ended.lookup.answer == LookupResult::Right);
         before.asked += 1;
         before.missed += u64::from(!is_right);
         // Keep the latest lookup, because the first ones run while the network is still starting.
-        if time_of(ended).is_some() && (is_right || before.missed == before.asked) {
-            (before.took_ns, before.way) = (time_of(ended), ended.way.words().into());
+        if uncached_latency_ns(ended).is_some() && (is_right || before.missed == before.asked) {
+            (before.took_ns, before.way) =
+                (uncached_latency_ns(ended), ended.method.description().into());
         }
-        let past = self.pasts.entry(HostRef(ended.lookup.client)).or_default();
-        *past = HostPast {
+        let past = self.baselines.entry(HostRef(ended.lookup.client)).or_default();
+        *past = HostBaseline {
             asked: past.asked + 1,
             has_found: past.has_found || is_right,
-            took_ns: time_of(ended).or(past.took_ns),
+            took_ns: uncached_latency_ns(ended).or(past.took_ns),
         };
-        self.led_to.extend(ended.found.iter().filter(|_| is_right && is_by_address));
+        self.known_addresses.extend(ended.found.iter().filter(|_| is_right && is_by_address));
     }
 
-    fn later(&mut self, ended: &Ended<'_>) {
-        let (host, at, took) = (HostRef(ended.lookup.client), ended.lookup.started, time_of(ended));
+    fn record_after(&mut self, ended: &CompletedLookup<'_>) {
+        let (host, at, took) =
+            (HostRef(ended.lookup.client), ended.lookup.started, uncached_latency_ns(ended));
         // A correct answer with a new address, obtained by the same method as before, means that
         // the target has moved.
         if ended.lookup.answer == LookupResult::Right
-            && !self.led_to.is_empty()
-            && ended.way.words() == self.before.way
+            && !self.known_addresses.is_empty()
+            && ended.method.description() == self.before.way
         {
-            self.led_to.extend(ended.found);
+            self.known_addresses.extend(ended.found);
         }
-        let is_same =
-            self.led_to.is_empty() || ended.found.iter().any(|it| self.led_to.contains(it));
+        let is_same = self.known_addresses.is_empty()
+            || ended.found.iter().any(|it| self.known_addresses.contains(it));
         let missed = match ended.lookup.answer {
             LookupResult::Right if is_same => None,
             LookupResult::Failed => Some(ImpactKind::NotFound),
@@ -187,12 +194,12 @@ impl FollowedNeed {
         self.after.asked += 1;
         self.after.missed += u64::from(missed.is_some());
         if took > self.after.took_ns {
-            (self.after.took_ns, self.after.way) = (took, ended.way.words().into());
+            (self.after.took_ns, self.after.way) = (took, ended.method.description().into());
         }
-        let past = self.pasts.get(&host).copied().unwrap_or_default();
+        let past = self.baselines.get(&host).copied().unwrap_or_default();
         let slower = (took >= Some(past.took_ns.or(self.before.took_ns).unwrap_or(0) + NOTICED_NS))
             .then_some(ImpactKind::Slower);
-        let harm = match self.before.is_in_vain() || past.asked > 1 && !past.has_found {
+        let harm = match self.before.always_failed() || past.asked > 1 && !past.has_found {
             true => slower.or(missed.and(Some(ImpactKind::FailedBefore))),
             false => missed.or(slower),
         };
@@ -207,18 +214,20 @@ impl FollowedNeed {
                 if harm == own.harm
                     || harm < ImpactKind::Interrupted && own.harm <= ImpactKind::Interrupted =>
             {
-                let way = if ended.way == LookupWay::Cache { own.way } else { ended.way };
+                let way = if ended.method == LookupOutcome::Cache { own.way } else { ended.method };
                 *own = HostHarm { harm, last: at, way, ..*own };
             }
             (Some(own), Some(harm)) if harm > own.harm => {}
             (_, Some(harm)) => {
-                _ = self.harmed.insert(host, HostHarm { harm, first: at, last: at, way: ended.way })
+                _ = self
+                    .harmed
+                    .insert(host, HostHarm { harm, first: at, last: at, way: ended.method })
             }
             (_, None) => {}
         }
     }
 
-    fn worst(&mut self, plan: &Plan) -> Option<HarmDone> {
+    fn worst(&mut self, plan: &Plan) -> Option<AdverseEffect> {
         // Assume that a host that has not retried has recovered like most of its peers, if no
         // lookup has failed since they recovered.
         let healed = self.harmed.values().filter(|own| own.harm == ImpactKind::Interrupted).count();
@@ -232,13 +241,13 @@ impl FollowedNeed {
         let hosts = Vec::from_iter(self.harmed.iter().filter(|(_, own)| own.harm == harm));
         let (_, latest) = hosts.iter().max_by_key(|(_, own)| own.last)?;
         let few = hosts.iter().filter(|_| hosts.len() <= NAMED_MAX);
-        Some(HarmDone {
+        Some(AdverseEffect {
             harm,
             hosts: hosts.len() as u64,
             named: few.map(|(host, _)| plan.name_of(**host).into()).collect(),
             first_ns: hosts.iter().map(|(_, own)| own.first.0).min()?,
             last_ns: latest.last.0,
-            way: latest.way.words().into(),
+            way: latest.way.description().into(),
         })
     }
 }

@@ -2,30 +2,30 @@
 //! end.
 
 use super::faults::{stretches_of, times_of};
-use super::narration::lookup_in_words;
-use super::signal::{Judged, Mode, Signal, Truth};
+use super::narration::describe_lookup;
+use super::signal::{Mode, Signal, Truth, VerdictWithDetail};
 use super::tallies::{
-    CountedLookups, count, judge_measure, judge_stretches, judge_tallies, less_silence,
-    measure_is_final, stretch_broken_at, windows_of,
+    CountedLookups, account_for_empty_windows, count, evaluate_metric, evaluate_stretches,
+    evaluate_tallies, metric_is_final, stretch_violation_time, windows_of,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{Breach, ExpectationResult, Measure, Verdict};
+use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
 use winstorm_scenario::{
-    Ended, ExpectKind, ExpectPlan, Gone, HostRef, How, Moment, Occurrence, Plan, StepRef, Tally,
-    View, hosts_by_name,
+    CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, HostRef, Moment,
+    Occurrence, Plan, StepRef, Tally, View, hosts_by_name,
 };
-use winstorm_sim::{Happening, What, World};
+use winstorm_sim::{HostEvent, HostEventKind, World};
 
 /// The way in which a condition is tracked during a run.
-enum Follow {
+enum Tracking {
     Signal(Signal),
     /// Lookups are counted per interval and evaluated at the end.
     Tally(Vec<(SimTime, SimTime)>, Vec<CountedLookups>),
     /// The condition is evaluated at the end, from the metrics alone.
-    Measure,
+    Metric,
     /// The condition is evaluated at the end, from what was observed in these intervals.
     Stretches(Vec<(SimTime, SimTime)>),
 }
@@ -33,7 +33,7 @@ enum Follow {
 struct Expectation {
     plan: Arc<ExpectPlan>,
     mode: Mode,
-    follow: Follow,
+    tracking: Tracking,
     /// For a condition on each of many hosts: whether it holds, by host (`None` for other hosts).
     /// With the count in `good`, a change on one host costs a single check, however many hosts
     /// there are.
@@ -41,108 +41,114 @@ struct Expectation {
     good: usize,
     /// For a goal after an executed step: the effects that must complete before the goal's clock
     /// starts.
-    awaits: Vec<Gone>,
+    awaits: Vec<EffectCheck>,
     /// Descriptions of the lookups that may turn out to have violated the expectation: the first
     /// ones and the latest.
-    telling: Vec<(SimTime, String)>,
+    suspect_lookups: Vec<(SimTime, String)>,
 }
 
 /// Tracks and evaluates the expectations of a run.
-pub(super) struct Judge {
+pub(super) struct Evaluator {
     plan: Arc<Plan>,
     expectations: Vec<Expectation>,
     /// The number of goals whose step has been executed but whose clock has not started.
     awaiting: usize,
     /// The times at which to record the observed state, with the index of the expectation. These
     /// are the edges of its intervals, where it can fail without any change.
-    looks: BTreeSet<(SimTime, usize)>,
+    observations: BTreeSet<(SimTime, usize)>,
 }
 
 /// The maximum number of observations scheduled per expectation, which is enough for a fault that
 /// recurs more often.
-const LOOKS_MAX: usize = 1000;
+const OBSERVATIONS_MAX: usize = 1000;
 
-impl Judge {
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Judge {
+impl Evaluator {
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence]) -> Evaluator {
         let expectations: Vec<Expectation> =
-            plan.expects.iter().map(|expect| follow(expect, &plan, occurrences)).collect();
+            plan.expects.iter().map(|expect| track(expect, &plan, occurrences)).collect();
         let mut looks = BTreeSet::new();
         for (index, expectation) in expectations.iter().enumerate() {
-            let edges = expectation.follow.edges();
-            looks.extend(edges.into_iter().take(LOOKS_MAX).map(|at| (at, index)));
+            let edges = expectation.tracking.edges();
+            looks.extend(edges.into_iter().take(OBSERVATIONS_MAX).map(|at| (at, index)));
         }
-        Judge { plan, expectations, awaiting: 0, looks }
+        Evaluator { plan, expectations, awaiting: 0, observations: looks }
     }
 
-    /// Returns when [`Judge::look`] is next due.
+    /// Returns when [`Evaluator::observe`] is next due.
     #[inline]
-    pub(super) fn next_look(&self) -> SimTime {
-        self.looks.first().map_or(SimTime::MAX, |&(at, _)| at)
+    pub(super) fn next_observation(&self) -> SimTime {
+        self.observations.first().map_or(SimTime::MAX, |&(at, _)| at)
     }
 
     /// Records the observed state for the interval edges before `now`. Nothing has changed since
     /// the last event, so the current state is also the state at those times.
-    pub(super) fn look(&mut self, now: SimTime, view: &View<'_>) {
-        while let Some(&(at, index)) = self.looks.first().filter(|(at, _)| *at < now) {
-            self.looks.pop_first();
-            let Expectation { plan, follow, .. } = &mut self.expectations[index];
-            if let Follow::Signal(signal) = follow {
-                signal.note(at, || found(&plan.condition.how, view));
+    pub(super) fn observe(&mut self, now: SimTime, view: &View<'_>) {
+        while let Some(&(at, index)) = self.observations.first().filter(|(at, _)| *at < now) {
+            self.observations.pop_first();
+            let Expectation { plan, tracking: follow, .. } = &mut self.expectations[index];
+            if let Tracking::Signal(signal) = follow {
+                signal.note(at, || observed_state(&plan.condition.evaluation, view));
             }
         }
     }
 
     /// Records a completed lookup.
-    pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let (at, host) = (ended.lookup.ended, HostRef(ended.lookup.client));
-        for Expectation { plan, follow, telling, .. } in &mut self.expectations {
-            let may_break = match (follow, &plan.condition.how) {
-                (Follow::Tally(stretches, counted), How::Tally(tally)) => {
+        for Expectation { plan, tracking: follow, suspect_lookups: telling, .. } in
+            &mut self.expectations
+        {
+            let may_break = match (follow, &plan.condition.evaluation) {
+                (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
                     count(tally, (host, at), ended.lookup.answer, stretches, counted)
                 }
-                (Follow::Signal(signal), How::Lookup(speaks)) => {
+                (Tracking::Signal(signal), ConditionEvaluation::Lookup(speaks)) => {
                     speaks(ended).into_iter().for_each(|good| signal.pulse(at, good));
-                    signal.may_name(at)
+                    signal.may_cite(at)
                 }
                 _ => false,
             };
             if may_break && telling.last().is_none_or(|last| last.0 < at) {
-                telling.truncate(LOOKS_MAX);
+                telling.truncate(OBSERVATIONS_MAX);
                 telling.push((
                     at,
-                    format!("{} {}", self.plan.name_of(host), lookup_in_words(ended).1),
+                    format!("{} {}", self.plan.name_of(host), describe_lookup(ended).1),
                 ));
             }
         }
     }
 
     /// Updates the conditions that a host event affects.
-    pub(super) fn happened(&mut self, happening: &Happening<'_>, view: &View<'_>) {
+    pub(super) fn on_event(&mut self, happening: &HostEvent<'_>, view: &View<'_>) {
         let (at, host) = (happening.at, HostRef(happening.host.0));
-        for Expectation { plan, follow, members, good, .. } in &mut self.expectations {
-            let (Follow::Signal(signal), how) = (follow, &plan.condition.how) else { continue };
-            match (how, &happening.what) {
-                (How::Event(hosts, wanted), What::Logged(entry))
+        for Expectation { plan, tracking: follow, members, good, .. } in &mut self.expectations {
+            let (Tracking::Signal(signal), how) = (follow, &plan.condition.evaluation) else {
+                continue;
+            };
+            match (how, &happening.kind) {
+                (ConditionEvaluation::Event(hosts, wanted), HostEventKind::Logged(entry))
                     if u32::from(entry.id) == *wanted && hosts.binary_search(&host).is_ok() =>
                 {
                     signal.pulse(at, true);
                 }
-                (How::Each(each), what) if (each.concerns)(what) => {
+                (ConditionEvaluation::Each(each), what) if (each.concerns)(what) => {
                     let Some(Some(member)) = members.get_mut(host.index()) else { continue };
                     let holds = (each.holds)(host, view);
                     let was = std::mem::replace(member, holds);
                     *good = *good + usize::from(holds) - usize::from(was);
                     let value = each.at_least.is_reached(*good as u64, each.hosts.len() as u64);
                     signal.set_by(at, value, || cause(happening, view));
-                    signal.note_change(at, || found(how, view));
+                    signal.note_change(at, || observed_state(how, view));
                 }
-                (How::Level(level), what) if (level.concerns)(what) => match (level.now)(view) {
-                    Some(value) => {
-                        signal.set_by(at, value, || cause(happening, view));
-                        signal.note_change(at, || found(how, view));
+                (ConditionEvaluation::Level(level), what) if (level.concerns)(what) => {
+                    match (level.now)(view) {
+                        Some(value) => {
+                            signal.set_by(at, value, || cause(happening, view));
+                            signal.note_change(at, || observed_state(how, view));
+                        }
+                        None => signal.set_no_subject(at),
                     }
-                    None => signal.nobody_there(at),
-                },
+                }
                 _ => {}
             }
         }
@@ -150,14 +156,14 @@ impl Judge {
 
     /// Called just before a step is executed. Goals that follow the step, by label or by time,
     /// cannot be reached until whatever it removes is gone.
-    pub(super) fn step(&mut self, index: usize, world: &World) {
+    pub(super) fn before_step(&mut self, index: usize, world: &World) {
         let step = &self.plan.steps[index];
         let same = [Moment::Step(StepRef(index as u32)), Moment::At(step.at)];
-        let Some(gone) = step.what.awaited(world) else { return };
+        let Some(gone) = step.action.completion_check(world) else { return };
         for expectation in &mut self.expectations {
             if let ExpectKind::Goal { after, .. } = expectation.plan.kind
                 && same.contains(&after)
-                && expectation.follow.can_hold_before()
+                && expectation.tracking.can_hold_before()
             {
                 self.awaiting += usize::from(expectation.awaits.is_empty());
                 expectation.awaits.push(gone.clone());
@@ -166,7 +172,7 @@ impl Judge {
     }
 
     /// Starts the clocks of goals whose step has taken effect.
-    pub(super) fn look_at_clocks(&mut self, now: SimTime, world: &World) {
+    pub(super) fn start_goal_clocks(&mut self, now: SimTime, world: &World) {
         if self.awaiting == 0 {
             return;
         }
@@ -180,8 +186,10 @@ impl Judge {
                     // The deadline was within the run when the step was executed; keep it there.
                     let last = SimTime(end.0.saturating_sub(stays.map_or(0, |stays| stays.0)));
                     let until = (now + within).min(last).max(now);
-                    expectation.follow.restart(&expectation.plan.condition.how, (now, until));
-                    self.looks.insert((until, index));
+                    expectation
+                        .tracking
+                        .restart(&expectation.plan.condition.evaluation, (now, until));
+                    self.observations.insert((until, index));
                 }
             }
         }
@@ -190,10 +198,10 @@ impl Judge {
     /// Records the initial value of every level condition.
     pub(super) fn begin(&mut self, view: &View<'_>) {
         for expectation in &mut self.expectations {
-            if let Follow::Signal(signal) = &mut expectation.follow {
-                signal.set_first(match &expectation.plan.condition.how {
-                    How::Level(level) => (level.now)(view),
-                    How::Each(each) => {
+            if let Tracking::Signal(signal) = &mut expectation.tracking {
+                signal.set_first(match &expectation.plan.condition.evaluation {
+                    ConditionEvaluation::Level(level) => (level.now)(view),
+                    ConditionEvaluation::Each(each) => {
                         for &host in &each.hosts {
                             let holds = (each.holds)(host, view);
                             expectation.members[host.index()] = Some(holds);
@@ -211,20 +219,21 @@ impl Judge {
     }
 
     /// Returns the verdict of each expectation.
-    pub(super) fn judge(
+    pub(super) fn verdicts(
         &self,
         end: SimTime,
-        measures: &[Measure],
+        measures: &[Metric],
         view: &View<'_>,
         on: &[Option<bool>],
     ) -> Vec<ExpectationResult> {
         let result = |one: &Expectation| {
             let (condition, until) = (&one.plan.condition, one.until(&self.plan));
-            let mut judged = one.judge(end, measures, view, |_, _| true);
-            if let (Follow::Tally(_, counted), How::Tally(tally)) = (&one.follow, &condition.how)
+            let mut judged = one.evaluate(end, measures, view, |_, _| true);
+            if let (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) =
+                (&one.tracking, &condition.evaluation)
                 && tally.window.is_some()
             {
-                judged = less_silence(judged, one.mode, counted);
+                judged = account_for_empty_windows(judged, one.mode, counted);
             }
             if until > end {
                 judged = one.cut_short(judged, (end, until), measures, view);
@@ -238,10 +247,10 @@ impl Judge {
                 let hosts = hosts_by_name(&self.plan, about);
                 judged = (Verdict::NotJudged, format!("never on: {hosts}"));
             }
-            let seen = one.follow.lookups();
+            let seen = one.tracking.lookups();
             if let Some(least) = one.plan.lookups_min.filter(|&least| seen < least) {
                 let few =
-                    format!("{}, and {least} at least were expected", so_many(seen, "look-up"));
+                    format!("{}, and {least} at least were expected", pluralize(seen, "look-up"));
                 judged = match (until > end, judged.0) {
                     (true, Verdict::Fail) => judged,
                     (true, _) => (Verdict::NotJudged, format!("{few} by {until}")),
@@ -249,36 +258,39 @@ impl Judge {
                 };
             }
             let (verdict, mut detail) = judged;
-            if let (Some(look), Verdict::Fail) = (&condition.in_the_end, verdict) {
+            if let (Some(look), Verdict::Fail) = (&condition.final_state, verdict) {
                 detail += &format!("; {}", look(view));
             }
-            let (name, kind) = (one.plan.name.clone(), one.plan.kind.word());
-            let breach = (verdict == Verdict::Fail).then(|| one.breach(end, view, &detail));
-            ExpectationResult { name, kind, verdict, detail, breach }
+            let (name, kind) = (one.plan.name.clone(), one.plan.kind.keyword());
+            let breach = (verdict == Verdict::Fail).then(|| one.violation(end, view, &detail));
+            ExpectationResult { name, kind, verdict, detail, violation: breach }
         };
         self.expectations.iter().map(result).collect()
     }
 }
 
 /// Describes the event that made a condition true or false.
-fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'_>) -> String {
+fn cause(
+    happening: &HostEvent<'_>,
+    View { plan, oracles: witnesses, world, .. }: &View<'_>,
+) -> String {
     let me = HostRef(happening.host.0);
     let host = plan.hosts[me.index()].name.as_str();
-    match happening.what {
-        What::Up => format!("{host} is up"),
-        What::Down(how) => format!("{host} {}", how.words()),
-        What::Paused(true) => format!("{host} stands still"),
-        What::Paused(false) => format!("{host} goes on"),
-        What::Moved if world.host(me.id()).address().is_unspecified() => {
+    match happening.kind {
+        HostEventKind::Up => format!("{host} is up"),
+        HostEventKind::Down(how) => format!("{host} {}", how.description()),
+        HostEventKind::Paused(true) => format!("{host} stands still"),
+        HostEventKind::Paused(false) => format!("{host} goes on"),
+        HostEventKind::Moved if world.host(me.id()).address().is_unspecified() => {
             format!("{host} has lost its address")
         }
-        What::Moved => format!("{host} has another address"),
-        What::Program { program, runs } => {
+        HostEventKind::Moved => format!("{host} has another address"),
+        HostEventKind::Program { program, runs } => {
             let programs = &plan.group_of(me).programs;
             let name = programs.get(usize::from(program)).map_or("a program", |p| p.name.as_str());
             format!("{name} {} on {host}", if runs { "runs" } else { "ends" })
         }
-        What::Registry => format!("the registry of {host} was changed"),
+        HostEventKind::Registry => format!("the registry of {host} was changed"),
         _ => {
             let told = witnesses.iter().find_map(|witness| witness.cause(happening, host));
             told.unwrap_or_else(|| format!("something on {host}"))
@@ -287,15 +299,15 @@ fn cause(happening: &Happening<'_>, View { plan, witnesses, world, .. }: &View<'
 }
 
 /// Describes the current state of the subject of a condition.
-fn found(how: &How, view: &View<'_>) -> Option<String> {
+fn observed_state(how: &ConditionEvaluation, view: &View<'_>) -> Option<String> {
     match how {
-        How::Level(level) => (level.found)(view),
-        How::Each(each) => (each.found)(view),
+        ConditionEvaluation::Level(level) => (level.found)(view),
+        ConditionEvaluation::Each(each) => (each.found)(view),
         _ => None,
     }
 }
 
-fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> Expectation {
+fn track(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> Expectation {
     let (mode, stretches) = match &expect.kind {
         ExpectKind::Never(period) => (Mode::Never, stretches_of(period, plan, occurrences)),
         ExpectKind::Always(period) => (Mode::Always, stretches_of(period, plan, occurrences)),
@@ -307,58 +319,61 @@ fn follow(expect: &Arc<ExpectPlan>, plan: &Plan, occurrences: &[Occurrence]) -> 
             (Mode::Goal { stays }, stretches)
         }
     };
-    let how = &expect.condition.how;
+    let how = &expect.condition.evaluation;
     let follow = match how {
-        How::Measure(_) => Follow::Measure,
-        How::Stretch(_) => Follow::Stretches(stretches),
-        How::Tally(tally) => Follow::tally(tally, &stretches),
-        How::Lookup(_) => Follow::Signal(Signal::pulses(mode, stretches)),
-        How::Event(..) => Follow::Signal(Signal::events(mode, stretches)),
-        How::Level(_) | How::Each(_) => Follow::Signal(Signal::level(mode, stretches)),
+        ConditionEvaluation::Metric(_) => Tracking::Metric,
+        ConditionEvaluation::Interval(_) => Tracking::Stretches(stretches),
+        ConditionEvaluation::Tally(tally) => Tracking::tally(tally, &stretches),
+        ConditionEvaluation::Lookup(_) => Tracking::Signal(Signal::pulses(mode, stretches)),
+        ConditionEvaluation::Event(..) => Tracking::Signal(Signal::events(mode, stretches)),
+        ConditionEvaluation::Level(_) | ConditionEvaluation::Each(_) => {
+            Tracking::Signal(Signal::level(mode, stretches))
+        }
     };
-    let members = vec![None; if let How::Each(_) = how { plan.hosts.len() } else { 0 }];
+    let members =
+        vec![None; if let ConditionEvaluation::Each(_) = how { plan.hosts.len() } else { 0 }];
     Expectation {
         plan: expect.clone(),
         mode,
-        follow,
+        tracking: follow,
         members,
         good: 0,
         awaits: Vec::new(),
-        telling: Vec::new(),
+        suspect_lookups: Vec::new(),
     }
 }
 
 impl Expectation {
     /// Returns the verdict over the intervals that `counts` accepts. `counts` receives each
     /// interval and whether the condition holds in it.
-    fn judge(
+    fn evaluate(
         &self,
         end: SimTime,
-        measures: &[Measure],
+        measures: &[Metric],
         view: &View<'_>,
         counts: impl Fn((SimTime, SimTime), bool) -> bool,
-    ) -> Judged {
-        let (verdict, detail) = match (&self.follow, &self.plan.condition.how) {
+    ) -> VerdictWithDetail {
+        let (verdict, detail) = match (&self.tracking, &self.plan.condition.evaluation) {
             // A signal handles incomplete intervals itself.
-            (Follow::Signal(signal), _) => return signal.judge(end),
-            (Follow::Tally(stretches, counted), How::Tally(tally)) => {
+            (Tracking::Signal(signal), _) => return signal.evaluate(end),
+            (Tracking::Tally(stretches, counted), ConditionEvaluation::Tally(tally)) => {
                 let all = stretches.iter().copied().zip(counted.iter().copied());
                 let seen: Vec<_> = all.filter(|(s, c)| counts(*s, c.holds(tally))).collect();
-                judge_tallies(tally, self.mode, &seen, end)
+                evaluate_tallies(tally, self.mode, &seen, end)
             }
-            (Follow::Measure, How::Measure(measured)) => {
-                let (verdict, detail) = judge_measure(measured, self.mode, measures);
+            (Tracking::Metric, ConditionEvaluation::Metric(measured)) => {
+                let (verdict, detail) = evaluate_metric(measured, self.mode, measures);
                 match counts((SimTime::ZERO, SimTime::MAX), verdict == Verdict::Pass) {
                     true => (verdict, detail),
                     false => (Verdict::NotJudged, detail),
                 }
             }
-            (Follow::Stretches(stretches), How::Stretch(stretch)) => {
+            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
                 let holds = |&(from, until): &(SimTime, SimTime)| {
-                    counts((from, until), (stretch.judge)(view, (from, until.min(end))).0)
+                    counts((from, until), (stretch.evaluate)(view, (from, until.min(end))).0)
                 };
                 let stretches: Vec<_> = stretches.iter().copied().filter(holds).collect();
-                judge_stretches(stretch, self.mode, &stretches, view, end)
+                evaluate_stretches(stretch, self.mode, &stretches, view, end)
             }
             _ => return (Verdict::NotJudged, String::new()),
         };
@@ -372,39 +387,40 @@ impl Expectation {
     }
 
     /// Returns when and how the expectation failed.
-    fn breach(&self, end: SimTime, view: &View<'_>, detail: &str) -> Breach {
+    fn violation(&self, end: SimTime, view: &View<'_>, detail: &str) -> Violation {
         let wanted = self.mode != Mode::Never;
-        let (at, found) = match (&self.follow, &self.plan.condition.how) {
-            (Follow::Signal(signal), _) => signal.broken(end).unzip(),
-            (Follow::Tally(_, counted), How::Tally(tally)) => {
+        let (at, found) = match (&self.tracking, &self.plan.condition.evaluation) {
+            (Tracking::Signal(signal), _) => signal.first_violation(end).unzip(),
+            (Tracking::Tally(_, counted), ConditionEvaluation::Tally(tally)) => {
                 let failed = counted.iter().find(|one| one.all > 0 && one.holds(tally) != wanted);
-                (failed.and_then(|one| one.turned), None)
+                (failed.and_then(|one| one.changed_at), None)
             }
-            (Follow::Stretches(stretches), How::Stretch(stretch)) => {
-                if let Some(look) = self.plan.condition.breach.as_ref().filter(|_| wanted)
+            (Tracking::Stretches(stretches), ConditionEvaluation::Interval(stretch)) => {
+                if let Some(look) = self.plan.condition.first_violation.as_ref().filter(|_| wanted)
                     && let Some(breach) = stretches.iter().find_map(|&within| look(view, within))
                 {
                     return breach;
                 }
-                (stretch_broken_at(stretch, wanted, stretches, view, end), None)
+                (stretch_violation_time(stretch, wanted, stretches, view, end), None)
             }
             _ => (None, None),
         };
-        let lookup = self.telling.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
-        Breach {
+        let lookup =
+            self.suspect_lookups.iter().find(|one| Some(one.0) == at).map(|one| one.1.clone());
+        Violation {
             at: at.unwrap_or(end),
-            rule: None,
-            what: found.flatten().or(lookup).unwrap_or(detail.into()),
+            invariant: None,
+            description: found.flatten().or(lookup).unwrap_or(detail.into()),
         }
     }
 
     /// Returns the last time that is relevant to the expectation.
     fn until(&self, plan: &Plan) -> SimTime {
         let end = SimTime::ZERO + plan.duration;
-        let stretches = match &self.follow {
-            Follow::Signal(signal) => &signal.stretches,
-            Follow::Tally(stretches, _) | Follow::Stretches(stretches) => stretches,
-            Follow::Measure => return end,
+        let stretches = match &self.tracking {
+            Tracking::Signal(signal) => &signal.stretches,
+            Tracking::Tally(stretches, _) | Tracking::Stretches(stretches) => stretches,
+            Tracking::Metric => return end,
         };
         stretches.iter().map(|stretch| stretch.1).max().unwrap_or(SimTime::ZERO)
     }
@@ -413,20 +429,20 @@ impl Expectation {
     /// inconclusive unless the rest of the run could not have changed it.
     fn cut_short(
         &self,
-        (verdict, detail): Judged,
+        (verdict, detail): VerdictWithDetail,
         (end, until): (SimTime, SimTime),
-        measures: &[Measure],
+        measures: &[Metric],
         view: &View<'_>,
-    ) -> Judged {
-        if matches!(self.follow, Follow::Signal(_)) || verdict == Verdict::NotJudged {
+    ) -> VerdictWithDetail {
+        if matches!(self.tracking, Tracking::Signal(_)) || verdict == Verdict::NotJudged {
             return (verdict, detail);
         }
         let settled = |stretch: (SimTime, SimTime), holds: bool| {
             stretch.1 <= end
-                || match &self.plan.condition.how {
-                    How::Tally(tally) => !holds && tally.is_final,
-                    How::Measure(measured) => measure_is_final(measured, holds),
-                    How::Stretch(stretch) => (stretch.is_final)(holds),
+                || match &self.plan.condition.evaluation {
+                    ConditionEvaluation::Tally(tally) => !holds && tally.is_final,
+                    ConditionEvaluation::Metric(measured) => metric_is_final(measured, holds),
+                    ConditionEvaluation::Interval(stretch) => (stretch.is_final)(holds),
                     _ => false,
                 }
         };
@@ -434,7 +450,7 @@ impl Expectation {
             Mode::Always | Mode::Never => Verdict::Fail,
             Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
         };
-        let judged = self.judge(end, measures, view, settled);
+        let judged = self.evaluate(end, measures, view, settled);
         match judged.0 == for_good {
             true => judged,
             false => (
@@ -445,11 +461,11 @@ impl Expectation {
     }
 }
 
-impl Follow {
+impl Tracking {
     /// Returns the times at which the observed state may be needed without any change: the start of
     /// an interval, or the deadline of a goal.
     fn edges(&self) -> Vec<SimTime> {
-        let Follow::Signal(signal) = self else { return Vec::new() };
+        let Tracking::Signal(signal) = self else { return Vec::new() };
         match (&signal.truth, signal.mode) {
             (Truth::Pulses(_), _) => Vec::new(),
             (_, Mode::Always | Mode::Never) => signal.stretches.iter().map(|s| s.0).collect(),
@@ -459,31 +475,33 @@ impl Follow {
 
     /// Creates the tracking that counts lookups in `stretches`, or in the windows into which they
     /// are divided.
-    fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Follow {
+    fn tally(tally: &Tally, stretches: &[(SimTime, SimTime)]) -> Tracking {
         let mut stretches: Vec<_> = match tally.window {
             Some(window) => stretches.iter().flat_map(|&s| windows_of(s, window)).collect(),
             None => stretches.to_vec(),
         };
         stretches.sort();
         let counted = vec![CountedLookups::default(); stretches.len()];
-        Follow::Tally(stretches, counted)
+        Tracking::Tally(stretches, counted)
     }
 
     /// Returns whether the condition can already hold before the step that it follows. Log entries,
     /// losses and violations occur while the step takes effect, so they count from the start.
     fn can_hold_before(&self) -> bool {
         match self {
-            Follow::Signal(signal) => !signal.silence_counts,
-            Follow::Tally(..) => true,
-            Follow::Stretches(_) | Follow::Measure => false,
+            Tracking::Signal(signal) => !signal.silence_counts,
+            Tracking::Tally(..) => true,
+            Tracking::Stretches(_) | Tracking::Metric => false,
         }
     }
 
     /// Restricts the tracking to the interval `stretch`.
-    fn restart(&mut self, how: &How, stretch: (SimTime, SimTime)) {
+    fn restart(&mut self, how: &ConditionEvaluation, stretch: (SimTime, SimTime)) {
         match (&mut *self, how) {
-            (Follow::Signal(signal), _) => signal.restart(stretch),
-            (Follow::Tally(..), How::Tally(tally)) => *self = Follow::tally(tally, &[stretch]),
+            (Tracking::Signal(signal), _) => signal.restart(stretch),
+            (Tracking::Tally(..), ConditionEvaluation::Tally(tally)) => {
+                *self = Tracking::tally(tally, &[stretch])
+            }
             // Such conditions are observed while the step takes effect, so they count from the
             // start.
             _ => {}
@@ -493,12 +511,12 @@ impl Follow {
     /// Returns the number of lookups evaluated.
     fn lookups(&self) -> u64 {
         match self {
-            Follow::Signal(signal) => match &signal.truth {
+            Tracking::Signal(signal) => match &signal.truth {
                 Truth::Pulses(pulses) => pulses.iter().map(|p| p.good + p.bad).sum(),
                 Truth::Level(_) => 0,
             },
-            Follow::Tally(_, tallies) => tallies.iter().map(|tally| tally.all).sum(),
-            Follow::Measure | Follow::Stretches(_) => 0,
+            Tracking::Tally(_, tallies) => tallies.iter().map(|tally| tally.all).sum(),
+            Tracking::Metric | Tracking::Stretches(_) => 0,
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, TimeLane};
-use winstorm_scenario::{Glance, HostRef, Occurrence, Plan};
-use winstorm_sim::{Happening, Life, What, World};
+use winstorm_scenario::{HostRef, HostView, Occurrence, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, HostState, World};
 
 /// The host count up to which every host gets a lane.
 const ALL_UP_TO: usize = 32;
@@ -21,7 +21,7 @@ pub(super) struct LaneRecorder {
 
 struct HostLane {
     lane: TimeLane,
-    respects: BTreeMap<&'static str, (LaneTone, String)>,
+    aspects: BTreeMap<&'static str, (LaneTone, String)>,
 }
 
 impl LaneRecorder {
@@ -43,21 +43,30 @@ impl LaneRecorder {
                     host: Some(ActorId(host.0)),
                     spans,
                 };
-                hosts.insert(host, HostLane { lane, respects: BTreeMap::new() });
+                hosts.insert(host, HostLane { lane, aspects: BTreeMap::new() });
             }
         }
         LaneRecorder { hosts, things: Vec::new() }
     }
 
     #[inline]
-    pub fn happened(&mut self, happening: &Happening<'_>, plan: &Plan, world: &World) {
+    pub fn on_event(&mut self, happening: &HostEvent<'_>, plan: &Plan, world: &World) {
         let (me, at) = (HostRef(happening.host.0), happening.at);
         let Some(own) = self.hosts.get_mut(&me) else { return };
-        let has_changed =
-            matches!(happening.what, What::Up | What::Down(_) | What::Paused(_) | What::Moved);
-        let mut marker = Marking { at, own, things: &mut self.things, has_changed };
+        let has_changed = matches!(
+            happening.kind,
+            HostEventKind::Up
+                | HostEventKind::Down(_)
+                | HostEventKind::Paused(_)
+                | HostEventKind::Moved
+        );
+        let mut marker = LaneUpdate { at, own, things: &mut self.things, has_changed };
         for protocol in plan.plugins().iter() {
-            (protocol.watching.lane)(&happening.what, &Glance { plan, world, me, at }, &mut marker);
+            (protocol.instrumentation.lane)(
+                &happening.kind,
+                &HostView { plan, world, me, at },
+                &mut marker,
+            );
         }
         if marker.has_changed {
             own.draw(at, me, world);
@@ -66,11 +75,11 @@ impl LaneRecorder {
 
     /// Updates the lanes after the driver has acted on the host `actor`, or on any host if `actor`
     /// is not one. This is needed because hosts emit no event when they start to boot.
-    pub fn look(&mut self, at: SimTime, actor: ActorId, world: &World) {
+    pub fn refresh(&mut self, at: SimTime, actor: ActorId, world: &World) {
         let is_host = (actor.0 as usize) < world.hosts().len();
         let (first, last) = if is_host { (actor.0, actor.0) } else { (0, u32::MAX) };
         for (&host, own) in self.hosts.range_mut(HostRef(first)..=HostRef(last)) {
-            if world.host(host.id()).life() != Life::On {
+            if world.host(host.id()).state() != HostState::On {
                 own.draw(at, host, world);
             }
         }
@@ -85,38 +94,38 @@ impl HostLane {
     fn draw(&mut self, at: SimTime, host: HostRef, world: &World) {
         let host = world.host(host.id());
         if !host.is_up() {
-            self.respects.clear();
+            self.aspects.clear();
         }
-        let said = Vec::from_iter(self.respects.values().map(|state| &*state.1)).join(", ");
-        let (tone, says) = match (host.life(), self.respects.values().map(|state| state.0).max()) {
-            (Life::Off, _) => (LaneTone::Off, "off"),
-            (Life::Booting, _) => (LaneTone::Booting, "booting"),
-            (Life::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
-            (Life::Paused, _) => (LaneTone::Troubled, "stands still"),
-            (Life::On, _) if host.address().is_unspecified() => {
+        let said = Vec::from_iter(self.aspects.values().map(|state| &*state.1)).join(", ");
+        let (tone, says) = match (host.state(), self.aspects.values().map(|state| state.0).max()) {
+            (HostState::Off, _) => (LaneTone::Off, "off"),
+            (HostState::Booting, _) => (LaneTone::Booting, "booting"),
+            (HostState::ShuttingDown, _) => (LaneTone::Booting, "shutting down"),
+            (HostState::Paused, _) => (LaneTone::Troubled, "stands still"),
+            (HostState::On, _) if host.address().is_unspecified() => {
                 (LaneTone::Troubled, "has no address")
             }
-            (Life::On, None) => (LaneTone::On, "on"),
-            (Life::On, Some(tone)) => (tone, &*said),
+            (HostState::On, None) => (LaneTone::On, "on"),
+            (HostState::On, Some(tone)) => (tone, &*said),
         };
         self.lane.set(at, tone, says);
     }
 }
 
-struct Marking<'a> {
+struct LaneUpdate<'a> {
     at: SimTime,
     own: &'a mut HostLane,
     things: &'a mut Vec<TimeLane>,
     has_changed: bool,
 }
 
-impl LaneMarker for Marking<'_> {
-    fn host_is(&mut self, respect: &'static str, state: Option<(LaneTone, String)>) {
-        self.has_changed |= self.own.respects.remove(respect) != state;
-        self.own.respects.extend(state.map(|state| (respect, state)));
+impl LaneMarker for LaneUpdate<'_> {
+    fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>) {
+        self.has_changed |= self.own.aspects.remove(respect) != state;
+        self.own.aspects.extend(state.map(|state| (respect, state)));
     }
 
-    fn thing_is(&mut self, name: &str, tone: LaneTone, says: &str) {
+    fn set_resource_state(&mut self, name: &str, tone: LaneTone, says: &str) {
         match self.things.iter_mut().find(|thing| thing.name == name) {
             Some(thing) => {
                 let home = thing.spans.iter().find(|span| span.1 == LaneTone::Serving);

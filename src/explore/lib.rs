@@ -31,14 +31,14 @@ mod watch;
 mod watchers;
 mod world_builder;
 
-pub use diagnosis::{ExcerptTaker, Inquest, InquestError};
-pub use each_entry::{Missed, WithoutEach, without_each_entry};
+pub use diagnosis::{Diagnosis, DiagnosisError, ExcerptRecorder};
+pub use each_entry::{AblationResult, EntryDependents, without_each_entry};
 pub use exports::exports;
 pub use fingerprint::{FaultPhase, Fingerprint};
-pub use narration::packet_in_words;
+pub use narration::describe_packet;
 pub use pool::{on_threads, threads};
 pub use run::{RunOptions, first_difference, run};
-pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, Shrunk, TriedChange, shrink};
+pub use shrink::{ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
 pub use state::state;
 pub use sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep, sweep_block};
 pub use tracer::{TraceLine, Tracer};

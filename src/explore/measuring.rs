@@ -1,87 +1,93 @@
 //! Computes the metrics and charts of a run from its host events, without access to the world.
 
 use super::damage::{Damages, labels};
-use super::impact::ImpactWatch;
+use super::impact::ImpactCollector;
 use super::timeline::Timeline;
-use super::watchers::Watchers;
+use super::watchers::Collectors;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::{LookupResult, Lookups};
 use winstorm_scenario::metrics::losses::Losses;
-use winstorm_scenario::metrics::{Heading, Readings, Watcher, catalogue, faults, impact, network};
-use winstorm_scenario::{Ended, HostRef, Occurrence, Plan};
+use winstorm_scenario::metrics::{
+    Collector, Heading, Readings, catalogue, faults, impact, network,
+};
+use winstorm_scenario::{CompletedLookup, HostRef, Occurrence, Plan};
 use winstorm_sim::net::MediumCounters;
-use winstorm_sim::{Happening, LogEntry, What};
+use winstorm_sim::{HostEvent, HostEventKind, LogEntry};
 
 /// The latency above which a correct answer counts as slow, because a user had to wait for it.
 const SLOW_AFTER: SimDuration = SimDuration::from_secs(1);
 
 /// The metrics common to all protocols, and the protocols' own collectors.
-pub(super) struct Measuring {
+pub(super) struct RunMetrics {
     plan: Arc<Plan>,
     lookups: Lookups,
     losses: Losses,
-    impact: Option<ImpactWatch>,
+    impact: Option<ImpactCollector>,
     pub(super) damage: Damages,
     /// Whether each host is on, or `None` if it has never been on.
     pub(super) on: Vec<Option<bool>>,
     /// For each event ID, the number of log entries and one sample of each distinct message.
     logged: BTreeMap<u16, (u64, Vec<LogEntry>)>,
-    pub(super) watchers: Watchers,
+    pub(super) collectors: Collectors,
 }
 
-impl Measuring {
+impl RunMetrics {
     /// Creates the metrics of a run. `is_alone` allows the collectors to run on their own thread.
-    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> Measuring {
-        let watchers =
-            plan.plugins().iter().filter_map(|one| (one.watching.watcher)(&plan)).collect();
+    pub(super) fn new(plan: Arc<Plan>, occurrences: &[Occurrence], is_alone: bool) -> RunMetrics {
+        let watchers = plan
+            .plugins()
+            .iter()
+            .filter_map(|one| (one.instrumentation.collector)(&plan))
+            .collect();
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
-        Measuring {
+        RunMetrics {
             lookups: Lookups::new(sites, window_of(plan.duration), SLOW_AFTER),
             losses: Losses::default(),
-            impact: ImpactWatch::new(&plan),
-            damage: Damages::of(occurrences),
+            impact: ImpactCollector::new(&plan),
+            damage: Damages::new(occurrences),
             on: vec![None; plan.hosts.len()],
             logged: BTreeMap::new(),
-            watchers: Watchers::new(watchers, is_alone),
+            collectors: Collectors::new(watchers, is_alone),
             plan,
         }
     }
 
     /// Records a host event. The collectors' notes on it go to the timeline at the end of the run,
     /// and to a trace immediately.
-    pub(super) fn happened(&mut self, happening: &Happening<'_>, timeline: &mut Timeline) {
+    pub(super) fn on_event(&mut self, happening: &HostEvent<'_>, timeline: &mut Timeline) {
         let host = happening.host.0;
-        match happening.what {
-            What::Up => self.on[host as usize] = Some(true),
-            What::Down(_) => {
+        match happening.kind {
+            HostEventKind::Up => self.on[host as usize] = Some(true),
+            HostEventKind::Down(_) => {
                 self.on[host as usize] = Some(false);
                 self.losses.client_down(host, happening.at);
             }
-            What::Logged(entry) => {
+            HostEventKind::Logged(entry) => {
                 let (count, meanings) = self.logged.entry(entry.id).or_default();
                 *count += 1;
-                if meanings.iter().all(|known| known.words != entry.words) {
+                if meanings.iter().all(|known| known.message != entry.message) {
                     meanings.push(entry);
                 }
             }
             _ => {}
         }
         if timeline.incidents.is_some() {
-            self.watchers.call_home();
+            self.collectors.sync();
         }
         let place = timeline.notable.len();
-        self.watchers
-            .hear(happening, place, |text| timeline.trace_note(happening.at, HostRef(host), text));
+        self.collectors.on_event(happening, place, |text| {
+            timeline.trace_note(happening.at, HostRef(host), text)
+        });
     }
 
-    pub(super) fn looked_up(&mut self, ended: &Ended<'_>) {
+    pub(super) fn looked_up(&mut self, ended: &CompletedLookup<'_>) {
         let lookup = &ended.lookup;
         if let Some(impact) = &mut self.impact {
             impact.looked_up(&self.plan, ended);
         }
-        self.losses.looked_up(lookup, SLOW_AFTER);
+        self.losses.record_lookup(lookup, SLOW_AFTER);
         self.damage.answered(lookup.started, lookup.answer);
         if let Some(outage) = self.lookups.record(lookup) {
             self.damage.outage(outage);
@@ -95,7 +101,7 @@ impl Measuring {
         end: SimTime,
         occurrences: &[Occurrence],
         net: &MediumCounters,
-        watchers: &mut [Box<dyn Watcher>],
+        watchers: &mut [Box<dyn Collector>],
     ) -> Readings {
         for outage in self.lookups.end(end, |client| self.on[client as usize] == Some(true)) {
             self.damage.outage(outage);
@@ -112,18 +118,18 @@ impl Measuring {
             out.under(Heading::Names).extend(hosts);
         }
         if self.plan.has_lookups() {
-            self.lookups.measures(out.under(Heading::Names));
+            self.lookups.metrics(out.under(Heading::Names));
         }
         self.lookups.charts(&mut out.series, &mut out.histograms);
         if self.lookups.count() > 0 {
             let astray = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];
             let stale = astray.iter().map(|&answer| self.lookups.total(answer)).sum();
-            out.under(Heading::Names).extend(self.losses.measures(end, stale));
+            out.under(Heading::Names).extend(self.losses.metrics(end, stale));
         }
-        self.of_faults(end, occurrences, net.sent, watchers, &mut out);
+        self.fault_metrics(end, occurrences, net.sent, watchers, &mut out);
         for (&id, (count, meanings)) in &self.logged {
             let measure = network::EVENTS.count(&[&id.to_string()], *count as f64);
-            out.labels.insert(measure.name.clone(), catalogue::event_in_words(id.into(), meanings));
+            out.labels.insert(measure.name.clone(), catalogue::describe_event(id.into(), meanings));
             out.under(Heading::Events).push(measure);
         }
         let all = out.under(Heading::Network);
@@ -134,12 +140,12 @@ impl Measuring {
         out
     }
 
-    fn of_faults(
+    fn fault_metrics(
         &self,
         end: SimTime,
         occurrences: &[Occurrence],
         sent: u64,
-        watchers: &[Box<dyn Watcher>],
+        watchers: &[Box<dyn Collector>],
         out: &mut Readings,
     ) {
         let out = out.under(Heading::Faults);
@@ -149,12 +155,12 @@ impl Measuring {
                 break; // it never began
             }
             let of = [labels[index].as_str()];
-            self.damage.measures(index, of[0], self.lookups.count() > 0, out);
+            self.damage.metrics(index, of[0], self.lookups.count() > 0, out);
             if let Some(healed) = occurrence.until.filter(|&until| until <= end) {
                 out.extend(watchers.iter().filter_map(|one| one.after_fault(of[0], healed)));
             }
             let fault = &self.plan.faults[occurrence.fault.index()];
-            let is_over_at_once = occurrence.until.is_none() && fault.what.is_over_at_once;
+            let is_over_at_once = occurrence.until.is_none() && fault.what.is_instantaneous;
             if let Some((before, after)) = occurrence.packets.filter(|_| !is_over_at_once) {
                 let spent = after.unwrap_or(sent).saturating_sub(before);
                 out.push(faults::MESSAGES_SPENT.count(&of, spent as f64));

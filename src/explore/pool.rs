@@ -42,7 +42,7 @@ pub fn in_order<T: Send>(
                     if job >= count {
                         break;
                     }
-                    let outcome = match caught(|| work(job)) {
+                    let outcome = match catch_panic(|| work(job)) {
                         Ok(Some(outcome)) => Ok(outcome),
                         Ok(None) => {
                             next.store(count, Ordering::Relaxed);
@@ -75,7 +75,7 @@ pub fn in_order<T: Send>(
 /// # Errors
 ///
 /// Returns the panic message if `run` panics.
-pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     // No state outlives a run, so a panic cannot expose a partial update.
     catch_unwind(AssertUnwindSafe(run)).map_err(|panic| message(panic.as_ref()))
 }

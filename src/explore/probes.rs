@@ -3,55 +3,55 @@
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::Series;
-use winstorm_scenario::metrics::lookups::{JUDGED, LookupResult};
-use winstorm_scenario::{Ended, HostRef, Plan, ProbePlan, Source};
+use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, LookupResult};
+use winstorm_scenario::{CompletedLookup, HostRef, Plan, ProbePlan, ProbeSource};
 use winstorm_sim::World;
 
 /// The series of one probe, and its lookup counts since the last sample.
 #[derive(Clone, Debug)]
-struct ProbeWatch {
+struct ProbeState {
     next: SimTime,
     lines: Vec<(String, Vec<(f64, f64)>)>,
     right: u64,
-    judged: u64,
+    evaluated: u64,
 }
 
-impl ProbeWatch {
-    fn new(probe: &ProbePlan) -> ProbeWatch {
-        let lines = &probe.what.lines[..];
+impl ProbeState {
+    fn new(probe: &ProbePlan) -> ProbeState {
+        let lines = &probe.probe.lines[..];
         let lines = if lines.is_empty() { std::slice::from_ref(&probe.name) } else { lines };
         let lines = lines.iter().map(|line| (line.clone(), Vec::new())).collect();
-        ProbeWatch { next: SimTime::ZERO + probe.every, lines, right: 0, judged: 0 }
+        ProbeState { next: SimTime::ZERO + probe.every, lines, right: 0, evaluated: 0 }
     }
 }
 
 /// The state of all probes of a run.
 pub(super) struct Probes {
     plan: Arc<Plan>,
-    probes: Vec<ProbeWatch>,
+    probes: Vec<ProbeState>,
     /// The earliest time at which a sample can be due.
     pub(super) next: SimTime,
 }
 
 impl Probes {
     pub(super) fn new(plan: Arc<Plan>) -> Probes {
-        let probes = plan.probes.iter().map(ProbeWatch::new).collect();
+        let probes = plan.probes.iter().map(ProbeState::new).collect();
         Probes { plan, probes, next: SimTime::ZERO }
     }
 
-    pub(super) fn looked_up(&mut self, Ended { lookup, name, .. }: &Ended<'_>) {
+    pub(super) fn looked_up(&mut self, CompletedLookup { lookup, name, .. }: &CompletedLookup<'_>) {
         let client = HostRef(lookup.client);
         for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
-            match &probe.what.from {
-                Source::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
+            match &probe.probe.source {
+                ProbeSource::Successes(hosts) if hosts.binary_search(&client).is_ok() => {
                     watch.right += u64::from(lookup.answer == LookupResult::Right);
-                    watch.judged += u64::from(JUDGED.contains(&lookup.answer));
+                    watch.evaluated += u64::from(EVALUATED_RESULTS.contains(&lookup.answer));
                 }
-                Source::Lookup(host, wanted, _) if *host == client && wanted == name => {
+                ProbeSource::Lookup(host, wanted, _) if *host == client && wanted == name => {
                     let took = lookup.ended.since(lookup.started).as_secs_f64();
                     watch.lines[0].1.push((lookup.ended.as_secs_f64(), took));
                 }
-                Source::Successes(_) | Source::Lookup(..) | Source::World(_) => {}
+                ProbeSource::Successes(_) | ProbeSource::Lookup(..) | ProbeSource::World(_) => {}
             }
         }
     }
@@ -63,8 +63,8 @@ impl Probes {
                 series.push(Series {
                     chart: format!("probe-{}", probe.name),
                     line: line.clone(),
-                    unit: probe.what.unit.into(),
-                    steps: !matches!(probe.what.from, Source::Successes(_)),
+                    unit: probe.probe.unit.into(),
+                    steps: !matches!(probe.probe.source, ProbeSource::Successes(_)),
                     points: points.clone(),
                 });
             }
@@ -73,19 +73,19 @@ impl Probes {
 
     /// Takes all samples that are due before `now`. Nothing has changed since the last event, so
     /// the current state is also the state at those times.
-    pub(super) fn take(&mut self, now: SimTime, world: &World) {
+    pub(super) fn sample(&mut self, now: SimTime, world: &World) {
         for (watch, probe) in self.probes.iter_mut().zip(&self.plan.probes) {
             while watch.next < now {
                 let at = watch.next.as_secs_f64();
                 watch.next += probe.every.max(SimDuration(1));
-                let values = match &probe.what.from {
-                    Source::World(look) => look(&self.plan, world),
-                    Source::Successes(_) => {
+                let values = match &probe.probe.source {
+                    ProbeSource::World(look) => look(&self.plan, world),
+                    ProbeSource::Successes(_) => {
                         let right = std::mem::take(&mut watch.right) as f64;
-                        let all = std::mem::take(&mut watch.judged);
+                        let all = std::mem::take(&mut watch.evaluated);
                         (all > 0).then(|| right * 100.0 / all as f64).into_iter().collect()
                     }
-                    Source::Lookup(..) => Vec::new(),
+                    ProbeSource::Lookup(..) => Vec::new(),
                 };
                 for ((_, points), value) in watch.lines.iter_mut().zip(values) {
                     points.push((at, value));

@@ -1,19 +1,19 @@
 //! Runs a plan with one seed and returns the result.
 
-use super::director::Director;
+use super::director::Driver;
 use super::faults::occurrences;
 use super::lanes::LaneRecorder;
-use super::narration::narrators;
+use super::narration::formatters;
 use super::tracer::{TraceLine, Tracer};
-use super::watch::Watch;
-use super::watchers::Watchers;
-use super::world_builder::{BuildError, Built, build};
+use super::watch::RunObservers;
+use super::watchers::Collectors;
+use super::world_builder::{BuildError, BuiltWorld, build};
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Fork, SimDuration, SimTime, Streams};
+use winstorm_base::{ActorId, Event, Fork, RngFactory, SimDuration, SimTime};
 use winstorm_scenario::metrics::{Readings, RunResult};
-use winstorm_scenario::{DrawnStory, EntryRef, HostRef, Occurrence, Plan};
+use winstorm_scenario::{DrawnActions, EntryRef, HostRef, Occurrence, Plan};
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::{Capture, Postmark};
+use winstorm_sim::net::{Capture, PacketEvent};
 use winstorm_sim::trace::{Dispatched, Observer, RunTrace};
 use winstorm_sim::{World, kernel, kind, trace};
 
@@ -35,7 +35,7 @@ pub struct RunOptions<'a> {
     pub lanes: bool,
     /// Whether a second processor is available for the metric collectors. The result is the same
     /// either way.
-    pub is_alone: bool,
+    pub has_spare_core: bool,
     /// Whether the program exits after this run unless it fails. The world is then leaked, because
     /// dropping a million hosts takes seconds.
     pub is_last: bool,
@@ -46,46 +46,48 @@ pub struct RunOptions<'a> {
     /// Called periodically with the simulated time. Returning `false` ends the run early.
     pub progress: Option<&'a mut dyn FnMut(SimTime) -> bool>,
     /// Receives the faults, boots and workload actions that were drawn at random.
-    pub drawn: Option<&'a mut DrawnStory>,
+    pub drawn: Option<&'a mut DrawnActions>,
     /// Called with the final state of the world.
     pub at_end: Option<&'a mut dyn FnMut(&World)>,
 }
 
 /// The complete state of a run, to which the kernel dispatches events.
-struct Running {
+struct RunState {
     world: World,
-    director: Director,
-    watch: Watch,
+    driver: Driver,
+    watch: RunObservers,
 }
 
-impl kernel::Actors for Running {
+impl kernel::Actors for RunState {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         if event.time > self.watch.probes.next {
-            self.watch.probes.take(event.time, &self.world);
+            self.watch.probes.sample(event.time, &self.world);
         }
-        if event.time > self.watch.judge.next_look() {
-            self.watch.judging(&self.world, |judge, view| judge.look(event.time, view));
+        if event.time > self.watch.evaluator.next_observation() {
+            self.watch.with_evaluator(&self.world, |judge, view| judge.observe(event.time, view));
         }
         // A queue can shrink only when a processor finishes some work.
         let worked = (event.payload == kind::CPU).then_some(HostRef(event.target.0));
         let (now, is_step) = (event.time, event.payload & !kind::INDEX == kind::STEP);
         if let Some(event) = self.world.on_event(event, kernel) {
-            if self.director.leaves_out(event) {
+            if self.driver.suppresses(event) {
                 return;
             }
             if is_step {
-                self.watch.judge.step((event.payload & kind::INDEX) as usize, &self.world);
+                self.watch
+                    .evaluator
+                    .before_step((event.payload & kind::INDEX) as usize, &self.world);
             }
-            self.director.on_event(event, &mut self.world, kernel, &mut self.watch.timeline);
-            self.watch.lanes.look(now, event.target, &self.world);
+            self.driver.on_event(event, &mut self.world, kernel, &mut self.watch.timeline);
+            self.watch.lanes.refresh(now, event.target, &self.world);
         }
-        let happened = !self.world.happenings.is_empty();
+        let happened = !self.world.events.is_empty();
         if happened || worked.is_some() {
-            self.watch.take_note(now, worked, &mut self.director, &self.world);
-            self.world.happenings.clear();
+            self.watch.dispatch_events(now, worked, &mut self.driver, &self.world);
+            self.world.events.clear();
         }
         if happened || is_step {
-            self.watch.judge.look_at_clocks(now, &self.world);
+            self.watch.evaluator.start_goal_clocks(now, &self.world);
         }
     }
 
@@ -123,10 +125,10 @@ pub fn first_difference(
     let (result, first) = run_observed(name, plan, options(), RunTrace::default())?;
     let (_, second) = run_observed(name, plan, options(), RunTrace::default())?;
     let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
-    Ok(first.difference(&second).map(|difference| in_words(&difference, &names)))
+    Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
 
-fn in_words(difference: &trace::Difference, names: &[&str]) -> String {
+fn describe_difference(difference: &trace::Difference, names: &[&str]) -> String {
     let who = |actor: ActorId| names.get(actor.0 as usize).copied().unwrap_or("nobody");
     let one = |happening: &Option<trace::TracedEvent>| match happening {
         None => "nothing: that run was over".to_string(),
@@ -159,26 +161,26 @@ fn run_observed<O: Observer>(
     mut observer: O,
 ) -> Result<(RunResult, O), BuildError> {
     let seed = options.seed.unwrap_or(plan.seed);
-    let streams = Streams::new(seed);
+    let streams = RngFactory::new(seed);
     let fork = options.fork;
-    let mut fresh = fork.take(SimTime::ZERO);
-    let Built { mut kernel, mut world, places, actor_names } = build(plan, streams)?;
+    let mut fresh = fork.activate(SimTime::ZERO);
+    let BuiltWorld { mut kernel, mut world, actors: places, actor_names } = build(plan, streams)?;
     let occurrences = occurrences(plan, streams, fork);
     world.net.set_capture(options.capture.take());
-    let mut watch = Watch::new(plan.clone(), &occurrences, options.is_alone);
+    let mut watch = RunObservers::new(plan.clone(), &occurrences, options.has_spare_core);
     if options.lanes {
         watch.lanes = LaneRecorder::new(plan, &occurrences);
     }
     watch.timeline.operator = places.operator;
-    let mut director = Director::new(plan.clone(), streams, places, occurrences);
+    let mut director = Driver::new(plan.clone(), streams, places, occurrences);
     director.without = options.without;
     director.skipped = options.skipped;
-    director.lasting.drawn = options.drawn.is_some().then(DrawnStory::default);
+    director.action_state.drawn = options.drawn.is_some().then(DrawnActions::default);
     director.schedule(&mut kernel, fork);
-    watch.judging(&world, |judge, view| judge.begin(view));
-    let mut running = Running { world, director, watch };
+    watch.with_evaluator(&world, |judge, view| judge.begin(view));
+    let mut running = RunState { world, driver: director, watch };
     let faults: Vec<_> =
-        running.director.occurrences.iter().map(|one| (one.from, one.until)).collect();
+        running.driver.occurrences.iter().map(|one| (one.from, one.until)).collect();
     options.tracers.iter_mut().for_each(|tracer| tracer.begin(&actor_names, &faults));
     let planned = SimTime::ZERO + plan.duration;
     let end = options.until.unwrap_or(planned).min(planned);
@@ -188,7 +190,7 @@ fn run_observed<O: Observer>(
     };
     let mut at = SimTime::ZERO;
     while at < end {
-        fresh = fresh.or_else(|| fork.take(at));
+        fresh = fresh.or_else(|| fork.activate(at));
         at = (at + step).min(if fresh.is_some() { end } else { end.min(fork.at) });
         if options.tracers.is_empty() {
             kernel.run_observed(at, &mut running, &mut observer);
@@ -208,32 +210,32 @@ fn run_observed<O: Observer>(
     // Dropping the capture signals that no more frames will follow.
     drop(running.world.net.set_capture(None));
     let (end, missing) = (at, end.since(at));
-    let Running { world, mut director, mut watch } = running;
-    if let Some((wanted, drawn)) = options.drawn.take().zip(director.lasting.drawn.take()) {
+    let RunState { world, driver: mut director, mut watch } = running;
+    if let Some((wanted, drawn)) = options.drawn.take().zip(director.action_state.drawn.take()) {
         *wanted = drawn;
     }
-    watch.probes.take(end, &world);
-    watch.judging(&world, |judge, view| judge.look(end + SimDuration(1), view));
+    watch.probes.sample(end, &world);
+    watch.with_evaluator(&world, |judge, view| judge.observe(end + SimDuration(1), view));
     let broken = watch.end(end, &mut director, &world);
     let occurrences = &director.occurrences;
-    let mut crew = watch.measuring.watchers.dismiss();
+    let mut crew = watch.metrics.collectors.finish();
     watch.timeline.add_notes(&mut crew);
-    let Readings { measures, labels, mut series, histograms, remarks, impact } =
-        watch.measuring.end(end, occurrences, &world.net.totals(), &mut crew.all);
+    let Readings { metrics: measures, labels, mut series, histograms, warnings: remarks, impact } =
+        watch.metrics.end(end, occurrences, &world.net.totals(), &mut crew.all);
     // Conditions on intervals still need to query the collectors.
-    watch.measuring.watchers = Watchers::new(crew.all, false);
+    watch.metrics.collectors = Collectors::new(crew.all, false);
     let measures: Vec<_> = measures
         .into_values()
         .flatten()
-        .chain(director.budgets.measures(plan, occurrences))
+        .chain(director.budgets.metrics(plan, occurrences))
         .collect();
     watch.probes.charts(&mut series);
-    let on = std::mem::take(&mut watch.measuring.on);
+    let on = std::mem::take(&mut watch.metrics.on);
     let mut expectations =
-        watch.judging(&world, |judge, view| judge.judge(end, &measures, view, &on));
+        watch.with_evaluator(&world, |judge, view| judge.verdicts(end, &measures, view, &on));
     expectations.extend(broken);
     director.budgets.excuse(&mut expectations);
-    let hit = |o: &Occurrence| o.packets_hit(&director.lasting, &world);
+    let hit = |o: &Occurrence| o.packets_hit(&director.action_state, &world);
     let faults = watch.timeline.spans(end, occurrences, hit);
     let digests = (0..kernel.actors() as u32).map(|a| kernel.actor_digest(ActorId(a)));
     let result = RunResult {
@@ -249,7 +251,7 @@ fn run_observed<O: Observer>(
         missing,
         ends_early: end < planned,
         expectations,
-        measures,
+        metrics: measures,
         labels,
         series,
         histograms,
@@ -258,7 +260,7 @@ fn run_observed<O: Observer>(
         notable: watch.timeline.notable,
         host_digests: actor_names.into_iter().zip(digests).collect(),
         notes: plan.notes.clone(),
-        remarks,
+        warnings: remarks,
         impact,
         why: None,
         lanes: watch.lanes.finish(),
@@ -273,7 +275,7 @@ fn run_observed<O: Observer>(
 
 /// A run with tracers attached.
 struct TracedRun<'a, 't> {
-    running: &'a mut Running,
+    running: &'a mut RunState,
     tracers: &'a mut [&'t mut dyn Tracer],
     names: &'a [String],
 }
@@ -281,19 +283,19 @@ struct TracedRun<'a, 't> {
 impl kernel::Actors for TracedRun<'_, '_> {
     fn dispatch(&mut self, event: Event, kernel: &mut Kernel) {
         let wanted = self.tracers.iter_mut().any(|tracer| tracer.wants(event.time));
-        let Running { world, watch, director } = &mut *self.running;
+        let RunState { world, watch, driver: director } = &mut *self.running;
         if wanted != watch.timeline.incidents.is_some() {
-            world.net.follow(wanted);
+            world.net.set_packet_tracking(wanted);
             watch.timeline.incidents = wanted.then(Vec::new);
-            watch.narrators = if wanted { narrators(&director.plan) } else { Vec::new() };
+            watch.formatters = if wanted { formatters(&director.plan) } else { Vec::new() };
         }
         let first_sequence = kernel.next_sequence(event.target);
         self.running.dispatch(event, kernel);
         let Some(incidents) = &mut self.running.watch.timeline.incidents else { return };
-        let postmarks = self.running.world.net.postmarks();
+        let postmarks = self.running.world.net.packet_events();
         // The receipt of a packet is recorded only after the host has responded, so move it ahead
         // of the response.
-        postmarks.sort_by_key(|mark| !matches!(mark, Postmark::Taken { .. }));
+        postmarks.sort_by_key(|mark| !matches!(mark, PacketEvent::Taken { .. }));
         let line = TraceLine {
             dispatched: &Dispatched {
                 ordinal: kernel.events_dispatched() - 1,
@@ -304,7 +306,7 @@ impl kernel::Actors for TracedRun<'_, '_> {
             },
             target: &self.names[event.target.0 as usize],
             cause: &self.names[event.id.lane().0 as usize],
-            postmarks,
+            packet_events: postmarks,
             incidents,
         };
         for tracer in self.tracers.iter_mut() {

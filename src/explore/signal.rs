@@ -43,7 +43,7 @@ pub(super) struct Pulses {
 
 impl Pulses {
     /// Returns the time of the pulse that would violate an expectation with `mode`, if any.
-    fn breaking(&self, mode: Mode) -> Option<SimTime> {
+    fn violating_pulse(&self, mode: Mode) -> Option<SimTime> {
         match mode {
             Mode::Always => self.first_bad,
             Mode::Never => self.first_good,
@@ -60,7 +60,7 @@ pub(super) struct Signal {
     pub truth: Truth,
     /// The intervals (from, until) in which a level had no subject. The level keeps its last value
     /// during them.
-    nobody: Vec<(SimTime, SimTime)>,
+    no_subject: Vec<(SimTime, SimTime)>,
     /// The cause of each change of a level, by time.
     causes: Vec<(SimTime, String)>,
     /// The state observed at each time when the level had the wrong value.
@@ -73,12 +73,12 @@ pub(super) struct Signal {
 /// The maximum number of causes kept per condition. Later changes are reported without a cause.
 const CAUSES_MAX: usize = 1000;
 /// The verdict detail for a target such as `owner-of GROUP` that matches no host.
-const NOBODY: &str = "there was nobody of whom it could be so";
+const NO_SUBJECT: &str = "there was nobody of whom it could be so";
 /// The verdict detail for a goal that held from the outset. The start time is appended.
 pub(super) const HELD_ALREADY: &str = "held already when the clock started";
 
 /// A verdict with its reason.
-pub(super) type Judged = (Verdict, String);
+pub(super) type VerdictWithDetail = (Verdict, String);
 
 impl Signal {
     pub(super) fn level(mode: Mode, stretches: Vec<(SimTime, SimTime)>) -> Signal {
@@ -92,7 +92,7 @@ impl Signal {
 
     fn new(mode: Mode, stretches: Vec<(SimTime, SimTime)>, truth: Truth) -> Signal {
         let (nobody, causes, found) = (Vec::new(), Vec::new(), Vec::new());
-        Signal { mode, stretches, truth, nobody, causes, found, silence_counts: false }
+        Signal { mode, stretches, truth, no_subject: nobody, causes, found, silence_counts: false }
     }
 
     /// Creates a pulse signal for which the absence of pulses is informative.
@@ -104,16 +104,16 @@ impl Signal {
     pub(super) fn set_first(&mut self, value: Option<bool>) {
         match value {
             Some(value) => self.set(SimTime::ZERO, value),
-            None => self.nobody_there(SimTime::ZERO),
+            None => self.set_no_subject(SimTime::ZERO),
         }
     }
 
     /// Records that the condition has no subject from `now` until the next `set`.
-    pub(super) fn nobody_there(&mut self, now: SimTime) {
+    pub(super) fn set_no_subject(&mut self, now: SimTime) {
         if matches!(self.truth, Truth::Level(_))
-            && self.nobody.last().is_none_or(|&(_, until)| until != SimTime::MAX)
+            && self.no_subject.last().is_none_or(|&(_, until)| until != SimTime::MAX)
         {
-            self.nobody.push((now, SimTime::MAX));
+            self.no_subject.push((now, SimTime::MAX));
         }
     }
 
@@ -163,7 +163,8 @@ impl Signal {
 
     /// Sets the level from `now` until the next call.
     pub(super) fn set(&mut self, now: SimTime, value: bool) {
-        if let Some((_, until)) = self.nobody.last_mut().filter(|(_, until)| *until == SimTime::MAX)
+        if let Some((_, until)) =
+            self.no_subject.last_mut().filter(|(_, until)| *until == SimTime::MAX)
         {
             *until = now;
         }
@@ -187,9 +188,9 @@ impl Signal {
     }
 
     /// Returns whether a verdict could cite the pulse at `now` as the violation.
-    pub(super) fn may_name(&self, now: SimTime) -> bool {
+    pub(super) fn may_cite(&self, now: SimTime) -> bool {
         let Truth::Pulses(pulses) = &self.truth else { return false };
-        pulses.iter().any(|pulses| pulses.breaking(self.mode) == Some(now))
+        pulses.iter().any(|pulses| pulses.violating_pulse(self.mode) == Some(now))
     }
 
     /// Records a pulse in every interval that contains `now`.
@@ -233,13 +234,13 @@ impl Signal {
         })
     }
 
-    fn judge_stretch(&self, i: usize, end: SimTime) -> Judged {
+    fn evaluate_stretch(&self, i: usize, end: SimTime) -> VerdictWithDetail {
         let (from, until) = self.stretches[i];
         if from > end {
             return (Verdict::NotJudged, format!("the run ended before {from}"));
         }
         let judged = match &self.truth {
-            Truth::Level(changes) => self.judge_level(changes, from, until, end),
+            Truth::Level(changes) => self.evaluate_level(changes, from, until, end),
             Truth::Pulses(pulses) if self.silence_counts && pulses[i] == Pulses::default() => {
                 match self.mode {
                     Mode::Never => (Verdict::Pass, "not once".into()),
@@ -250,7 +251,7 @@ impl Signal {
                 }
             }
             Truth::Pulses(pulses) => {
-                let judged = judge_pulses(self.mode, &pulses[i], until, end);
+                let judged = evaluate_pulses(self.mode, &pulses[i], until, end);
                 match self.silence(&pulses[i], end).filter(|_| judged.0 == Verdict::Pass) {
                     Some(silent) => (Verdict::NotJudged, silent),
                     None => judged,
@@ -270,11 +271,11 @@ impl Signal {
 
     /// Returns the time of the first violation and the state observed then, or `None` if the
     /// condition did not fail.
-    pub(super) fn broken(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
-        let i =
-            (0..self.stretches.len()).find(|&i| self.judge_stretch(i, end).0 == Verdict::Fail)?;
+    pub(super) fn first_violation(&self, end: SimTime) -> Option<(SimTime, Option<String>)> {
+        let i = (0..self.stretches.len())
+            .find(|&i| self.evaluate_stretch(i, end).0 == Verdict::Fail)?;
         let (from, until) = self.stretches[i];
-        let away = self.nobody.iter().find(|(since, back)| (*since..*back).contains(&from));
+        let away = self.no_subject.iter().find(|(since, back)| (*since..*back).contains(&from));
         let from = away.map_or(from, |&(_, back)| back);
         let at = match (&self.truth, self.mode) {
             (Truth::Level(changes), Mode::Always | Mode::Never) => {
@@ -284,19 +285,19 @@ impl Signal {
             (Truth::Level(changes), _) => {
                 held(changes, true, from, end).next().filter(|run| run.0 <= until).map(|run| run.1)
             }
-            (Truth::Pulses(pulses), mode) => pulses[i].breaking(mode),
+            (Truth::Pulses(pulses), mode) => pulses[i].violating_pulse(mode),
         };
         let at = at.unwrap_or(until).min(end);
         Some((at, self.found.iter().rfind(|(time, _)| *time == at).map(|(_, found)| found.clone())))
     }
 
     /// Returns the verdict at the end of the run: the worst verdict among the conclusive intervals.
-    pub(super) fn judge(&self, end: SimTime) -> Judged {
+    pub(super) fn evaluate(&self, end: SimTime) -> VerdictWithDetail {
         if self.stretches.is_empty() {
             return (Verdict::NotJudged, "the moment it refers to never came".into());
         }
-        let each = (0..self.stretches.len()).map(|i| self.judge_stretch(i, end));
-        let (open, judged): (Vec<Judged>, Vec<Judged>) =
+        let each = (0..self.stretches.len()).map(|i| self.evaluate_stretch(i, end));
+        let (open, judged): (Vec<VerdictWithDetail>, Vec<VerdictWithDetail>) =
             each.partition(|(verdict, _)| *verdict == Verdict::NotJudged);
         let worst = judged.into_iter().reduce(|a, b| if b.0 > a.0 { b } else { a });
         match (worst, open.len()) {
@@ -328,27 +329,30 @@ fn held(
 }
 
 impl Signal {
-    fn judge_level(
+    fn evaluate_level(
         &self,
         changes: &[(SimTime, bool)],
         from: SimTime,
         until: SimTime,
         end: SimTime,
-    ) -> Judged {
+    ) -> VerdictWithDetail {
         let mut changes = changes;
         let mut ended;
         let mut start = from;
-        if let Some(&(since, back)) = self.nobody.iter().find(|(a, b)| (*a..*b).contains(&from)) {
+        if let Some(&(since, back)) = self.no_subject.iter().find(|(a, b)| (*a..*b).contains(&from))
+        {
             if back > until.min(end) {
                 return match self.mode {
-                    Mode::Always | Mode::Never => (Verdict::NotJudged, NOBODY.into()),
-                    _ if until > end => (Verdict::NotJudged, NOBODY.into()),
-                    _ => (Verdict::Fail, format!("{NOBODY}, from {since} on")),
+                    Mode::Always | Mode::Never => (Verdict::NotJudged, NO_SUBJECT.into()),
+                    _ if until > end => (Verdict::NotJudged, NO_SUBJECT.into()),
+                    _ => (Verdict::Fail, format!("{NO_SUBJECT}, from {since} on")),
                 };
             }
             start = back;
         }
-        if let (Some(&(since, SimTime::MAX)), Mode::Goal { .. }) = (self.nobody.last(), self.mode) {
+        if let (Some(&(since, SimTime::MAX)), Mode::Goal { .. }) =
+            (self.no_subject.last(), self.mode)
+        {
             // The subject never returned, so nothing shows that the goal kept holding.
             ended = changes.to_vec();
             ended.push((since, false));
@@ -428,7 +432,7 @@ impl Signal {
     }
 }
 
-fn judge_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> Judged {
+fn evaluate_pulses(mode: Mode, p: &Pulses, until: SimTime, end: SimTime) -> VerdictWithDetail {
     let all = p.good + p.bad;
     if all == 0 && mode != Mode::Reach {
         return (Verdict::NotJudged, "no look-up happened in that time".into());
@@ -472,7 +476,7 @@ mod tests {
     fn level(mode: Mode, from: u64, until: u64, changes: &[(u64, bool)]) -> Verdict {
         let mut signal = Signal::level(mode, vec![(at(from), at(until))]);
         changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
-        signal.judge(at(1000)).0
+        signal.evaluate(at(1000)).0
     }
 
     #[test]
@@ -497,7 +501,7 @@ mod tests {
     }
 
     #[test]
-    fn while_nobody_is_there_a_condition_is_neither_broken_nor_reached() {
+    fn a_condition_without_a_subject_is_neither_violated_nor_reached() {
         use Verdict::{Fail, NotJudged, Pass};
         // No subject from 0 to 10, from 50 to 60, and from 90 on.
         let run = |mode, from, until| {
@@ -506,10 +510,10 @@ mod tests {
             for (time, there) in [(0, false), (10, true), (50, false), (60, true), (90, false)] {
                 match there {
                     true => signal.set(at(time), true),
-                    false => signal.nobody_there(at(time)),
+                    false => signal.set_no_subject(at(time)),
                 }
             }
-            signal.judge(at(1000)).0
+            signal.evaluate(at(1000)).0
         };
         assert_eq!(run(Mode::Always, 0, 1000), Pass);
         assert_eq!(run(Mode::Always, 0, 9), NotJudged);
@@ -522,7 +526,7 @@ mod tests {
     }
 
     #[test]
-    fn a_goal_that_did_not_stay_says_when_and_by_what_it_was_broken() {
+    fn a_goal_that_did_not_last_reports_the_time_and_cause() {
         let said = |changes: &[(u64, bool)]| {
             let mode = Mode::Goal { stays: SimDuration::from_secs(500) };
             let mut signal = Signal::level(mode, vec![(at(100), at(160))]);
@@ -530,7 +534,7 @@ mod tests {
             for &(time, value) in changes {
                 signal.set_by(at(time), value, || format!("event {time}"));
             }
-            signal.judge(at(1000))
+            signal.evaluate(at(1000))
         };
         let stayed = "it has to stay so for 8min 20s";
         assert_eq!(said(&[(110, true)]).0, Verdict::Pass);
@@ -554,12 +558,12 @@ mod tests {
     }
 
     #[test]
-    fn a_goal_that_held_before_its_clock_started_says_so() {
+    fn a_goal_that_held_before_its_clock_started_is_reported_as_such() {
         let goal = Mode::Goal { stays: SimDuration::ZERO };
         let said = |changes: &[(u64, bool)], from| {
             let mut signal = Signal::level(goal, vec![(at(from), at(100))]);
             changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
-            signal.judge(at(1000)).1
+            signal.evaluate(at(1000)).1
         };
         assert!(said(&[(0, false), (10, true)], 20).starts_with(HELD_ALREADY));
         assert!(said(&[(0, false), (20, true)], 20).starts_with("reached at"));
@@ -567,13 +571,13 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_again_and_again_is_judged_by_the_times_that_could_be() {
+    fn a_repeating_expectation_is_evaluated_on_its_conclusive_intervals() {
         let goal = Mode::Goal { stays: SimDuration::ZERO };
         let judged = |changes: &[(u64, bool)], end| {
             let stretches = [100, 900].map(|from| (at(from), at(from + 50))).to_vec();
             let mut signal = Signal::level(goal, stretches);
             changes.iter().for_each(|&(t, v)| signal.set(at(t), v));
-            signal.judge(at(end))
+            signal.evaluate(at(end))
         };
         let (verdict, seen) = judged(&[(0, false), (110, true), (200, false)], 920);
         assert_eq!(verdict, Verdict::Pass);
@@ -583,11 +587,11 @@ mod tests {
     }
 
     #[test]
-    fn a_change_taken_back_at_once_never_was() {
+    fn a_change_reverted_at_the_same_instant_is_ignored() {
         let mut signal = Signal::level(Mode::Never, vec![(at(0), at(100))]);
         signal.set(at(5), true);
         signal.set(at(5), false);
-        assert_eq!(signal.judge(at(100)).0, Verdict::Pass);
+        assert_eq!(signal.evaluate(at(100)).0, Verdict::Pass);
     }
 
     #[test]
@@ -595,7 +599,7 @@ mod tests {
         let run = |mode, pulses: &[u64]| {
             let mut signal = Signal::events(mode, vec![(at(10), at(20))]);
             pulses.iter().for_each(|&t| signal.pulse(at(t), true));
-            signal.judge(at(1000)).0
+            signal.evaluate(at(1000)).0
         };
         let goal = Mode::Goal { stays: SimDuration::ZERO };
         assert_eq!(run(Mode::Never, &[5, 25]), Verdict::Pass);
@@ -610,7 +614,7 @@ mod tests {
         let run = |mode, pulses: &[(u64, bool)]| {
             let mut signal = Signal::pulses(mode, vec![(at(10), at(20))]);
             pulses.iter().for_each(|&(t, v)| signal.pulse(at(t), v));
-            signal.judge(at(1000)).0
+            signal.evaluate(at(1000)).0
         };
         let goal = Mode::Goal { stays: SimDuration::from_secs(10) };
         assert_eq!(run(Mode::Always, &[(5, false), (15, true), (21, false)]), Verdict::Pass);

@@ -2,36 +2,40 @@
 //! protocol.
 
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::{StateHead, StateTable, StateTables};
-use winstorm_scenario::{Glance, HostRef, Plan, away};
+use winstorm_scenario::metrics::{StateTable, StateTableHeader, StateTables};
+use winstorm_scenario::{HostRef, HostView, Plan, unavailable_reason};
 use winstorm_sim::World;
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
 
-const HOSTS: StateHead = ("hosts", &["state", "subnet", "address"]);
-const QUEUES: StateHead = ("queues", &["processor", "changes", "queries", "stream segments"]);
+const HOSTS: StateTableHeader = ("hosts", &["state", "subnet", "address"]);
+const QUEUES: StateTableHeader =
+    ("queues", &["processor", "changes", "queries", "stream segments"]);
 
 /// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostRef]) -> Vec<StateTable> {
     let mut out = StateTables::default();
-    let of_protocols = plan.plugins().iter().map(|protocol| protocol.watching.state);
-    for tell in [of_any_host as fn(&Glance<'_>, &mut StateTables)].into_iter().chain(of_protocols) {
+    let of_protocols = plan.plugins().iter().map(|protocol| protocol.instrumentation.state);
+    for tell in
+        [common_state as fn(&HostView<'_>, &mut StateTables)].into_iter().chain(of_protocols)
+    {
         for &me in hosts {
             out.host = plan.name_of(me).into();
-            tell(&Glance { plan, world, me, at }, &mut out);
+            tell(&HostView { plan, world, me, at }, &mut out);
         }
     }
     out.tables
 }
 
-fn of_any_host(glance: &Glance<'_>, out: &mut StateTables) {
+fn common_state(glance: &HostView<'_>, out: &mut StateTables) {
     let host = glance.host();
-    let state = away(glance.me, glance.world).unwrap_or("on").trim_start_matches("is ");
+    let state =
+        unavailable_reason(glance.me, glance.world).unwrap_or("on").trim_start_matches("is ");
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
     out.row(HOSTS, &[&state, &glance.plan.subnets[host.subnet().index()].name, &address]);
     if let Some(cpu) = host
         .hardware()
-        .filter(|_| away(glance.me, glance.world).is_none())
+        .filter(|_| unavailable_reason(glance.me, glance.world).is_none())
         .map(|hardware| hardware.cpu())
     {
         let [changes, queries, segments] =

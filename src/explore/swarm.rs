@@ -2,19 +2,19 @@
 //! and how that affects the verdicts.
 
 use std::collections::BTreeSet;
-use winstorm_base::{SimTime, Streams};
+use winstorm_base::{RngFactory, SimTime};
 use winstorm_scenario::metrics::{
-    ExpectationResult, Expected, Measure, SwarmResult, Verdict, faults,
+    ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,
 };
 use winstorm_scenario::{FaultBudget, HostRef, Occurrence, Plan};
 
 /// Removes the occurrences that this seed does not enable, and ends the others at the healing time.
-pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams) {
+pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: RngFactory) {
     let Some(swarm) = &plan.swarm else { return };
     let on = swarm.families_of(streams);
     all.retain_mut(|one| {
         let fault = &plan.faults[one.fault.index()];
-        if one.until.is_some() || !fault.what.is_over_at_once {
+        if one.until.is_some() || !fault.what.is_instantaneous {
             one.until = Some(one.until.unwrap_or(SimTime::MAX).min(swarm.heal_at));
         }
         one.from < swarm.heal_at && on.contains(&fault.family.as_str())
@@ -26,17 +26,22 @@ pub(super) fn thin_out(all: &mut Vec<Occurrence>, plan: &Plan, streams: Streams)
 pub(super) struct Budgets {
     families: Vec<String>,
     /// The faults that have begun: (start of their victims' uninterrupted outage, end, victims).
-    lasting: Vec<(SimTime, SimTime, Vec<HostRef>)>,
+    active: Vec<(SimTime, SimTime, Vec<HostRef>)>,
     withheld: u64,
     /// The time at which a budget was first exceeded, and that budget's description.
-    beyond: Option<(SimTime, String)>,
+    first_exceeded: Option<(SimTime, String)>,
 }
 
 impl Budgets {
-    pub fn new(plan: &Plan, streams: Streams) -> Budgets {
+    pub fn new(plan: &Plan, streams: RngFactory) -> Budgets {
         let families =
             plan.swarm.iter().flat_map(|swarm| swarm.families_of(streams)).map(String::from);
-        Budgets { families: families.collect(), lasting: Vec::new(), withheld: 0, beyond: None }
+        Budgets {
+            families: families.collect(),
+            active: Vec::new(),
+            withheld: 0,
+            first_exceeded: None,
+        }
     }
 
     /// Returns whether the occurrence `next` may begin. A withheld occurrence is ended at once and
@@ -47,19 +52,19 @@ impl Budgets {
         };
         let until = next.until.unwrap_or(next.from);
         let prolonged = self
-            .lasting
+            .active
             .iter()
             .filter(|(_, end, hit)| *end >= next.from && hit.iter().any(|it| victims.contains(it)));
         let since = prolonged.map(|(since, ..)| *since).min().unwrap_or(next.from);
-        self.lasting.retain(|(_, until, _)| *until > next.from);
+        self.active.retain(|(_, until, _)| *until > next.from);
         let is_exceeded = |budget: &&FaultBudget| {
             let count = match &budget.hosts {
-                None => self.lasting.len() + 1,
+                None => self.active.len() + 1,
                 Some(hosts) if victims.iter().all(|victim| !hosts.contains(victim)) => {
                     return false;
                 }
                 Some(hosts) => {
-                    let all = self.lasting.iter().flat_map(|(.., hit)| hit).chain(&victims);
+                    let all = self.active.iter().flat_map(|(.., hit)| hit).chain(&victims);
                     all.filter(|hit| hosts.contains(hit)).collect::<BTreeSet<_>>().len()
                 }
             };
@@ -69,23 +74,26 @@ impl Budgets {
         match swarm.budgets.iter().find(is_exceeded) {
             Some(_) if swarm.withholds => {
                 self.withheld += 1;
-                (next.hosts, next.until, next.in_vain) =
+                (next.hosts, next.until, next.no_effect_reason) =
                     (victims, Some(next.from), Some("withheld by the budget"));
                 return false;
             }
-            Some(budget) => _ = self.beyond.get_or_insert((next.from, budget.says.clone())),
+            Some(budget) => {
+                _ = self.first_exceeded.get_or_insert((next.from, budget.description.clone()))
+            }
             None => {}
         }
-        self.lasting.push((since, until, victims));
+        self.active.push((since, until, victims));
         true
     }
 
     /// Returns the metrics of the swarm: the number of faults per family, and the effect of the
     /// budgets.
-    pub fn measures(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Measure> {
+    pub fn metrics(&self, plan: &Plan, occurrences: &[Occurrence]) -> Vec<Metric> {
         let Some(swarm) = &plan.swarm else { return Vec::new() };
-        let struck =
-            || occurrences.iter().filter(|one| one.packets.is_some() && one.in_vain.is_none());
+        let struck = || {
+            occurrences.iter().filter(|one| one.packets.is_some() && one.no_effect_reason.is_none())
+        };
         let families = swarm.families.iter().map(|family| {
             let count =
                 struck().filter(|one| plan.faults[one.fault.index()].family == family.name).count();
@@ -93,7 +101,7 @@ impl Budgets {
         });
         let budget = (!swarm.budgets.is_empty()).then(|| match swarm.withholds {
             true => faults::WITHHELD.count(&[], self.withheld as f64),
-            false => faults::BEYOND.count(&[], f64::from(self.beyond.is_some())),
+            false => faults::BEYOND.count(&[], f64::from(self.first_exceeded.is_some())),
         });
         families.chain(budget).collect()
     }
@@ -101,9 +109,13 @@ impl Budgets {
     /// Marks as inconclusive each failure that occurred after a budget was exceeded, except for
     /// invariants and `never` expectations. Beyond a budget, only safety is promised.
     pub fn excuse(&self, expectations: &mut [ExpectationResult]) {
-        let Some((since, _)) = self.beyond else { return };
-        for one in expectations.iter_mut().filter(|one| one.kind != Expected::Never) {
-            if one.breach.take_if(|breach| breach.rule.is_none() && breach.at >= since).is_some() {
+        let Some((since, _)) = self.first_exceeded else { return };
+        for one in expectations.iter_mut().filter(|one| one.kind != ExpectationKind::Never) {
+            if one
+                .violation
+                .take_if(|breach| breach.invariant.is_none() && breach.at >= since)
+                .is_some()
+            {
                 one.verdict = Verdict::NotJudged;
                 one.detail = format!("faults went beyond the budget at {since}; {}", one.detail);
             }
@@ -117,7 +129,7 @@ impl Budgets {
             .iter()
             .map(|it| it.name.clone())
             .partition(|it| self.families.contains(it));
-        let beyond = self.beyond.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
+        let beyond = self.first_exceeded.as_ref().map(|(at, budget)| format!("at {at} ({budget})"));
         Some(SwarmResult { on, off, withheld: self.withheld, beyond })
     }
 }

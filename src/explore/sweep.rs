@@ -1,7 +1,7 @@
 //! Runs a sweep: every combination of varied values with every seed, each run independent of the
 //! others.
 
-use super::pool::{caught, in_order};
+use super::pool::{catch_panic, in_order};
 use super::run::{RunOptions, run};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,9 +13,9 @@ use winstorm_base::Digest;
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::sampled::sample;
 use winstorm_scenario::metrics::sweep::{
-    Combination, Faults, Finished, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
+    Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
 };
-use winstorm_scenario::{Mistakes, Plan, SweepPlan};
+use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
 
 /// The options that select and control the runs of a sweep.
 pub struct SweepOptions<'a> {
@@ -45,7 +45,7 @@ pub struct SweepOptions<'a> {
 pub enum SweepError {
     /// The scenario file, or a file that it names, has changed since it was checked.
     #[error("{0}")]
-    Changed(Mistakes),
+    Changed(Diagnostics),
     /// The plan is inconsistent, which the loader should have detected.
     #[error("{0}")]
     Build(String),
@@ -80,7 +80,7 @@ pub fn sweep(
         };
         (combination as usize, options.seeds.start() + nth)
     };
-    let plans = Plans { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
+    let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
     let failed = Mutex::new(None);
     let work = |job: u64| {
         let (combination, seed) = job_of(job);
@@ -90,7 +90,7 @@ pub fn sweep(
         if known.contains(&(combination as u32, seed)) {
             return Some(None);
         }
-        match one(&plans, options, combination, seed) {
+        match run_one(&plans, options, combination, seed) {
             Ok(finished) => finished.map(Some),
             Err(error) => {
                 failed.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(error);
@@ -100,7 +100,7 @@ pub fn sweep(
     };
     in_order(options.threads, count, work, |job, outcome| {
         let (combination, seed) = job_of(job);
-        let Some(finished) = outcome.unwrap_or_else(|why| Some(Finished::Panicked(why))) else {
+        let Some(finished) = outcome.unwrap_or_else(|why| Some(FinishedRun::Panicked(why))) else {
             return;
         };
         if seed > last_seed.load(Ordering::Relaxed) {
@@ -137,10 +137,10 @@ pub fn sweep_block(
     (combination, seeds): (usize, RangeInclusive<u64>),
     mut done: impl FnMut(&Sweep, &[FaultSpan]),
 ) -> Result<(), SweepError> {
-    let plans = Plans { plan, keeps_all: false, kept: Mutex::default() };
+    let plans = PlanCache { plan, keeps_all: false, kept: Mutex::default() };
     for seed in seeds {
-        let outcome = caught(|| one(&plans, options, combination, seed));
-        let Some(finished) = outcome.unwrap_or_else(|why| Ok(Some(Finished::Panicked(why))))?
+        let outcome = catch_panic(|| run_one(&plans, options, combination, seed));
+        let Some(finished) = outcome.unwrap_or_else(|why| Ok(Some(FinishedRun::Panicked(why))))?
         else {
             break;
         };
@@ -151,10 +151,10 @@ pub fn sweep_block(
     Ok(())
 }
 
-fn faults_of(finished: &Finished) -> Vec<FaultSpan> {
+fn faults_of(finished: &FinishedRun) -> Vec<FaultSpan> {
     match finished {
-        Finished::Result(result, _) => result.faults.clone(),
-        Finished::Panicked(_) => Vec::new(),
+        FinishedRun::Result(result, _) => result.faults.clone(),
+        FinishedRun::Panicked(_) => Vec::new(),
     }
 }
 
@@ -176,7 +176,10 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
                 expectations.push(name);
             }
         }
-        let all = combined.plugins().iter().filter_map(|protocol| protocol.watching.rules);
+        let all = combined
+            .plugins()
+            .iter()
+            .filter_map(|protocol| protocol.instrumentation.builtin_invariants);
         rules.extend(all.filter(|one| (one.apply_to)(&combined)).map(|one| one.group.title));
         let values = choice.iter().zip(&plan.plan.vary);
         let alternatives = values.clone().map(|(&i, axis)| &axis.values[i]);
@@ -189,7 +192,7 @@ pub fn begin(plan: &SweepPlan, options: &SweepOptions<'_>) -> Result<Sweep, Swee
             overrides: [options.overrides, &plan.picks(index)].concat(),
             duration: combined.duration,
             plan: Some(digest_of(combined)),
-            faults: Faults::Unknown,
+            faults: CommonFaults::Unknown,
         });
     }
     expectations.extend(rules.into_iter().map(String::from));
@@ -232,7 +235,7 @@ fn digest_of(plan: Plan) -> u64 {
     // Exclude notes, file paths and comments. They depend on the command line or layout, and do not
     // affect a run.
     let (notes, files, story, text) = Default::default();
-    let plan = Plan { notes, files, story, text, ..plan };
+    let plan = Plan { notes, files, opening_comment: story, text, ..plan };
     write!(folding, "{plan:?}").expect("memory takes every text");
     folding.0.fold_bytes(&folding.1);
     folding.0.value()
@@ -240,13 +243,13 @@ fn digest_of(plan: Plan) -> u64 {
 
 /// A cache of the plans of the combinations. If jobs are ordered by combination, only the latest
 /// plan is kept.
-struct Plans<'a> {
+struct PlanCache<'a> {
     plan: &'a SweepPlan,
     keeps_all: bool,
     kept: Mutex<BTreeMap<usize, Arc<Plan>>>,
 }
 
-impl Plans<'_> {
+impl PlanCache<'_> {
     fn get(&self, combination: usize) -> Result<Arc<Plan>, SweepError> {
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(plan) = kept.get(&combination) {
@@ -262,12 +265,12 @@ impl Plans<'_> {
 }
 
 /// Executes one run. Returns `None` if the sweep was stopped.
-fn one(
-    plans: &Plans<'_>,
+fn run_one(
+    plans: &PlanCache<'_>,
     options: &SweepOptions<'_>,
     combination: usize,
     seed: u64,
-) -> Result<Option<Finished>, SweepError> {
+) -> Result<Option<FinishedRun>, SweepError> {
     if (options.stopped)() {
         return Ok(None);
     }
@@ -292,5 +295,5 @@ fn one(
     // Drop the bulky parts, because the result may wait in a queue before it becomes a row.
     (result.series, result.histograms) = (Vec::new(), Vec::new());
     (result.host_digests, result.notable) = (Vec::new(), Vec::new());
-    Ok(Some(Finished::Result(Box::new(result), lines)))
+    Ok(Some(FinishedRun::Result(Box::new(result), lines)))
 }

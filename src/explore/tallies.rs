@@ -5,13 +5,15 @@
 //! inconclusive. A condition that must always hold is inconclusive unless more than half of its
 //! windows could be evaluated.
 
-use super::signal::{Judged, Mode};
+use super::signal::{Mode, VerdictWithDetail};
 use winstorm_base::figures::value as in_words;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::definition::Definition;
+use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Measure, Verdict, faults};
-use winstorm_scenario::{Figure, HostRef, Limit, LimitValue, Measured, Stretch, Tally, View};
+use winstorm_scenario::metrics::{Metric, Verdict, faults};
+use winstorm_scenario::{
+    Figure, HostRef, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View,
+};
 
 /// The lookup counts within one interval.
 #[derive(Copy, Clone, Default, Debug)]
@@ -24,7 +26,7 @@ pub(super) struct CountedLookups {
     /// have succeeded then; the verdict reports their number.
     ghosts: u64,
     /// The last time at which the counts started or stopped satisfying the condition.
-    pub(super) turned: Option<SimTime>,
+    pub(super) changed_at: Option<SimTime>,
 }
 
 impl CountedLookups {
@@ -56,7 +58,7 @@ pub(super) fn count(
     let mut has_turned = false;
     let (hit, counts) = (tally.counts)(answer);
     let ghost = !counts && answer == LookupResult::Ghost;
-    if !(counts || ghost) || client.place_in(&tally.hosts).is_none() {
+    if !(counts || ghost) || client.index_in(&tally.hosts).is_none() {
         return false;
     }
     let end = stretches.partition_point(|&(from, _)| from <= at);
@@ -72,7 +74,7 @@ pub(super) fn count(
             counted.all += u64::from(counts);
             counted.ghosts += u64::from(ghost);
             if counts && held != Some(counted.holds(tally)) {
-                (counted.turned, has_turned) = (Some(at), true);
+                (counted.changed_at, has_turned) = (Some(at), true);
             }
         }
     }
@@ -83,12 +85,12 @@ pub(super) fn count(
 type CountedStretch = ((SimTime, SimTime), CountedLookups);
 
 /// Returns the verdict on the lookup counts. The caller inverts it for `Never`.
-pub(super) fn judge_tallies(
+pub(super) fn evaluate_tallies(
     tally: &Tally,
     mode: Mode,
     all: &[CountedStretch],
     end: SimTime,
-) -> Judged {
+) -> VerdictWithDetail {
     let seen: Vec<&CountedStretch> = all.iter().filter(|(_, counted)| counted.all > 0).collect();
     let ghosts: u64 = all.iter().map(|(_, counted)| counted.ghosts).sum();
     let ghosts = match ghosts {
@@ -130,11 +132,11 @@ pub(super) fn judge_tallies(
 
 /// Adjusts a passing verdict for windows without lookups. The verdict becomes inconclusive if at
 /// least half of the windows are empty.
-pub(super) fn less_silence(
-    (verdict, detail): Judged,
+pub(super) fn account_for_empty_windows(
+    (verdict, detail): VerdictWithDetail,
     mode: Mode,
     tallies: &[CountedLookups],
-) -> Judged {
+) -> VerdictWithDetail {
     let silent = tallies.iter().filter(|tally| tally.all == 0).count();
     let each = matches!(mode, Mode::Always | Mode::Never);
     if silent == 0 || !each || verdict != Verdict::Pass {
@@ -146,19 +148,19 @@ pub(super) fn less_silence(
 }
 
 /// Returns the verdict on what was observed in `stretches`. The caller inverts it for `Never`.
-pub(super) fn judge_stretches(
-    stretch: &Stretch,
+pub(super) fn evaluate_stretches(
+    stretch: &IntervalCondition,
     mode: Mode,
     stretches: &[(SimTime, SimTime)],
     view: &View<'_>,
     end: SimTime,
-) -> Judged {
-    if let Some(why) = (stretch.open)(view) {
+) -> VerdictWithDetail {
+    if let Some(why) = (stretch.inconclusive_reason)(view) {
         return (Verdict::NotJudged, why.into());
     }
     let begun = stretches.iter().filter(|(from, _)| *from <= end);
     let looked: Vec<(bool, String)> =
-        begun.map(|&(from, until)| (stretch.judge)(view, (from, until.min(end)))).collect();
+        begun.map(|&(from, until)| (stretch.evaluate)(view, (from, until.min(end)))).collect();
     let Some(first) = looked.first() else {
         return (Verdict::NotJudged, "the run ended before that time".into());
     };
@@ -170,14 +172,14 @@ pub(super) fn judge_stretches(
 
 /// Returns when the first failing interval failed: the earliest end at which it would have failed,
 /// or its actual end if more time could have satisfied the condition.
-pub(super) fn stretch_broken_at(
-    stretch: &Stretch,
+pub(super) fn stretch_violation_time(
+    stretch: &IntervalCondition,
     wanted: bool,
     stretches: &[(SimTime, SimTime)],
     view: &View<'_>,
     end: SimTime,
 ) -> Option<SimTime> {
-    let fails = |from, until: SimTime| (stretch.judge)(view, (from, until.min(end))).0 != wanted;
+    let fails = |from, until: SimTime| (stretch.evaluate)(view, (from, until.min(end))).0 != wanted;
     let &(from, until) =
         stretches.iter().find(|&&(from, until)| from <= end && fails(from, until))?;
     let (mut sound, mut broken) = (from, until.min(end));
@@ -192,8 +194,8 @@ pub(super) fn stretch_broken_at(
 
 /// Returns whether the current outcome `holds` of a metric's limit can no longer change. For
 /// example, a metric that cannot decrease stays above an upper limit.
-pub(super) fn measure_is_final(
-    Measured { definition, figure, limit, .. }: &Measured,
+pub(super) fn metric_is_final(
+    MetricCondition { definition, figure, limit, .. }: &MetricCondition,
     holds: bool,
 ) -> bool {
     let grows = match (figure, definition) {
@@ -205,10 +207,14 @@ pub(super) fn measure_is_final(
 }
 
 /// Returns the verdict on a metric, with a detail that gives its name, value and limits.
-pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure]) -> Judged {
-    let &Measured { definition, ref name, ref figure, ref limit } = measured;
+pub(super) fn evaluate_metric(
+    measured: &MetricCondition,
+    mode: Mode,
+    measures: &[Metric],
+) -> VerdictWithDetail {
+    let &MetricCondition { definition, ref name, ref figure, ref limit } = measured;
     let found = measures.iter().find(|m| m.name == *name);
-    let counted = definition.is_some_and(Definition::is_counted_when_seen);
+    let counted = definition.is_some_and(MetricDefinition::is_counted_when_seen);
     let (value, which) = match (found, figure) {
         (Some(measure), Figure::Count) => (measure.n as f64, "number of values"),
         (Some(measure), Figure::Min) => (measure.min, "smallest"),
@@ -261,7 +267,10 @@ pub(super) fn judge_measure(measured: &Measured, mode: Mode, measures: &[Measure
 
 /// If `name` is the recovery time of a fault, returns how many (client, name) pairs had not
 /// recovered at the end of the run. Returns 0 otherwise.
-fn not_recovered(Measured { definition, name, .. }: &Measured, measures: &[Measure]) -> f64 {
+fn not_recovered(
+    MetricCondition { definition, name, .. }: &MetricCondition,
+    measures: &[Metric],
+) -> f64 {
     let time = definition.filter(|definition| **definition == faults::RECOVER_TIME);
     let Some(parts) = time.and_then(|time| time.parts(name)) else { return 0.0 };
     let count = faults::NOT_RECOVERED.named(&parts);
@@ -284,8 +293,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_measure_is_judged_in_whole_sentences() {
-        let measure = |name: &str, unit: &str, n, max| Measure {
+    fn a_metric_verdict_is_a_whole_sentence() {
+        let measure = |name: &str, unit: &str, n, max| Metric {
             name: name.into(),
             unit: unit.into(),
             n,
@@ -304,9 +313,13 @@ mod tests {
         let catalogue = winstorm_scenario::metrics::Catalogue::default();
         let judged = |name: &str, figure, at_most| {
             let limit = Limit { at_least: None, at_most: Some(at_most) };
-            let measured =
-                Measured { definition: catalogue.find(name), name: name.into(), figure, limit };
-            judge_measure(&measured, Mode::Always, &measures)
+            let measured = MetricCondition {
+                definition: catalogue.find(name),
+                name: name.into(),
+                figure,
+                limit,
+            };
+            evaluate_metric(&measured, Mode::Always, &measures)
         };
         let (verdict, said) = judged("wins.answered_yes", Figure::Max, LimitValue::Count(3));
         assert_eq!(
@@ -324,13 +337,13 @@ mod tests {
     }
 
     #[test]
-    fn too_much_is_too_much_for_good_only_of_what_cannot_fall() {
+    fn an_exceeded_limit_is_final_only_if_the_metric_cannot_fall() {
         let broken = |name: &str| {
             let at_most = Some(LimitValue::Duration(SimDuration::from_secs(1)));
             let limit = Limit { at_least: None, at_most };
             let definition = winstorm_scenario::metrics::Catalogue::default().find(name);
-            measure_is_final(
-                &Measured { definition, name: name.into(), figure: Figure::Max, limit },
+            metric_is_final(
+                &MetricCondition { definition, name: name.into(), figure: Figure::Max, limit },
                 false,
             )
         };

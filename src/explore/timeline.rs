@@ -1,15 +1,17 @@
 //! The timeline of a run: its notable events, and its faults as they occurred.
 
-use super::watchers::{WatcherCrew, WatchersNote};
+use super::watchers::{CollectorNote, CollectorSet};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::metrics::{By, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit};
-use winstorm_scenario::{
-    HostRef, Occurrence, Plan, Saying, StepRef, Witness, hosts_in_words, machine_at,
+use winstorm_scenario::metrics::{
+    EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit,
 };
-use winstorm_sim::{Happening, LogEntry, What, World};
+use winstorm_scenario::{
+    Annotation, HostRef, Occurrence, Oracle, Plan, StepRef, describe_hosts, host_name_at,
+};
+use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
 
 /// The maximum number of notable events kept. A storm produces thousands of identical ones.
 pub(super) const NOTABLE_MAX: usize = 400;
@@ -24,7 +26,7 @@ pub(super) struct Timeline {
     pub(super) notable: Vec<NotableEvent>,
     pub(super) notable_left_out: u64,
     /// The index of each step in `notable`, so that its outcome can be appended.
-    steps_told: BTreeMap<StepRef, usize>,
+    step_indices: BTreeMap<StepRef, usize>,
     /// While tracing, every incident of the current event, including those omitted from the
     /// timeline.
     pub(super) incidents: Option<Vec<Incident>>,
@@ -42,17 +44,17 @@ impl Timeline {
     }
 
     /// Records the host events that are not specific to a protocol.
-    pub(super) fn happened(
+    pub(super) fn on_event(
         &mut self,
-        happening: &Happening<'_>,
-        witnesses: &[Box<dyn Witness>],
+        happening: &HostEvent<'_>,
+        witnesses: &[Box<dyn Oracle>],
         world: &World,
     ) {
         let (at, host) = (happening.at, HostRef(happening.host.0));
-        match happening.what {
+        match happening.kind {
             // A host that obtains its address later has none yet, regardless of the plan.
-            What::Up => self.address[host.index()] = world.host(happening.host).address(),
-            What::Moved => {
+            HostEventKind::Up => self.address[host.index()] = world.host(happening.host).address(),
+            HostEventKind::Moved => {
                 let new = world.host(happening.host).address();
                 let old = std::mem::replace(&mut self.address[host.index()], new);
                 match (old.is_unspecified(), new.is_unspecified()) {
@@ -62,11 +64,18 @@ impl Timeline {
                     _ => self.note(at, host, format!("moves from {old} to {new}")),
                 }
             }
-            What::Logged(LogEntry { id, words, name, peer, is_rare, is_told: false }) => {
+            HostEventKind::Logged(LogEntry {
+                id,
+                message: words,
+                name,
+                peer,
+                is_rare,
+                is_reported: false,
+            }) => {
                 let server = peer.and_then(|peer| witnesses.iter().find_map(|w| w.server_at(peer)));
                 let is_new = self.logged_by.insert((host, id, server.clone())) || is_rare;
                 if is_new || self.incidents.is_some() {
-                    let peer = server.or_else(|| Some(machine_at(&self.plan, world, peer?)));
+                    let peer = server.or_else(|| Some(host_name_at(&self.plan, world, peer?)));
                     let about: Vec<String> =
                         name.iter().map(ToString::to_string).chain(peer).collect();
                     let (colon, about) =
@@ -95,19 +104,19 @@ impl Timeline {
 
     fn span(&self, end: SimTime, o: &Occurrence) -> FaultSpan {
         let fault = &self.plan.faults[o.fault.index()];
-        let last = if fault.what.is_over_at_once { o.from } else { end };
+        let last = if fault.what.is_instantaneous { o.from } else { end };
         let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
-        let hosts = || hosts_in_words(&self.plan, &o.hosts);
+        let hosts = || describe_hosts(&self.plan, &o.hosts);
         FaultSpan {
             name: fault.label.clone(),
             from: o.from.as_secs_f64(),
             until: o.until.unwrap_or(last).min(end).as_secs_f64(),
-            hit: match (hits_hosts, o.in_vain) {
+            hit: match (hits_hosts, o.no_effect_reason) {
                 (false, why) => why.unwrap_or_default().into(),
                 (true, None) => hosts(),
                 (true, Some(why)) => format!("{}, {why}", hosts()),
             },
-            is_in_vain: o.in_vain.is_some(),
+            had_no_effect: o.no_effect_reason.is_some(),
             packets: None,
         }
     }
@@ -131,12 +140,22 @@ impl Timeline {
     }
 
     /// Adds an incident to the trace only. Does nothing unless tracing is on.
-    pub(super) fn trace(&mut self, at: SimTime, actor: ActorId, saying: impl FnOnce() -> Saying) {
+    pub(super) fn trace(
+        &mut self,
+        at: SimTime,
+        actor: ActorId,
+        saying: impl FnOnce() -> Annotation,
+    ) {
         let Some(incidents) = &mut self.incidents else { return };
         let (kind, says, about) = saying();
         // Skip duplicates: a protocol may describe a generic host event for its own servers too.
-        if !incidents.iter().rev().take(8).any(|known| known.actor == actor && known.says == says) {
-            incidents.push(Incident { at, actor, kind, says, about });
+        if !incidents
+            .iter()
+            .rev()
+            .take(8)
+            .any(|known| known.actor == actor && known.description == says)
+        {
+            incidents.push(Incident { at, actor, kind, description: says, about });
         }
     }
 
@@ -149,7 +168,7 @@ impl Timeline {
         self.trace_note(at, host, &what);
         if is_news {
             let who = self.plan.hosts[host.index()].name.clone();
-            self.tell(NotableEvent { at, who, what, by: By::Host });
+            self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
         }
     }
 
@@ -159,38 +178,38 @@ impl Timeline {
     }
 
     /// Merges the collectors' notes into the timeline at the end of the run.
-    pub(super) fn add_notes(&mut self, crew: &mut WatcherCrew) {
+    pub(super) fn add_notes(&mut self, crew: &mut CollectorSet) {
         let mut own = std::mem::take(&mut self.notable).into_iter().enumerate().peekable();
         let mut all = Vec::new();
-        for WatchersNote { place, at, host, text } in crew.notes.drain(..) {
+        for CollectorNote { index: place, at, host, text } in crew.notes.drain(..) {
             all.extend(std::iter::from_fn(|| own.next_if(|it| it.0 < place)).map(|it| it.1));
             all.push(NotableEvent {
                 at,
                 who: self.plan.name_of(host).into(),
                 what: text,
-                by: By::Host,
+                by: EventOrigin::Host,
             });
         }
         all.extend(own.map(|it| it.1));
         let mut of_hosts = 0;
         all.retain(|moment| {
-            of_hosts += usize::from(moment.by != By::Step);
-            moment.by == By::Step || of_hosts <= NOTABLE_MAX
+            of_hosts += usize::from(moment.by != EventOrigin::Step);
+            moment.by == EventOrigin::Step || of_hosts <= NOTABLE_MAX
         });
         self.notable = all;
         self.notable_left_out += crew.notes_left_out + of_hosts.saturating_sub(NOTABLE_MAX) as u64;
     }
 
     /// Records that a step was executed, with the description `what`.
-    pub(super) fn stepped(&mut self, at: SimTime, step: StepRef, what: String) {
+    pub(super) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
         self.trace(at, self.operator, || (IncidentKind::Step, what.clone(), Vec::new()));
-        self.steps_told.insert(step, self.notable.len());
-        self.tell(NotableEvent { at, who: "operator".into(), what, by: By::Step });
+        self.step_indices.insert(step, self.notable.len());
+        self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
 
     /// Appends an outcome that became known later to the line of `step`.
-    pub(super) fn came_of(&mut self, at: SimTime, step: StepRef, outcome: &str) {
-        let Some(&place) = self.steps_told.get(&step) else { return };
+    pub(super) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {
+        let Some(&place) = self.step_indices.get(&step) else { return };
         let says = format!("of `{}`: {outcome}", self.notable[place].what);
         self.trace(at, self.operator, || (IncidentKind::Step, says, Vec::new()));
         let told = &mut self.notable[place].what;
@@ -202,9 +221,11 @@ impl Timeline {
 
     /// Appends an event to the timeline, from which the summary, report page, charts and JSON are
     /// generated.
-    fn tell(&mut self, moment: NotableEvent) {
+    fn push_notable(&mut self, moment: NotableEvent) {
         // The scenario bounds the number of steps, so they are never omitted.
-        match moment.by == By::Step || self.notable.len() < NOTABLE_MAX + self.steps_told.len() {
+        match moment.by == EventOrigin::Step
+            || self.notable.len() < NOTABLE_MAX + self.step_indices.len()
+        {
             true => self.notable.push(moment),
             false => self.notable_left_out += 1,
         }

@@ -3,7 +3,7 @@
 
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::Incident;
-use winstorm_sim::net::Postmark;
+use winstorm_sim::net::PacketEvent;
 use winstorm_sim::trace::Dispatched;
 
 /// Receives the events of a run.
@@ -37,16 +37,16 @@ pub struct TraceLine<'a> {
     /// The name of the actor that caused the event.
     pub cause: &'a str,
     /// The packet events of this event, with receptions first.
-    pub postmarks: &'a [Postmark],
+    pub packet_events: &'a [PacketEvent],
     /// All other incidents of this event, including the lines of the timeline.
     pub incidents: &'a [Incident],
 }
 
 impl TraceLine<'_> {
     /// Returns the number of the message that `host` acts on in this event, if any.
-    pub fn taken_by(&self, host: ActorId) -> Option<u64> {
-        self.postmarks.iter().find_map(|mark| match *mark {
-            Postmark::Taken { message, by } if by == host => Some(message),
+    pub fn received_by(&self, host: ActorId) -> Option<u64> {
+        self.packet_events.iter().find_map(|mark| match *mark {
+            PacketEvent::Taken { message, by } if by == host => Some(message),
             _ => None,
         })
     }

@@ -1,9 +1,9 @@
 //! Builds a world from a plan: every part of the plan becomes a part of the network or of a host.
 
 use thiserror::Error;
-use winstorm_base::Streams;
+use winstorm_base::RngFactory;
 use winstorm_registry::Registry;
-use winstorm_scenario::{HostPlan, HostRef, LinkPlan, Places, Plan, RawWorld, RouterPlan};
+use winstorm_scenario::{HostPlan, HostRef, LinkPlan, Plan, PlanActors, RouterPlan, WorldBuilder};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{Network, TopologyError};
 use winstorm_sim::{HostSpec, SystemSpec, World};
@@ -27,15 +27,15 @@ pub enum BuildError {
 }
 
 /// A world that is ready to run, with its kernel.
-pub(super) struct Built {
+pub(super) struct BuiltWorld {
     pub kernel: Kernel,
     pub world: World,
-    pub places: Places,
+    pub actors: PlanActors,
     /// Names of all actors, for traces and digests.
     pub actor_names: Vec<String>,
 }
 
-pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> {
+pub(super) fn build(plan: &Plan, streams: RngFactory) -> Result<BuiltWorld, BuildError> {
     let mut kernel = Kernel::new();
     let mut actor_names = Vec::new();
     let mut actor = |kernel: &mut Kernel, name: String| {
@@ -66,9 +66,9 @@ pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> 
     net.start(&mut kernel);
     let mut world = World::new(net, streams);
     for host in &plan.hosts {
-        world.add_host(machine(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
+        world.add_host(host_spec(plan, host, streams), &mut kernel).map_err(failed(&host.name))?;
     }
-    let raw = &mut RawWorld {
+    let raw = &mut WorldBuilder {
         plan,
         world: &mut world,
         sched: &mut kernel,
@@ -82,8 +82,8 @@ pub(super) fn build(plan: &Plan, streams: Streams) -> Result<Built, BuildError> 
         raw.world.install(host.id(), system(plan, host), name, raw.sched).map_err(failed(name))?;
     }
     plan.plugins().setups().for_each(|setup| setup.join(raw));
-    let places = Places { fault_actors, workload_actors, operator };
-    Ok(Built { kernel, world, places, actor_names })
+    let places = PlanActors { fault_actors, workload_actors, operator };
+    Ok(BuiltWorld { kernel, world, actors: places, actor_names })
 }
 
 fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
@@ -91,18 +91,19 @@ fn failed(name: &str) -> impl FnOnce(TopologyError) -> BuildError {
 }
 
 /// Installs the services that start first (if `first`), or the remaining ones.
-fn install(plan: &Plan, first: bool, raw: &mut RawWorld<'_>) {
+fn install(plan: &Plan, first: bool, raw: &mut WorldBuilder<'_>) {
     for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
         one.hosts.iter().for_each(|&host| (one.what.install)(plan, host, raw.world, raw.sched));
     }
 }
 
 /// Returns the specification of a host, drawing the offset and drift of its clock.
-fn machine(plan: &Plan, host: &HostPlan, streams: Streams) -> HostSpec {
+fn host_spec(plan: &Plan, host: &HostPlan, streams: RngFactory) -> HostSpec {
     let clock = plan.groups[host.group.index()].clock;
     let mut stream = streams.stream(&format!("host/{}/clock", host.name));
-    let offset = signed(&mut stream, clock.offset_ns);
-    let drift = signed(&mut stream, clock.drift_ppb).clamp(i32::MIN.into(), i32::MAX.into()) as i32;
+    let offset = draw_signed(&mut stream, clock.offset_ns);
+    let drift =
+        draw_signed(&mut stream, clock.drift_ppb).clamp(i32::MIN.into(), i32::MAX.into()) as i32;
     let epoch = i64::try_from(plan.epoch_unix_s.saturating_mul(1_000_000_000)).unwrap_or(i64::MAX);
     let clock = (epoch.saturating_add(offset), drift);
     HostSpec { subnet: host.subnet, address: host.address, clock }
@@ -118,6 +119,6 @@ fn system(plan: &Plan, host: HostRef) -> SystemSpec {
     SystemSpec { interfaces, registry, programs: group.programs.clone(), disk: group.disk }
 }
 
-fn signed(stream: &mut winstorm_base::Stream, (low, high): (i64, i64)) -> i64 {
+fn draw_signed(stream: &mut winstorm_base::RngStream, (low, high): (i64, i64)) -> i64 {
     low.saturating_add(stream.between(0, high.saturating_sub(low).max(0) as u64) as i64)
 }

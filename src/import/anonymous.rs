@@ -22,16 +22,16 @@ use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 ///
 /// Suffixes, times, counts, the last 16 bits of addresses and the trailing digits of names are
 /// kept.
-pub fn disguise(exports: &mut [Export]) {
+pub fn anonymize(exports: &mut [Export]) {
     let (addresses, files) = Default::default();
-    let mut masks = Masks { is_learning: true, names: Pseudonyms::new(), addresses, files };
+    let mut masks = Anonymizer { is_learning: true, names: Pseudonyms::new(), addresses, files };
     exports.iter_mut().for_each(|export| export.hide(&mut masks));
     masks.addresses.settle();
     masks.is_learning = false;
     exports.iter_mut().for_each(|export| export.hide(&mut masks));
 }
 
-struct Masks {
+struct Anonymizer {
     /// Whether this is the first pass, which only collects the real values so that none is used as
     /// a replacement.
     is_learning: bool,
@@ -41,16 +41,16 @@ struct Masks {
 }
 
 /// Data that could identify the network.
-trait Telltale {
-    fn hide(&mut self, masks: &mut Masks);
+trait Anonymize {
+    fn hide(&mut self, masks: &mut Anonymizer);
 }
 
 /// Implements the trait for structs. For each type, the fields before the semicolon are anonymized
 /// and those after it are kept.
 macro_rules! telltale {
     ($($type:ident { $($hidden:ident)* ; $($kept:ident)* })*) => {$(
-        impl Telltale for $type {
-            fn hide(&mut self, masks: &mut Masks) {
+        impl Anonymize for $type {
+            fn hide(&mut self, masks: &mut Anonymizer) {
                 let $type { $($hidden,)* $($kept: _,)* } = self;
                 $($hidden.hide(masks);)*
             }
@@ -59,8 +59,8 @@ macro_rules! telltale {
 }
 
 telltale! {
-    Export { file database_of records servers dhcp lmhosts zones clients lookups answers remarks; format }
-    Cite { file; line }
+    Export { file database_of records servers dhcp lmhosts zones clients lookups answers warnings; format }
+    Citation { file; line }
     RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba is_silent }
     PartnerFact { at partner; pull push }
@@ -78,8 +78,8 @@ telltale! {
     LmhostsKeywords { domain group; preload multihomed }
 }
 
-impl Telltale for String {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for String {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         match masks.is_learning {
             true => masks.names.learn(self),
             false => *self = masks.names.of(self),
@@ -88,8 +88,8 @@ impl Telltale for String {
 }
 
 /// Anonymizes the bytes that are letters or digits in the code page, and keeps all others.
-impl Telltale for [u8] {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for [u8] {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         let page = CodePage::current();
         let letter = |&byte| page.decode(byte).unwrap_or(char::REPLACEMENT_CHARACTER);
         let mut text: String = self.iter().map(letter).collect();
@@ -100,28 +100,28 @@ impl Telltale for [u8] {
     }
 }
 
-impl Telltale for NetbiosName {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for NetbiosName {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         let mut bytes = *self.as_bytes();
         bytes[..15].hide(masks);
         *self = NetbiosName::from_bytes(bytes);
     }
 }
 
-impl Telltale for bool {
-    fn hide(&mut self, _: &mut Masks) {}
+impl Anonymize for bool {
+    fn hide(&mut self, _: &mut Anonymizer) {}
 }
 
-impl Telltale for ScopeId {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for ScopeId {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         let mut bytes = self.as_bytes().to_vec();
         bytes[..].hide(masks);
         *self = ScopeId::new(&bytes).or_else(|_| ScopeId::replicated(&bytes)).unwrap_or_default();
     }
 }
 
-impl Telltale for Ipv4Addr {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for Ipv4Addr {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         match masks.is_learning {
             true => masks.addresses.learn(*self, 32),
             false => *self = masks.addresses.of(*self),
@@ -129,8 +129,8 @@ impl Telltale for Ipv4Addr {
     }
 }
 
-impl Telltale for Prefix {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for Prefix {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         if masks.is_learning {
             return masks.addresses.learn(self.network(), self.bits());
         }
@@ -140,8 +140,8 @@ impl Telltale for Prefix {
 }
 
 /// Anonymizes a file name.
-impl Telltale for Arc<str> {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for Arc<str> {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         if !masks.is_learning {
             let number = masks.files.len() + 1;
             let known = masks.files.entry(self.clone());
@@ -150,9 +150,9 @@ impl Telltale for Arc<str> {
     }
 }
 
-impl Telltale for ExportRemark {
-    fn hide(&mut self, masks: &mut Masks) {
-        let ExportRemark { at, text, kind: _, why: _ } = self;
+impl Anonymize for ExportWarning {
+    fn hide(&mut self, masks: &mut Anonymizer) {
+        let ExportWarning { at, text, kind: _, why: _ } = self;
         at.hide(masks);
         let shape = |letter: char| match letter {
             '0'..='9' => '0',
@@ -163,8 +163,8 @@ impl Telltale for ExportRemark {
     }
 }
 
-impl Telltale for MachineRef {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for MachineRef {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         match self {
             MachineRef::Address(address) => address.hide(masks),
             MachineRef::Name(name) => name.hide(masks),
@@ -172,33 +172,33 @@ impl Telltale for MachineRef {
     }
 }
 
-impl Telltale for BTreeMap<&'static str, (Cite, SettingValue)> {
-    fn hide(&mut self, masks: &mut Masks) {
+impl Anonymize for BTreeMap<&'static str, (Citation, SettingValue)> {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         self.values_mut().for_each(|(at, _)| at.hide(masks));
     }
 }
 
-impl<T: Telltale> Telltale for Option<T> {
-    fn hide(&mut self, masks: &mut Masks) {
+impl<T: Anonymize> Anonymize for Option<T> {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         self.iter_mut().for_each(|one| one.hide(masks));
     }
 }
 
-impl<T: Telltale> Telltale for Vec<T> {
-    fn hide(&mut self, masks: &mut Masks) {
+impl<T: Anonymize> Anonymize for Vec<T> {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         self.iter_mut().for_each(|one| one.hide(masks));
     }
 }
 
-impl<A: Telltale, B: Telltale> Telltale for (A, B) {
-    fn hide(&mut self, masks: &mut Masks) {
+impl<A: Anonymize, B: Anonymize> Anonymize for (A, B) {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         self.0.hide(masks);
         self.1.hide(masks);
     }
 }
 
-impl<A: Telltale, B: Telltale, C: Telltale> Telltale for (A, B, C) {
-    fn hide(&mut self, masks: &mut Masks) {
+impl<A: Anonymize, B: Anonymize, C: Anonymize> Anonymize for (A, B, C) {
+    fn hide(&mut self, masks: &mut Anonymizer) {
         self.0.hide(masks);
         self.1.hide(masks);
         self.2.hide(masks);

@@ -29,7 +29,7 @@ pub struct Export {
     /// The DHCP servers, without duplicates.
     pub dhcp: Vec<DhcpServerFact>,
     /// The mappings of an LMHOSTS file, in order. The file does not identify its host.
-    pub lmhosts: Vec<(Cite, LmhostsMapping)>,
+    pub lmhosts: Vec<(Citation, LmhostsMapping)>,
     /// The forward DNS zones.
     pub zones: Vec<ZoneFact>,
     /// The hosts, from their own settings or from a browse list.
@@ -39,12 +39,12 @@ pub struct Export {
     /// The answers to `lookups`. A record's owner is the WINS server that answered, if any.
     pub answers: Vec<RecordFact>,
     /// Warnings about what was guessed, left out or not understood, in line order.
-    pub remarks: Vec<ExportRemark>,
+    pub warnings: Vec<ExportWarning>,
 }
 
 /// The source location of a fact, displayed as `dump.txt:12`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct Cite {
+pub struct Citation {
     /// The file name.
     pub file: Arc<str>,
     /// The 1-based line number, or 0 for the file as a whole and for files without lines.
@@ -64,7 +64,7 @@ pub enum MachineRef {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordFact {
     /// The record's first line.
-    pub at: Cite,
+    pub at: Citation,
     /// The full 16-byte name.
     pub name: NetbiosName,
     /// The NetBIOS scope, which is usually empty.
@@ -93,7 +93,7 @@ pub struct RecordFact {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WinsServerFact {
     /// The line that first mentions the server.
-    pub at: Cite,
+    pub at: Citation,
     /// The server's name, in the form of [`MachineRef::Name`]. If there is neither a name nor an
     /// address, this is the host that the file came from.
     pub name: Option<String>,
@@ -103,7 +103,7 @@ pub struct WinsServerFact {
     /// Whether the server was seen to receive requests but never to answer.
     pub is_silent: bool,
     /// The settings, by their keys in a scenario's `wins` table, such as `renewal_interval`.
-    pub settings: BTreeMap<&'static str, (Cite, SettingValue)>,
+    pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
     /// The replication partners, without duplicates.
     pub partners: Vec<PartnerFact>,
     /// The owners whose records the server does not pull.
@@ -125,7 +125,7 @@ pub enum SettingValue {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartnerFact {
     /// The line that first mentions the partner.
-    pub at: Cite,
+    pub at: Citation,
     /// The other server.
     pub partner: MachineRef,
     /// The settings of a pull partner, by their keys in a `pull_from` entry, or `None` if this is
@@ -140,7 +140,7 @@ pub struct PartnerFact {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DhcpServerFact {
     /// The line that first mentions the server.
-    pub at: Cite,
+    pub at: Citation,
     /// The host that runs the server.
     pub server: Option<MachineRef>,
     /// The server-wide options, which apply unless a scope overrides them.
@@ -154,7 +154,7 @@ pub struct DhcpServerFact {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScopeFact {
     /// The scope's first line.
-    pub at: Cite,
+    pub at: Citation,
     pub subnet: Prefix,
     /// The scope's display name.
     pub name: Option<String>,
@@ -172,7 +172,7 @@ pub struct ScopeFact {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReservationFact {
     /// The reservation's first line.
-    pub at: Cite,
+    pub at: Citation,
     /// The reserved address.
     pub address: Ipv4Addr,
     /// The host's name, in the form of [`MachineRef::Name`].
@@ -207,16 +207,16 @@ pub struct OptionFacts {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ZoneFact {
     /// The line of the zone's first record.
-    pub at: Cite,
+    pub at: Citation,
     /// The zone's name, such as `corp.example` or `globalnames`.
     pub name: String,
     /// The fully qualified names of the zone's servers, primary first.
     pub servers: Vec<String>,
     /// The A records, with names relative to the zone, such as `files` or `a.b`. Records at the
     /// zone's apex are excluded.
-    pub addresses: Vec<(Cite, String, Ipv4Addr)>,
+    pub addresses: Vec<(Citation, String, Ipv4Addr)>,
     /// The CNAME records: the name relative to the zone, and the fully qualified target.
-    pub aliases: Vec<(Cite, String, String)>,
+    pub aliases: Vec<(Citation, String, String)>,
     /// The fully qualified name of a domain controller from an SRV record.
     pub controller: Option<String>,
     /// Whether any record has the timestamp of a dynamic update.
@@ -229,7 +229,7 @@ pub struct ZoneFact {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WinsLookupFact {
     /// The record's first line.
-    pub at: Cite,
+    pub at: Citation,
     /// The WINS servers to query, in order. Never empty.
     pub servers: Vec<Ipv4Addr>,
     /// The time that the DNS server waits for an answer.
@@ -242,7 +242,7 @@ pub struct WinsLookupFact {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ClientFact {
     /// The first line about the host.
-    pub at: Cite,
+    pub at: Citation,
     /// The host's name, in the form of [`MachineRef::Name`].
     pub name: Option<String>,
     /// The host's addresses, each with its subnet if known.
@@ -271,7 +271,7 @@ pub struct ClientFact {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LookupFact {
     /// The capture file.
-    pub at: Cite,
+    pub at: Citation,
     /// The address of the querying client.
     pub client: Ipv4Addr,
     /// The queried name.
@@ -295,11 +295,11 @@ pub struct LookupFact {
 
 /// A message for the user about a line or a whole file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ExportRemark {
+pub struct ExportWarning {
     /// The line or file concerned.
-    pub at: Cite,
+    pub at: Citation,
     /// How the line was treated.
-    pub kind: RemarkKind,
+    pub kind: ExportWarningKind,
     /// The reason. The text is independent of the file, so lines with the same reason can be
     /// reported together.
     pub why: &'static str,
@@ -313,7 +313,7 @@ pub const NEVER_ANSWERED: &str =
 
 /// The way in which an importer treated a line.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum RemarkKind {
+pub enum ExportWarningKind {
     /// The line could not be parsed and was ignored.
     NotUnderstood,
     /// Something that the file does not state was assumed.
@@ -373,7 +373,7 @@ impl MachineRef {
 
 impl RecordFact {
     /// Creates a unique, active, dynamic record with no other details.
-    pub fn new(at: Cite, name: NetbiosName) -> RecordFact {
+    pub fn new(at: Citation, name: NetbiosName) -> RecordFact {
         RecordFact {
             at,
             name,
@@ -392,7 +392,7 @@ impl RecordFact {
 
 impl ScopeFact {
     /// Creates an active scope without ranges or options.
-    pub fn new(at: Cite, subnet: Prefix) -> ScopeFact {
+    pub fn new(at: Citation, subnet: Prefix) -> ScopeFact {
         let (ranges, excluded, options) = Default::default();
         ScopeFact { at, subnet, name: None, active: true, ranges, excluded, options }
     }
@@ -416,7 +416,7 @@ impl OptionFacts {
     }
 }
 
-impl fmt::Display for Cite {
+impl fmt::Display for Citation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {
             0 => f.write_str(&self.file),

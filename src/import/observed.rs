@@ -10,7 +10,7 @@ use winstorm_netbios::wins::replication::from_wire;
 use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::ReplicaRecord;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, Suffix, is_a_host};
+use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 
 impl Export {
     /// Creates an empty export for the database of `server` as received by replication.
@@ -21,12 +21,13 @@ impl Export {
 
     /// Adds replicated records that have the same owner.
     pub fn add_replicas(&mut self, owner: Option<Ipv4Addr>, replicas: &[ReplicaRecord]) {
-        let (at, profile) = (self.whole(), WinsProfile::new(WinsVersion::W2k3, 0));
+        let (at, profile) = (self.cite_file(), WinsProfile::new(WinsVersion::W2k3, 0));
         for wire in replicas {
             let Some(record) = from_wire(wire, Owner(Ipv4Addr::UNSPECIFIED), &profile, WallTime(0))
             else {
-                let (kind, why) = (RemarkKind::NotUnderstood, "a record in the reserved state");
-                self.remarks.push(ExportRemark {
+                let (kind, why) =
+                    (ExportWarningKind::NotUnderstood, "a record in the reserved state");
+                self.warnings.push(ExportWarning {
                     at: at.clone(),
                     kind,
                     why,
@@ -36,7 +37,7 @@ impl Export {
             };
             let addresses = record.members.as_slice().iter().map(|member| member.address);
             self.records.push(RecordFact {
-                addresses: addresses.filter(|&address| is_a_host(address)).collect(),
+                addresses: addresses.filter(|&address| is_host_address(address)).collect(),
                 scope: record.scope,
                 kind: record.kind,
                 state: record.state,
@@ -51,12 +52,12 @@ impl Export {
 
     /// Adds a warning if a whole database has no static record, because the server may have
     /// withheld them.
-    pub fn doubt_missing_statics(&mut self) {
+    pub fn warn_if_no_statics(&mut self) {
         if !self.records.iter().any(|record| record.is_static) {
             let why = "no static records came; Windows gives them to configured partners only";
-            self.remarks.push(ExportRemark {
-                at: self.whole(),
-                kind: RemarkKind::Warning,
+            self.warnings.push(ExportWarning {
+                at: self.cite_file(),
+                kind: ExportWarningKind::Warning,
                 why,
                 text: String::new(),
             });
@@ -65,7 +66,7 @@ impl Export {
 
     /// Converts observed traffic into one export per file, plus one for each server that replicates
     /// in it.
-    pub fn of_traffic(seen: &SeenTraffic) -> Vec<Export> {
+    pub fn from_traffic(seen: &SeenTraffic) -> Vec<Export> {
         let empty =
             |file: &str| Export { file: file.into(), format: Export::CAPTURE, ..Export::default() };
         let mut files = Vec::from_iter(seen.files.iter().map(|file| empty(&file.name)));
@@ -79,7 +80,7 @@ impl Export {
                 .add_seen_server(seen, address);
         }
         if let Some(first) = files.first_mut() {
-            first.zones = zones(seen, &first.whole());
+            first.zones = zones(seen, &first.cite_file());
         }
         let mut databases = BTreeMap::new();
         for it in seen.records.values() {
@@ -91,8 +92,8 @@ impl Export {
     }
 
     /// Returns a citation of the file as a whole.
-    pub(super) fn whole(&self) -> Cite {
-        Cite { file: self.file.clone(), line: 0 }
+    pub(super) fn cite_file(&self) -> Citation {
+        Citation { file: self.file.clone(), line: 0 }
     }
 
     fn add_seen_host(&mut self, seen: &SeenTraffic, address: Ipv4Addr, host: &SeenHost) {
@@ -101,7 +102,7 @@ impl Export {
             .lease
             .as_ref()
             .and_then(|it| Prefix::new(address, it.mask?.to_bits().leading_ones() as u8));
-        let lease = host.lease.as_deref().filter(|lease| lease.lasts.is_some());
+        let lease = host.lease.as_deref().filter(|lease| lease.lease_time.is_some());
         if let (Some(lease), Some(subnet)) = (lease, by_mask) {
             self.add_lease(lease, subnet);
         }
@@ -131,20 +132,20 @@ impl Export {
         }
         let own = names.remove(&address).unwrap_or_default();
         let told = host.lease.as_deref().map(options_of).unwrap_or_default();
-        let wins = some(&host.wins_servers);
+        let wins = non_empty(&host.wins_servers);
         let options = OptionFacts {
             wins: wins.clone(),
             // Tools call themselves B-nodes when they talk to a server.
             node_type: host.node_type.filter(|&it| it != NodeType::B || wins.is_none()),
             netbios_scope: Some(host.scope.clone()).filter(|scope| !scope.is_none()),
-            dns: some(&host.dns_servers),
+            dns: non_empty(&host.dns_servers),
             domain: host.dns_suffixes.first().cloned(),
             ..OptionFacts::default()
         };
         let is_own =
             |name: &NetbiosName| !names.values().flatten().any(|(it, _)| it.base() == name.base());
         self.clients.push(ClientFact {
-            at: self.whole(),
+            at: self.cite_file(),
             name: host.computer().filter(is_own).map(|name| name.text()),
             addresses: vec![(
                 address,
@@ -167,7 +168,7 @@ impl Export {
             let options = OptionFacts { wins: wins.clone(), ..OptionFacts::default() };
             let addresses = vec![(address, None)];
             self.clients.push(ClientFact {
-                at: self.whole(),
+                at: self.cite_file(),
                 addresses,
                 names,
                 options,
@@ -191,7 +192,7 @@ impl Export {
             ];
             if let Some((way, owner)) = ways.into_iter().find(|(way, _)| way.is_found()) {
                 let addresses =
-                    Vec::from_iter(way.addresses.iter().copied().filter(|&it| is_a_host(it)));
+                    Vec::from_iter(way.addresses.iter().copied().filter(|&it| is_host_address(it)));
                 let kind = match addresses.len() {
                     0 => NameKind::Group,
                     _ if name.suffix() == Suffix::DOMAIN_CONTROLLERS => NameKind::InternetGroup,
@@ -204,7 +205,7 @@ impl Export {
                     addresses,
                     owner,
                     scope,
-                    ..RecordFact::new(self.whole(), name)
+                    ..RecordFact::new(self.cite_file(), name)
                 });
             }
             if asked.packets() > 0 || asked.is_found() {
@@ -215,7 +216,7 @@ impl Export {
                     skips_dns: is_host_name(&name)
                         && asked.dns.asked == 0
                         && (seen.files[host.file].dns_packets > 0 || !host.dns_servers.is_empty()),
-                    at: self.whole(),
+                    at: self.cite_file(),
                     asks_wins: asked.wins.asked > 0 || asked.wins.is_found(),
                     needs_wins: NameVerdict::of(seen, name, asked).depends(),
                     is_unanswered: !asked.is_found() && !asked.wins.denied,
@@ -228,7 +229,7 @@ impl Export {
     }
 
     fn add_lease(&mut self, lease: &SeenLease, subnet: Prefix) {
-        let (at, server) = (self.whole(), lease.server.map(MachineRef::Address));
+        let (at, server) = (self.cite_file(), lease.server.map(MachineRef::Address));
         let scope = ScopeFact { options: options_of(lease), ..ScopeFact::new(at.clone(), subnet) };
         match self.dhcp.iter_mut().find(|known| known.server == server) {
             Some(known) if known.scopes.iter().any(|it| it.subnet == subnet) => {}
@@ -243,7 +244,7 @@ impl Export {
     }
 
     fn add_seen_server(&mut self, seen: &SeenTraffic, address: Ipv4Addr) {
-        let (at, server) = (self.whole(), seen.servers[&address]);
+        let (at, server) = (self.cite_file(), seen.servers[&address]);
         let sources =
             seen.partners.range((address, Ipv4Addr::UNSPECIFIED)..=(address, Ipv4Addr::BROADCAST));
         let partners = sources.map(|(&(_, from), how)| {
@@ -265,9 +266,9 @@ impl Export {
         // A capture without any answer may hold only one direction, or truncated packets.
         let has_answers = seen.servers.values().any(|it| it.answers > 0);
         if is_unanswered && !has_answers {
-            self.remarks.push(ExportRemark {
+            self.warnings.push(ExportWarning {
                 at: at.clone(),
-                kind: RemarkKind::Guessed,
+                kind: ExportWarningKind::Guessed,
                 why: NEVER_ANSWERED,
                 text: address.to_string(),
             });
@@ -283,20 +284,20 @@ impl Export {
     }
 }
 
-fn some(addresses: &[Ipv4Addr]) -> Option<Vec<Ipv4Addr>> {
+fn non_empty(addresses: &[Ipv4Addr]) -> Option<Vec<Ipv4Addr>> {
     (!addresses.is_empty()).then(|| addresses.to_vec())
 }
 
 fn options_of(lease: &SeenLease) -> OptionFacts {
     OptionFacts {
-        wins: some(&lease.wins_servers),
+        wins: non_empty(&lease.wins_servers),
         node_type: lease.node_type,
         netbios_scope: None,
         netbios: lease.netbios_off.then_some(false),
         router: lease.router,
-        dns: some(&lease.dns_servers),
+        dns: non_empty(&lease.dns_servers),
         domain: lease.domain.clone(),
-        lease: lease.lasts,
+        lease: lease.lease_time,
     }
 }
 
@@ -308,7 +309,7 @@ fn by_broadcast(address: Ipv4Addr, broadcast: Ipv4Addr) -> Option<Prefix> {
 
 /// Builds zones from the names that DNS answered itself, with a WINS lookup record where it queried
 /// WINS.
-fn zones(seen: &SeenTraffic, at: &Cite) -> Vec<ZoneFact> {
+fn zones(seen: &SeenTraffic, at: &Citation) -> Vec<ZoneFact> {
     let for_dns = seen.questions.values().filter(|it| it.is_for_dns);
     let servers = Vec::from_iter(BTreeSet::from_iter(for_dns.filter_map(|it| it.wins.from)));
     let mut zones = BTreeMap::new();
@@ -320,7 +321,7 @@ fn zones(seen: &SeenTraffic, at: &Cite) -> Vec<ZoneFact> {
             ..ZoneFact::default()
         });
         if is_through_dns(seen, short_name(full), answer) {
-            zone.wins = some(&servers).map(|servers| WinsLookupFact {
+            zone.wins = non_empty(&servers).map(|servers| WinsLookupFact {
                 at: at.clone(),
                 servers,
                 timeout: None,

@@ -25,19 +25,19 @@
 
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, check_key_name, cmp_names};
-use super::security::{GRANTS_MAX, Rights, Security, is_account};
+use super::security::{GRANTS_MAX, Rights, SecurityDescriptor, is_valid_account};
 use super::value::{VALUE_DATA_MAX, Value, check_value_name};
 use std::cmp::Ordering;
 use thiserror::Error;
-use winstorm_base::{CutShort, LittleEndian};
+use winstorm_base::{LittleEndian, TruncatedInput};
 
 const MAGIC: [u8; 4] = *b"WSRG";
 const VERSION: u16 = 1;
 /// The length in bytes of the header that precedes the first record.
 pub(super) const HEADER_LEN: usize = 24;
 const FLAG_CORRUPT: u16 = 1;
-const LENGTH_AT: usize = 8;
-const CHECKSUM_AT: usize = 12;
+const LENGTH_OFFSET: usize = 8;
+const CHECKSUM_OFFSET: usize = 12;
 
 /// How strictly a saved key or hive file is validated when it is read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -130,9 +130,9 @@ pub(super) fn encode(name: &str, key: &RegKey, hive: HiveState) -> Result<Vec<u8
     out.push(b'E');
     out.extend((key.count() as u32).to_le_bytes());
     let length = u32::try_from(out.len()).map_err(|_| ImageError::TooLarge)?;
-    out[LENGTH_AT..CHECKSUM_AT].copy_from_slice(&length.to_le_bytes());
+    out[LENGTH_OFFSET..CHECKSUM_OFFSET].copy_from_slice(&length.to_le_bytes());
     let checksum = checksum(&out);
-    out[CHECKSUM_AT..16].copy_from_slice(&checksum.to_le_bytes());
+    out[CHECKSUM_OFFSET..16].copy_from_slice(&checksum.to_le_bytes());
     Ok(out)
 }
 
@@ -155,13 +155,13 @@ fn key_len(name: &str, key: &RegKey) -> u64 {
         // cached".
         1 + grants.unwrap_or(0) + key.values().map(value).sum::<u64>() + keys
     };
-    2 + text(name) + key.measured(below)
+    2 + text(name) + key.cached_len_with(below)
 }
 
 fn checksum(bytes: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
-    hasher.update(&bytes[..CHECKSUM_AT]);
-    hasher.update(&bytes[CHECKSUM_AT + 4..]);
+    hasher.update(&bytes[..CHECKSUM_OFFSET]);
+    hasher.update(&bytes[CHECKSUM_OFFSET + 4..]);
     hasher.finalize()
 }
 
@@ -206,7 +206,7 @@ pub(super) fn decode(bytes: &[u8], checks: Checks) -> Result<HiveImage, ImageErr
     let mut builder = Builder::default();
     let mut reader = LittleEndian::new(&bytes[HEADER_LEN..]);
     let complete = loop {
-        let offset = HEADER_LEN + reader.at();
+        let offset = HEADER_LEN + reader.position();
         match read_record(&mut reader, &mut builder, checks) {
             Ok(false) => {}
             Ok(true) => break true,
@@ -226,7 +226,7 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
     }
     let mut head = LittleEndian::new(&bytes[start.len()..]);
     let mut fields = || Ok((head.u16()?, head.u16()?, head.u32()?, head.u32()?, head.u64()?));
-    let cut = |_: CutShort<false>| ImageError::Cut { expected: HEADER_LEN, actual };
+    let cut = |_: TruncatedInput<false>| ImageError::Cut { expected: HEADER_LEN, actual };
     let (version, flags, length, sum, lost) = fields().map_err(cut)?;
     if version != VERSION {
         return Err(ImageError::Version(version));
@@ -250,14 +250,14 @@ fn read_header(bytes: &[u8], checks: Checks) -> Result<HiveState, ImageError> {
 }
 
 /// A description of why a record is invalid.
-type RecordFlaw = &'static str;
+type RecordError = &'static str;
 
 /// Reads one record. Returns `true` if it was the end record.
 fn read_record(
     reader: &mut LittleEndian,
     builder: &mut Builder,
     checks: Checks,
-) -> Result<bool, RecordFlaw> {
+) -> Result<bool, RecordError> {
     match reader.u8()? {
         b'K' => {
             let depth = usize::from(reader.u16()?);
@@ -283,7 +283,7 @@ fn read_record(
             if reader.u32()? as usize != builder.keys || builder.keys == 0 {
                 return Err("another number of keys than there are");
             }
-            if reader.left() > 0 && checks == Checks::All {
+            if reader.remaining() > 0 && checks == Checks::All {
                 return Err("something after the end");
             }
             return Ok(true);
@@ -293,8 +293,8 @@ fn read_record(
     Ok(false)
 }
 
-fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
-    let mut security = Security::default();
+fn read_security(reader: &mut LittleEndian) -> Result<SecurityDescriptor, RecordError> {
+    let mut security = SecurityDescriptor::default();
     let count = usize::from(reader.u16()?);
     if count > GRANTS_MAX {
         return Err("a descriptor with too many entries");
@@ -303,7 +303,7 @@ fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
     for _ in 0..count {
         let rights = Rights::from_bits(reader.u8()?).ok_or("unknown rights")?;
         let account = read_text(reader)?;
-        if !is_account(account) {
+        if !is_valid_account(account) {
             return Err("an impossible account");
         }
         if cmp_names(&last, account) != Ordering::Less {
@@ -319,45 +319,45 @@ fn read_security(reader: &mut LittleEndian) -> Result<Security, RecordFlaw> {
 #[derive(Default)]
 struct Builder {
     /// The keys on the path from the saved key to the key being read.
-    way: Vec<(Box<str>, RegKey)>,
+    stack: Vec<(Box<str>, RegKey)>,
     keys: usize,
     /// Whether the current key can still take a security descriptor.
-    fresh: bool,
+    accepts_security: bool,
 }
 
 impl Builder {
-    fn key(&mut self, depth: usize, name: &str, checks: Checks) -> Result<(), RecordFlaw> {
+    fn key(&mut self, depth: usize, name: &str, checks: Checks) -> Result<(), RecordError> {
         check_key_name(name).map_err(|_| "a key with an impossible name")?;
         let is_first = self.keys == 0;
-        if depth > self.way.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
+        if depth > self.stack.len() || (depth == 0) != is_first || depth >= DEPTH_MAX {
             return Err("a key at an impossible depth");
         }
         self.close(depth);
         if checks == Checks::All
-            && let Some((_, above)) = self.way.last()
+            && let Some((_, above)) = self.stack.last()
             && let Some((last, _)) = above.keys().next_back()
             && cmp_names(last, name) != Ordering::Less
         {
             return Err("keys out of order");
         }
-        self.way.push((name.into(), RegKey::default()));
+        self.stack.push((name.into(), RegKey::default()));
         self.keys += 1;
-        self.fresh = true;
+        self.accepts_security = true;
         Ok(())
     }
 
-    fn security(&mut self, security: Security) -> Result<(), RecordFlaw> {
-        match self.way.last_mut() {
-            Some((_, key)) if self.fresh => key.set_security(Some(security)),
+    fn security(&mut self, security: SecurityDescriptor) -> Result<(), RecordError> {
+        match self.stack.last_mut() {
+            Some((_, key)) if self.accepts_security => key.set_security(Some(security)),
             _ => return Err("a descriptor without its key"),
         }
-        self.fresh = false;
+        self.accepts_security = false;
         Ok(())
     }
 
-    fn value(&mut self, name: &str, value: Value, checks: Checks) -> Result<(), RecordFlaw> {
-        self.fresh = false;
-        let Some((_, key)) = self.way.last_mut() else { return Err("a value without its key") };
+    fn value(&mut self, name: &str, value: Value, checks: Checks) -> Result<(), RecordError> {
+        self.accepts_security = false;
+        let Some((_, key)) = self.stack.last_mut() else { return Err("a value without its key") };
         if checks == Checks::All
             && let Some((last, _)) = key.values().next_back()
             && cmp_names(last, name) != Ordering::Less
@@ -370,9 +370,9 @@ impl Builder {
 
     /// Pops every open key at `depth` or deeper, except the root, and attaches it to its parent.
     fn close(&mut self, depth: usize) {
-        while self.way.len() > depth.max(1) {
-            let Some((name, key)) = self.way.pop() else { break };
-            if let Some((_, above)) = self.way.last_mut() {
+        while self.stack.len() > depth.max(1) {
+            let Some((name, key)) = self.stack.pop() else { break };
+            if let Some((_, above)) = self.stack.last_mut() {
                 above.put_key(&name, key);
             }
         }
@@ -380,11 +380,11 @@ impl Builder {
 
     fn finish(mut self) -> (Box<str>, RegKey) {
         self.close(0);
-        self.way.pop().unwrap_or_default()
+        self.stack.pop().unwrap_or_default()
     }
 }
 
-fn read_text<'a>(reader: &mut LittleEndian<'a>) -> Result<&'a str, RecordFlaw> {
+fn read_text<'a>(reader: &mut LittleEndian<'a>) -> Result<&'a str, RecordError> {
     let length = usize::from(reader.u16()?);
     std::str::from_utf8(reader.take(length)?).map_err(|_| "a name that is not UTF-8")
 }

@@ -9,7 +9,7 @@ use super::error::RegistryError;
 use super::format;
 use super::format::{Checks, HiveState};
 use super::key::RegKey;
-use super::path::{KeyPath, is_name};
+use super::path::{KeyPath, names_equal};
 use super::saved::check_depth;
 use super::tree::Registry;
 use std::sync::Arc;
@@ -71,19 +71,19 @@ pub(super) struct Hives {
 }
 
 impl Hives {
-    fn at(&self, path: &KeyPath) -> Option<usize> {
+    fn index_of(&self, path: &KeyPath) -> Option<usize> {
         let first = path.names().next()?;
-        self.all.iter().position(|hive| hive.mounted && is_name(hive.path.as_str(), first))
+        self.all.iter().position(|hive| hive.mounted && names_equal(hive.path.as_str(), first))
     }
 
     /// Marks the hive that contains `path` as dirty.
     pub(super) fn touch(&mut self, path: &KeyPath) {
-        if let Some(at) = self.at(path) {
-            self.soil(at);
+        if let Some(at) = self.index_of(path) {
+            self.mark_dirty(at);
         }
     }
 
-    fn soil(&mut self, at: usize) {
+    fn mark_dirty(&mut self, at: usize) {
         if !self.all[at].dirty {
             self.all[at].dirty = true;
             self.dirtied.retain(|id| usize::from(id.0) != at);
@@ -97,8 +97,8 @@ impl Hives {
     }
 
     /// Returns an error if `path` is in a hive that is marked as corrupt.
-    pub(super) fn check_sound(&self, path: &KeyPath) -> Result<(), RegistryError> {
-        match self.at(path).map(|at| &self.all[at]) {
+    pub(super) fn check_not_corrupt(&self, path: &KeyPath) -> Result<(), RegistryError> {
+        match self.index_of(path).map(|at| &self.all[at]) {
             Some(hive) if hive.state.corrupt => {
                 Err(RegistryError::HiveCorrupt(hive.path.to_string()))
             }
@@ -115,12 +115,12 @@ impl Hives {
         bytes: u64,
         max: u64,
     ) -> Result<(), RegistryError> {
-        let Some(at) = self.at(path) else { return Ok(()) };
-        self.soil(at);
+        let Some(at) = self.index_of(path) else { return Ok(()) };
+        self.mark_dirty(at);
         let hive = &mut self.all[at];
         hive.state.lost = hive.state.lost.saturating_add(bytes);
         hive.state.corrupt |= hive.state.lost > max;
-        self.check_sound(path)
+        self.check_not_corrupt(path)
     }
 }
 
@@ -152,21 +152,21 @@ impl Registry {
         if at >= HIVES_MAX {
             return refused();
         }
-        let is_new = self.make(&path) > 0;
+        let is_new = self.create_missing(&path) > 0;
         let hive = Hive { path, mounted: true, dirty: false, state: HiveState::default() };
         match self.hives.all.get_mut(at) {
             Some(place) => *place = hive,
             None => self.hives.all.push(hive),
         }
         if !is_new {
-            self.hives.soil(at);
+            self.hives.mark_dirty(at);
         }
         Ok(HiveId(at as u8))
     }
 
     /// Returns the hive mounted under `name`, if any.
     pub fn hive(&self, name: &str) -> Option<HiveId> {
-        let is_it = |hive: &Hive| hive.mounted && is_name(hive.path.as_str(), name);
+        let is_it = |hive: &Hive| hive.mounted && names_equal(hive.path.as_str(), name);
         self.hives.all.iter().position(is_it).map(|at| HiveId(at as u8))
     }
 
@@ -237,12 +237,12 @@ impl Registry {
     /// corrupt or nested too deeply.
     pub fn load_file(&mut self, id: HiveId, file: &HiveFile) -> Result<LoadedHive, RegistryError> {
         let path = self.hives.get(id)?.path.clone();
-        self.check_unheld(&path, None)?;
-        self.take_in(id, Arc::clone(&file.key), file.state)?;
+        self.check_no_open_handles(&path, None)?;
+        self.replace_hive(id, Arc::clone(&file.key), file.state)?;
         Ok(LoadedHive { complete: true })
     }
 
-    fn take_in(
+    fn replace_hive(
         &mut self,
         id: HiveId,
         key: Arc<RegKey>,
@@ -277,9 +277,9 @@ impl Registry {
     /// # Errors
     ///
     /// Returns [`RegistryError::NoSuchHive`] if the hive is not mounted.
-    pub fn soil(&mut self, id: HiveId) -> Result<(), RegistryError> {
+    pub fn mark_dirty(&mut self, id: HiveId) -> Result<(), RegistryError> {
         self.hives.get(id)?;
-        self.hives.soil(usize::from(id.0));
+        self.hives.mark_dirty(usize::from(id.0));
         Ok(())
     }
 
@@ -296,9 +296,9 @@ impl Registry {
         checks: Checks,
     ) -> Result<LoadedHive, RegistryError> {
         let path = self.hives.get(id)?.path.clone();
-        self.check_unheld(&path, None)?;
+        self.check_no_open_handles(&path, None)?;
         let image = format::decode(bytes, checks)?;
-        self.take_in(id, image.key.into(), image.hive)?;
+        self.replace_hive(id, image.key.into(), image.hive)?;
         Ok(LoadedHive { complete: image.complete })
     }
 
@@ -309,13 +309,13 @@ impl Registry {
     /// Fails if the hive is not mounted or any process has a handle open inside it.
     pub fn unload(&mut self, id: HiveId) -> Result<(), RegistryError> {
         let path = self.hives.get(id)?.path.clone();
-        self.check_unheld(&path, None)?;
+        self.check_no_open_handles(&path, None)?;
         self.root.take_key(path.as_str());
         let hive = &mut self.hives.all[usize::from(id.0)];
         hive.mounted = false;
         hive.dirty = false;
         self.hives.dirtied.retain(|other| *other != id);
-        self.forget_handles(&path);
+        self.invalidate_handles(&path);
         Ok(())
     }
 }
@@ -345,7 +345,7 @@ mod tests {
             assert!(Arc::ptr_eq(&classes(&last), &classes(&file)));
             assert_ne!(last, file);
             // Only the lengths on the path to the change are recomputed.
-            classes(&file).measured(|_| panic!("its length is known"));
+            classes(&file).cached_len_with(|_| panic!("its length is known"));
             last = file;
         }
         assert_eq!(last.len(), last.bytes().len() as u64);
@@ -370,7 +370,7 @@ mod tests {
         is_right(&mut registry);
         registry.set(&key, "text", Value::multi_sz(["a", "bc"])).expect("set");
         is_right(&mut registry);
-        let all = crate::Security::of([("SYSTEM", crate::Rights::READ)]);
+        let all = crate::SecurityDescriptor::from_grants([("SYSTEM", crate::Rights::READ)]);
         registry.set_security(&key, Some(all)).expect("set");
         is_right(&mut registry);
         registry.delete_value(&key, "text").expect("deleted");

@@ -6,7 +6,7 @@
 //! regardless of its size.
 
 use super::path::{KeyPath, cmp_names};
-use super::security::Security;
+use super::security::SecurityDescriptor;
 use super::value::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,27 +19,27 @@ use winstorm_base::Digest;
 pub struct RegKey {
     values: Vec<(Box<str>, Value)>,
     keys: Vec<(Box<str>, Arc<RegKey>)>,
-    security: Option<Box<Security>>,
-    measured: KeyMetric,
+    security: Option<Box<SecurityDescriptor>>,
+    cached_len: CachedLen,
 }
 
 /// The cached encoded length of a key's subtree, or 0 if not yet computed. Ignored in comparisons.
 #[derive(Default, Debug)]
-struct KeyMetric(AtomicU64);
+struct CachedLen(AtomicU64);
 
-impl Clone for KeyMetric {
-    fn clone(&self) -> KeyMetric {
-        KeyMetric(AtomicU64::new(self.0.load(Ordering::Relaxed)))
+impl Clone for CachedLen {
+    fn clone(&self) -> CachedLen {
+        CachedLen(AtomicU64::new(self.0.load(Ordering::Relaxed)))
     }
 }
 
-impl PartialEq for KeyMetric {
-    fn eq(&self, _: &KeyMetric) -> bool {
+impl PartialEq for CachedLen {
+    fn eq(&self, _: &CachedLen) -> bool {
         true
     }
 }
 
-impl Eq for KeyMetric {}
+impl Eq for CachedLen {}
 
 impl RegKey {
     /// Returns the values, sorted by name.
@@ -54,26 +54,26 @@ impl RegKey {
 
     /// Returns the value called `name`. The empty name refers to the default value.
     pub fn value(&self, name: &str) -> Option<&Value> {
-        self.value_place(name).ok().map(|at| &self.values[at].1)
+        self.search_values(name).ok().map(|at| &self.values[at].1)
     }
 
     /// Returns the direct subkey called `name`.
     pub fn key(&self, name: &str) -> Option<&RegKey> {
-        self.key_place(name).ok().map(|at| &*self.keys[at].1)
+        self.search_keys(name).ok().map(|at| &*self.keys[at].1)
     }
 
     /// Returns a shared reference to the direct subkey called `name`.
     pub(super) fn shared_key(&self, name: &str) -> Option<Arc<RegKey>> {
-        self.key_place(name).ok().map(|at| Arc::clone(&self.keys[at].1))
+        self.search_keys(name).ok().map(|at| Arc::clone(&self.keys[at].1))
     }
 
     /// Returns the result of `measure` for this key, cached until the key changes. `measure` must
     /// not return 0.
-    pub(super) fn measured(&self, measure: impl FnOnce(&RegKey) -> u64) -> u64 {
-        match self.measured.0.load(Ordering::Relaxed) {
+    pub(super) fn cached_len_with(&self, measure: impl FnOnce(&RegKey) -> u64) -> u64 {
+        match self.cached_len.0.load(Ordering::Relaxed) {
             0 => {
                 let found = measure(self);
-                self.measured.0.store(found, Ordering::Relaxed);
+                self.cached_len.0.store(found, Ordering::Relaxed);
                 found
             }
             known => known,
@@ -86,7 +86,7 @@ impl RegKey {
     }
 
     /// Returns the key's own security descriptor, if it has one.
-    pub fn security(&self) -> Option<&Security> {
+    pub fn security(&self) -> Option<&SecurityDescriptor> {
         self.security.as_deref()
     }
 
@@ -128,26 +128,26 @@ impl RegKey {
         }
     }
 
-    fn value_place(&self, name: &str) -> Result<usize, usize> {
+    fn search_values(&self, name: &str) -> Result<usize, usize> {
         self.values.binary_search_by(|(other, _)| cmp_names(other, name))
     }
 
-    fn key_place(&self, name: &str) -> Result<usize, usize> {
+    fn search_keys(&self, name: &str) -> Result<usize, usize> {
         self.keys.binary_search_by(|(other, _)| cmp_names(other, name))
     }
 
     pub(super) fn descend_mut(&mut self, path: &KeyPath) -> Option<&mut RegKey> {
         path.names().try_fold(self, |key, name| {
-            let at = key.key_place(name).ok()?;
-            key.measured = KeyMetric::default();
+            let at = key.search_keys(name).ok()?;
+            key.cached_len = CachedLen::default();
             Some(Arc::make_mut(&mut key.keys[at].1))
         })
     }
 
     /// Returns the subkey called `name`, creating it if necessary, and whether it already existed.
     pub(super) fn key_or_new(&mut self, name: &str) -> (&mut RegKey, bool) {
-        self.measured = KeyMetric::default();
-        let place = self.key_place(name);
+        self.cached_len = CachedLen::default();
+        let place = self.search_keys(name);
         let at = place.unwrap_or_else(|at| {
             self.keys.insert(at, (name.into(), Arc::default()));
             at
@@ -157,8 +157,8 @@ impl RegKey {
 
     /// Inserts or replaces the subkey called `name`. An existing name keeps its case.
     pub(super) fn put_key(&mut self, name: &str, key: impl Into<Arc<RegKey>>) {
-        self.measured = KeyMetric::default();
-        match self.key_place(name) {
+        self.cached_len = CachedLen::default();
+        match self.search_keys(name) {
             Ok(at) => self.keys[at].1 = key.into(),
             Err(at) => self.keys.insert(at, (name.into(), key.into())),
         }
@@ -166,14 +166,14 @@ impl RegKey {
 
     /// Removes a subkey. Returns `true` if it existed.
     pub(super) fn take_key(&mut self, name: &str) -> bool {
-        self.measured = KeyMetric::default();
-        self.key_place(name).map(|at| self.keys.remove(at)).is_ok()
+        self.cached_len = CachedLen::default();
+        self.search_keys(name).map(|at| self.keys.remove(at)).is_ok()
     }
 
     /// Sets a value and returns `true` if that changed anything. An existing name keeps its case.
     pub(super) fn put_value(&mut self, name: &str, value: Value) -> bool {
-        self.measured = KeyMetric::default();
-        match self.value_place(name) {
+        self.cached_len = CachedLen::default();
+        match self.search_values(name) {
             Ok(at) if self.values[at].1 == value => return false,
             Ok(at) => self.values[at].1 = value,
             Err(at) => self.values.insert(at, (name.into(), value)),
@@ -182,12 +182,12 @@ impl RegKey {
     }
 
     pub(super) fn take_value(&mut self, name: &str) -> Option<Value> {
-        self.measured = KeyMetric::default();
-        self.value_place(name).ok().map(|at| self.values.remove(at).1)
+        self.cached_len = CachedLen::default();
+        self.search_values(name).ok().map(|at| self.values.remove(at).1)
     }
 
-    pub(super) fn set_security(&mut self, security: Option<Security>) {
-        self.measured = KeyMetric::default();
+    pub(super) fn set_security(&mut self, security: Option<SecurityDescriptor>) {
+        self.cached_len = CachedLen::default();
         self.security = security.map(Box::new);
     }
 }
@@ -207,9 +207,9 @@ mod tests {
         seen.push(key.digest());
         key.key_or_new("B");
         seen.push(key.digest());
-        key.set_security(Some(Security::default()));
+        key.set_security(Some(SecurityDescriptor::default()));
         seen.push(key.digest());
-        key.set_security(Some(Security::of([("x", Rights::READ)])));
+        key.set_security(Some(SecurityDescriptor::from_grants([("x", Rights::READ)])));
         seen.push(key.digest());
         key.key_or_new("B").0.key_or_new("C");
         seen.push(key.digest());
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn writing_over_keeps_the_first_case() {
+    fn overwriting_keeps_the_original_case() {
         let mut key = RegKey::default();
         assert!(key.put_value("DbFileNm", Value::sz("a")));
         assert!(key.put_value("DBFILENM", Value::sz("b")));

@@ -30,13 +30,13 @@ pub use format::{Checks, ImageError};
 pub use hive::{HiveFile, HiveId, LAZY_FLUSH, LoadedHive};
 pub use ids::{HandleId, WatchId};
 pub use key::RegKey;
-pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, is_name};
+pub use path::{DEPTH_MAX, HKEY_LOCAL_MACHINE, KEY_NAME_MAX, KeyPath, PathError, names_equal};
 pub use reg_text::{
-    ExportError, MISTAKES_MAX, PassedOver, REG_LINES_MAX, RegDialect, RegFile, RegMistake,
-    RegMistakeKind, reg_file_text,
+    ExportError, REG_ERRORS_MAX, REG_LINES_MAX, RegDialect, RegFile, RegParseError,
+    RegParseErrorKind, SkippedSections, reg_file_text,
 };
-pub use saved::{Caller, Restore, Restored, STORAGE_LOST_MAX};
-pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, Security};
+pub use saved::{Caller, RestoreOptions, RestoreOutcome, STORAGE_LOST_MAX};
+pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, SecurityDescriptor};
 pub use tree::{HANDLES_MAX, Registry};
 pub use value::{
     REG_BINARY, REG_DWORD, REG_EXPAND_SZ, REG_MULTI_SZ, REG_NONE, REG_QWORD, REG_SZ,

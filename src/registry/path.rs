@@ -117,10 +117,10 @@ impl KeyPath {
         if first.is_empty() {
             return Err(PathError::LeadingBackslash(text.to_string()));
         }
-        if is_name(first, HKEY_LOCAL_MACHINE) || is_name(first, HKLM) {
+        if names_equal(first, HKEY_LOCAL_MACHINE) || names_equal(first, HKLM) {
             return Err(PathError::RootNamed(text.to_string()));
         }
-        other_root(text, first)?;
+        reject_other_root(text, first)?;
         if text.ends_with('\\') {
             return Err(PathError::TrailingBackslash(text.to_string()));
         }
@@ -146,8 +146,8 @@ impl KeyPath {
     /// invalid.
     pub fn parse_rooted(text: &str) -> Result<KeyPath, PathError> {
         let (first, rest) = text.split_once('\\').map_or((text, None), |(a, b)| (a, Some(b)));
-        if !is_name(first, HKEY_LOCAL_MACHINE) && !is_name(first, HKLM) {
-            other_root(text, first)?;
+        if !names_equal(first, HKEY_LOCAL_MACHINE) && !names_equal(first, HKLM) {
+            reject_other_root(text, first)?;
             return Err(PathError::NoRoot(text.to_string()));
         }
         match rest {
@@ -247,7 +247,7 @@ impl KeyPath {
 
     /// Returns the case-folded paths of the root, of each ancestor and of this key, from the top
     /// down.
-    pub(super) fn folded_way(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn folded_prefixes(&self) -> impl Iterator<Item = &str> {
         let folded = self.folded();
         let inner = folded.match_indices(SEPARATOR).map(|(at, _)| &folded[..at]);
         let last = (!folded.is_empty()).then_some(folded);
@@ -300,8 +300,8 @@ impl Hash for KeyPath {
     }
 }
 
-fn other_root(text: &str, first: &str) -> Result<(), PathError> {
-    match OTHER_ROOTS.iter().find(|root| is_name(first, root)) {
+fn reject_other_root(text: &str, first: &str) -> Result<(), PathError> {
+    match OTHER_ROOTS.iter().find(|root| names_equal(first, root)) {
         Some(root) => {
             Err(PathError::OtherRoot { path: text.to_string(), root: (*root).to_string() })
         }
@@ -369,7 +369,7 @@ pub(super) fn cmp_names(a: &str, b: &str) -> Ordering {
 }
 
 /// Returns `true` if two registry names are equal, ignoring case.
-pub fn is_name(a: &str, b: &str) -> bool {
+pub fn names_equal(a: &str, b: &str) -> bool {
     cmp_names(a, b) == Ordering::Equal
 }
 
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn case_is_kept_and_does_not_count() {
+    fn case_is_preserved_and_ignored() {
         let a = path(r"System\CurrentControlSet\Services\Wins");
         let b = path(r"SYSTEM\currentcontrolset\services\WINS");
         assert_eq!(a, b);
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_have_names() {
+    fn invalid_paths_have_specific_errors() {
         let error = |text: &str| KeyPath::parse(text).expect_err(text);
         assert_eq!(error(""), PathError::Empty);
         assert!(matches!(error(r"\System"), PathError::LeadingBackslash(_)));
@@ -439,8 +439,8 @@ mod tests {
         assert!(!path(r"System\WinsX").is_within(&key));
         assert!(!path("System").is_within(&key));
         let way = path(r"a\b");
-        assert_eq!(way.folded_way().collect::<Vec<_>>(), ["", "A", "A\0B"]);
-        assert_eq!(KeyPath::root().folded_way().collect::<Vec<_>>(), [""]);
+        assert_eq!(way.folded_prefixes().collect::<Vec<_>>(), ["", "A", "A\0B"]);
+        assert_eq!(KeyPath::root().folded_prefixes().collect::<Vec<_>>(), [""]);
         // Paths sort depth-first: a key's children come before its next sibling.
         assert!(path(r"a\z") < path("a b"));
     }

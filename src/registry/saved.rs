@@ -10,7 +10,7 @@ use super::format;
 use super::format::{Checks, HiveState};
 use super::key::RegKey;
 use super::path::{DEPTH_MAX, KeyPath, PathError};
-use super::security::{Rights, Security};
+use super::security::{Rights, SecurityDescriptor};
 use super::tree::Registry;
 
 /// Bytes that a hive may leak to restores over names of a different length before it is marked as
@@ -30,7 +30,7 @@ pub struct Caller<'a> {
 
 /// Options for [`Registry::restore`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Restore<'a> {
+pub struct RestoreOptions<'a> {
     pub caller: Caller<'a>,
     /// How strictly the saved bytes are validated.
     pub checks: Checks,
@@ -42,16 +42,16 @@ pub struct Restore<'a> {
     pub storage_lost_max: Option<u64>,
 }
 
-impl<'a> Restore<'a> {
+impl<'a> RestoreOptions<'a> {
     /// Creates options with all checks enabled and none of the documented bugs.
-    pub fn by(caller: Caller<'a>) -> Restore<'a> {
-        Restore { caller, checks: Checks::All, storage_lost_max: None }
+    pub fn new(caller: Caller<'a>) -> RestoreOptions<'a> {
+        RestoreOptions { caller, checks: Checks::All, storage_lost_max: None }
     }
 }
 
 /// The result of a successful restore.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Restored {
+pub struct RestoreOutcome {
     /// Whether the saved bytes were intact. With checks disabled, torn bytes yield only the records
     /// before the tear.
     pub complete: bool,
@@ -70,7 +70,7 @@ impl Registry {
         }
         let key = self.existing(path)?;
         self.check_rights(path, caller.account, Rights::READ)?;
-        self.hives.check_sound(path)?;
+        self.hives.check_not_corrupt(path)?;
         Ok(format::encode(path.name(), key, HiveState::default())?)
     }
 
@@ -86,14 +86,14 @@ impl Registry {
         &mut self,
         path: &KeyPath,
         bytes: &[u8],
-        how: &Restore<'_>,
-    ) -> Result<Restored, RegistryError> {
+        how: &RestoreOptions<'_>,
+    ) -> Result<RestoreOutcome, RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
         }
         self.check_rights(path, how.caller.account, Rights::WRITE)?;
-        self.check_unheld(path, Some(how.caller.process))?;
-        self.hives.check_sound(path)?;
+        self.check_no_open_handles(path, Some(how.caller.process))?;
+        self.hives.check_not_corrupt(path)?;
         let image = format::decode(bytes, how.checks)?;
         check_depth(path, &image.key)?;
         let other_length = image.name.chars().count() != path.name().chars().count();
@@ -102,18 +102,18 @@ impl Registry {
             self.hives.lose_storage(path, lost, max)?;
         }
         self.replace(path, image.key);
-        Ok(Restored { complete: image.complete })
+        Ok(RestoreOutcome { complete: image.complete })
     }
 
     /// Replaces the subtree at `path` without signalling watches.
     fn replace(&mut self, path: &KeyPath, key: RegKey) {
-        self.make(path);
+        self.create_missing(path);
         let place = self.root.descend_mut(path).expect("it was made on the line above");
         if *place != key {
             *place = key;
             self.hives.touch(path);
         }
-        self.forget_handles(path);
+        self.invalidate_handles(path);
     }
 
     /// Checks that `account` has `rights` on the key at `path` and on all its descendants.
@@ -126,8 +126,8 @@ impl Registry {
         let refused = match self.key(path) {
             _ if !self.allows(path, account, rights) => Some(path.clone()),
             Some(key) => {
-                let may = |security: &Security| security.allows(account, rights);
-                refusing(key, &|| path.clone(), &may)
+                let may = |security: &SecurityDescriptor| security.allows(account, rights);
+                first_denied_key(key, &|| path.clone(), &may)
             }
             None => None,
         };
@@ -139,17 +139,17 @@ impl Registry {
 }
 
 /// Returns the path of the first descendant of `key` whose own security descriptor fails `may`.
-fn refusing(
+fn first_denied_key(
     key: &RegKey,
     path: &dyn Fn() -> KeyPath,
-    may: &impl Fn(&Security) -> bool,
+    may: &impl Fn(&SecurityDescriptor) -> bool,
 ) -> Option<KeyPath> {
     key.keys().find_map(|(name, key)| {
         if key.security().is_some_and(|security| !may(security)) {
             return Some(path().child(name));
         }
         // Build the path lazily, only for the key that denies access.
-        refusing(key, &|| path().child(name), may)
+        first_denied_key(key, &|| path().child(name), may)
     })
 }
 

@@ -5,7 +5,7 @@
 //! is allowed. A saved subtree includes its descriptors, so it can carry an account to a node on
 //! which that account is unknown (compare Q241796).
 
-use super::path::{cmp_names, is_name};
+use super::path::{cmp_names, names_equal};
 use std::ops::BitOr;
 
 /// The group that every account belongs to.
@@ -54,15 +54,17 @@ impl BitOr for Rights {
 
 /// A key's security descriptor: a sorted list of distinct accounts and their rights.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Security {
+pub struct SecurityDescriptor {
     grants: Vec<(Box<str>, Rights)>,
 }
 
-impl Security {
+impl SecurityDescriptor {
     /// Creates a descriptor with exactly these grants. If an account appears more than once, its
     /// last entry wins.
-    pub fn of<'a>(grants: impl IntoIterator<Item = (&'a str, Rights)>) -> Security {
-        let mut security = Security::default();
+    pub fn from_grants<'a>(
+        grants: impl IntoIterator<Item = (&'a str, Rights)>,
+    ) -> SecurityDescriptor {
+        let mut security = SecurityDescriptor::default();
         grants.into_iter().for_each(|(account, rights)| security.grant(account, rights));
         security
     }
@@ -77,7 +79,7 @@ impl Security {
 
     /// Removes the entry for `account`.
     pub fn revoke(&mut self, account: &str) {
-        self.grants.retain(|(name, _)| !is_name(name, account));
+        self.grants.retain(|(name, _)| !names_equal(name, account));
     }
 
     /// Returns `true` if the entries for `account` and [`EVERYONE`] together grant all of `rights`.
@@ -95,13 +97,14 @@ impl Security {
     }
 
     /// Returns `true` if the number of entries and all account names are valid.
-    pub(super) fn is_sound(&self) -> bool {
-        self.grants.len() <= GRANTS_MAX && self.grants.iter().all(|(name, _)| is_account(name))
+    pub(super) fn is_valid(&self) -> bool {
+        self.grants.len() <= GRANTS_MAX
+            && self.grants.iter().all(|(name, _)| is_valid_account(name))
     }
 }
 
 /// Returns `true` if `name` is a valid account name.
-pub(super) fn is_account(name: &str) -> bool {
+pub(super) fn is_valid_account(name: &str) -> bool {
     let sound = !name.is_empty() && name.chars().count() <= ACCOUNT_MAX;
     sound && !name.chars().any(char::is_control)
 }
@@ -111,9 +114,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_who_is_listed_may() {
-        let mut security =
-            Security::of([(r"CORP\cluster", Rights::FULL), (EVERYONE, Rights::READ)]);
+    fn only_listed_accounts_have_rights() {
+        let mut security = SecurityDescriptor::from_grants([
+            (r"CORP\cluster", Rights::FULL),
+            (EVERYONE, Rights::READ),
+        ]);
         assert!(security.allows(r"corp\CLUSTER", Rights::FULL));
         assert!(security.allows(r"CORP\other", Rights::READ));
         assert!(!security.allows(r"CORP\other", Rights::WRITE));
@@ -122,17 +127,21 @@ mod tests {
         security.grant(r"CORP\cluster", Rights::WRITE);
         assert!(security.allows(r"CORP\cluster", Rights::READ | Rights::WRITE));
         assert!(!security.allows(r"CORP\cluster", Rights::FULL));
-        assert!(!Security::default().allows(EVERYONE, Rights::READ));
+        assert!(!SecurityDescriptor::default().allows(EVERYONE, Rights::READ));
     }
 
     #[test]
-    fn the_order_of_writing_does_not_count() {
-        let one = Security::of([("a", Rights::READ), ("b", Rights::WRITE)]);
-        let two = Security::of([("b", Rights::READ), ("b", Rights::WRITE), ("a", Rights::READ)]);
+    fn grant_order_does_not_matter() {
+        let one = SecurityDescriptor::from_grants([("a", Rights::READ), ("b", Rights::WRITE)]);
+        let two = SecurityDescriptor::from_grants([
+            ("b", Rights::READ),
+            ("b", Rights::WRITE),
+            ("a", Rights::READ),
+        ]);
         assert_eq!(one, two);
         assert_eq!(one.grants().len(), 2);
-        assert!(one.is_sound());
-        assert!(!Security::of([("", Rights::READ)]).is_sound());
+        assert!(one.is_valid());
+        assert!(!SecurityDescriptor::from_grants([("", Rights::READ)]).is_valid());
         assert!(Rights::from_bits(8).is_none());
     }
 }

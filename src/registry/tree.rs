@@ -8,7 +8,7 @@ use super::hive::Hives;
 use super::ids::{HandleId, WatchId};
 use super::key::RegKey;
 use super::path::KeyPath;
-use super::security::{Rights, Security};
+use super::security::{Rights, SecurityDescriptor};
 use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
 use std::collections::BTreeMap;
@@ -78,7 +78,7 @@ impl Registry {
     ///
     /// Currently never fails.
     pub fn create(&mut self, path: &KeyPath) -> Result<bool, RegistryError> {
-        let missing = self.make(path);
+        let missing = self.create_missing(path);
         if missing == 0 {
             return Ok(false);
         }
@@ -94,7 +94,7 @@ impl Registry {
     }
 
     /// Creates the missing keys along `path` and returns their number.
-    pub(super) fn make(&mut self, path: &KeyPath) -> usize {
+    pub(super) fn create_missing(&mut self, path: &KeyPath) -> usize {
         let mut missing = 0;
         path.names().fold(&mut self.root, |key, name| {
             let (below, was_there) = key.key_or_new(name);
@@ -166,7 +166,7 @@ impl Registry {
             return Err(RegistryError::KeyNotFound(path.clone()));
         }
         self.hives.touch(path);
-        self.forget_handles(path);
+        self.invalidate_handles(path);
         self.watches.deleted(path);
         self.watches.changed(&above, WatchFilter::NAME);
         Ok(())
@@ -177,7 +177,7 @@ impl Registry {
     ///
     /// For a key that does not exist, returns the effective descriptor of its deepest existing
     /// ancestor.
-    pub fn security(&self, path: &KeyPath) -> Option<&Security> {
+    pub fn security(&self, path: &KeyPath) -> Option<&SecurityDescriptor> {
         let mut key = &self.root;
         let mut security = key.security();
         for name in path.names() {
@@ -196,12 +196,12 @@ impl Registry {
     pub fn set_security(
         &mut self,
         path: &KeyPath,
-        security: Option<Security>,
+        security: Option<SecurityDescriptor>,
     ) -> Result<(), RegistryError> {
         if path.is_root() {
             return Err(RegistryError::RootIsFixed);
         }
-        if security.as_ref().is_some_and(|security| !security.is_sound()) {
+        if security.as_ref().is_some_and(|security| !security.is_valid()) {
             return Err(RegistryError::BadSecurity(path.clone()));
         }
         let key = self.key_mut(path)?;
@@ -295,7 +295,7 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the handle is not open or its key has been deleted.
-    pub fn opened(&self, id: HandleId) -> Result<&KeyPath, RegistryError> {
+    pub fn handle_path(&self, id: HandleId) -> Result<&KeyPath, RegistryError> {
         match self.handles.get(&id) {
             None => Err(RegistryError::NoSuchHandle(id)),
             Some(handle) if handle.deleted => Err(RegistryError::KeyDeleted(handle.path.clone())),
@@ -325,7 +325,7 @@ impl Registry {
     }
 
     /// Returns an error if any process other than `but` has a key open in the subtree at `path`.
-    pub(super) fn check_unheld(
+    pub(super) fn check_no_open_handles(
         &self,
         path: &KeyPath,
         but: Option<&str>,
@@ -343,7 +343,7 @@ impl Registry {
     }
 
     /// Invalidates the handles in the subtree at `path` whose keys no longer exist.
-    pub(super) fn forget_handles(&mut self, path: &KeyPath) {
+    pub(super) fn invalidate_handles(&mut self, path: &KeyPath) {
         let root = &self.root;
         for handle in self.handles.values_mut().filter(|handle| handle.path.is_within(path)) {
             handle.deleted |= root.descend(&handle.path).is_none();

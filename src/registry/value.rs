@@ -140,11 +140,11 @@ impl Value {
     pub fn from_raw(kind: u32, data: &[u8]) -> Value {
         let typed = match kind {
             REG_NONE => Some(Value::None(data.into())),
-            REG_SZ => text_of(data).map(Value::Sz),
-            REG_EXPAND_SZ => text_of(data).map(Value::ExpandSz),
+            REG_SZ => decode_string(data).map(Value::Sz),
+            REG_EXPAND_SZ => decode_string(data).map(Value::ExpandSz),
             REG_BINARY => Some(Value::Binary(data.into())),
             REG_DWORD => data.try_into().ok().map(|four| Value::Dword(u32::from_le_bytes(four))),
-            REG_MULTI_SZ => list_of(data).map(Value::MultiSz),
+            REG_MULTI_SZ => decode_string_list(data).map(Value::MultiSz),
             _ => None,
         };
         typed.unwrap_or_else(|| Value::Other { kind, data: data.into() })
@@ -214,7 +214,7 @@ fn put_utf16(out: &mut Vec<u8>, text: &str) {
 }
 
 /// Decodes a NUL-terminated UTF-16 string, or returns `None` if it is malformed.
-fn text_of(data: &[u8]) -> Option<Box<str>> {
+fn decode_string(data: &[u8]) -> Option<Box<str>> {
     let (text, end) = data.split_at_checked(data.len().checked_sub(2)?)?;
     if end != [0, 0] || !text.len().is_multiple_of(2) {
         return None;
@@ -226,8 +226,8 @@ fn text_of(data: &[u8]) -> Option<Box<str>> {
 
 /// Decodes a list of non-empty, NUL-terminated strings followed by a final NUL, or returns `None`
 /// if it is malformed.
-fn list_of(data: &[u8]) -> Option<Vec<Box<str>>> {
-    let text = text_of(data)?;
+fn decode_string_list(data: &[u8]) -> Option<Vec<Box<str>>> {
+    let text = decode_string(data)?;
     if text.is_empty() {
         return Some(Vec::new());
     }
@@ -285,7 +285,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn bytes_come_back(kind in 0u32..13, data in proptest::collection::vec(0u8..3, 0..12)) {
+        fn raw_bytes_round_trip(kind in 0u32..13, data in proptest::collection::vec(0u8..3, 0..12)) {
             let value = Value::from_raw(kind, &data);
             prop_assert_eq!(value.data_len(), data.len());
             prop_assert_eq!((value.kind(), value.data()), (kind, data));

@@ -33,7 +33,7 @@ impl WatchFilter {
     pub const ALL: WatchFilter = WatchFilter(15);
 
     /// Returns `true` if the filter includes any of `changes`.
-    pub fn passes(self, changes: WatchFilter) -> bool {
+    pub fn matches(self, changes: WatchFilter) -> bool {
         self.0 & changes.0 != 0
     }
 }
@@ -132,19 +132,19 @@ impl Watches {
     #[inline]
     pub(super) fn changed(&mut self, path: &KeyPath, changes: WatchFilter) {
         if !self.armed.is_empty() {
-            self.tell(path, changes);
+            self.signal_matching(path, changes);
         }
     }
 
-    fn tell(&mut self, path: &KeyPath, changes: WatchFilter) {
-        for above in path.folded_way() {
+    fn signal_matching(&mut self, path: &KeyPath, changes: WatchFilter) {
+        for above in path.folded_prefixes() {
             let Some(ids) = self.armed.get_mut(above) else { continue };
             let here = above.len() == path.folded().len();
             let all = &mut self.all;
             let signals = &mut self.signals;
             ids.retain(|id| {
                 let watch = all.get_mut(id).expect("removing a watch also disarms it");
-                let hit = watch.filter.passes(changes) && (here || watch.subtree);
+                let hit = watch.filter.matches(changes) && (here || watch.subtree);
                 if hit {
                     fire(watch, *id, signals);
                 }

@@ -1,7 +1,7 @@
 //! Shapes, and their rendering with `plotters` as SVG text or PNG bytes.
 //!
 //! A chart is laid out once, as a list of shapes measured in pixels of the final image, and both
-//! formats draw that list. Both draw at [`FINE`] times the size: the SVG gets half-pixel
+//! formats draw that list. Both draw at [`SUPERSAMPLING`] times the size: the SVG gets half-pixel
 //! coordinates, and the PNG is downsampled, which smooths its edges. The font is bundled, so no
 //! system font library is needed. SVG text remains text, in the viewer's sans-serif font.
 
@@ -11,7 +11,7 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 use std::sync::Once;
 
 /// The supersampling factor: drawn pixels per image pixel, in each direction.
-const FINE: u32 = 2;
+const SUPERSAMPLING: u32 = 2;
 /// The font family in both formats. It resolves to the bundled font in a PNG, and to the viewer's
 /// in an SVG.
 const FAMILY: &str = "sans-serif";
@@ -55,7 +55,7 @@ pub(super) fn text_width(text: &str, size: f64) -> f64 {
 
 /// Renders `shapes` as an SVG document, with a title for screen readers.
 pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) -> String {
-    let fine = (width * FINE, height * FINE);
+    let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut body = String::new();
     {
         let area = SVGBackend::with_string(&mut body, fine).into_drawing_area();
@@ -74,14 +74,14 @@ pub(super) fn svg(shapes: &[Shape], (width, height): (u32, u32), title: &str) ->
 
 /// Renders `shapes` as a PNG file.
 pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
-    let fine = (width * FINE, height * FINE);
+    let fine = (width * SUPERSAMPLING, height * SUPERSAMPLING);
     let mut pixels = vec![0xFF; fine.0 as usize * fine.1 as usize * 3];
     {
         let area = BitMapBackend::with_buffer(&mut pixels, fine).into_drawing_area();
         draw(&area, shapes, false);
         area.present().expect("drawing into memory cannot fail");
     }
-    let small = average(&pixels, width as usize, height as usize);
+    let small = downsample(&pixels, width as usize, height as usize);
     let mut bytes = Vec::new();
     let mut encoder = png::Encoder::new(&mut bytes, width, height);
     encoder.set_color(png::ColorType::Rgb);
@@ -93,9 +93,9 @@ pub(super) fn png(shapes: &[Shape], (width, height): (u32, u32)) -> Vec<u8> {
     bytes
 }
 
-/// Downsamples an RGB image by averaging blocks of `FINE` by `FINE` pixels.
-fn average(fine: &[u8], width: usize, height: usize) -> Vec<u8> {
-    const { assert!(FINE == 2) };
+/// Downsamples an RGB image by averaging blocks of `SUPERSAMPLING` by `SUPERSAMPLING` pixels.
+fn downsample(fine: &[u8], width: usize, height: usize) -> Vec<u8> {
+    const { assert!(SUPERSAMPLING == 2) };
     let row = width * 2 * 3;
     let mut out = vec![0; width * height * 3];
     for (mean, rows) in out.chunks_exact_mut(width * 3).zip(fine.chunks_exact(row * 2)) {
@@ -122,7 +122,7 @@ fn register() {
 type Area<'a, B> = DrawingArea<B, plotters::coord::Shift>;
 
 fn fine((x, y): (f64, f64)) -> (i32, i32) {
-    let scale = f64::from(FINE);
+    let scale = f64::from(SUPERSAMPLING);
     ((x * scale).round() as i32, (y * scale).round() as i32)
 }
 
@@ -136,18 +136,18 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
             }
             Shape::Dot { at, radius, colour, alpha } => {
                 let style = colour.mix(*alpha).filled();
-                let radius = (radius * f64::from(FINE)).round() as i32;
+                let radius = (radius * f64::from(SUPERSAMPLING)).round() as i32;
                 area.draw(&Circle::new(fine(*at), radius, style))
             }
             Shape::Line { points, width, colour } if whole_lines => {
-                let stroke = (width * f64::from(FINE)).round() as u32;
+                let stroke = (width * f64::from(SUPERSAMPLING)).round() as u32;
                 let points: Vec<_> = points.iter().map(|&p| fine(p)).collect();
                 area.draw(&PathElement::new(points, colour.stroke_width(stroke)))
             }
             Shape::Line { points, width, colour } => {
                 let style = colour.filled();
                 points.windows(2).try_for_each(|pair| {
-                    area.draw(&Rectangle::new(thick(pair[0], pair[1], *width), style))
+                    area.draw(&Rectangle::new(segment_rect(pair[0], pair[1], *width), style))
                 })
             }
             Shape::Text { at, text, size, anchor, colour } => {
@@ -156,7 +156,7 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
                     Anchor::Middle => HPos::Center,
                     Anchor::End => HPos::Right,
                 };
-                let font = (FAMILY, size * LINE_HEIGHT * f64::from(FINE)).into_font();
+                let font = (FAMILY, size * LINE_HEIGHT * f64::from(SUPERSAMPLING)).into_font();
                 let style = TextStyle::from(font).color(colour).pos(Pos::new(h, VPos::Center));
                 // Bitmap text sits slightly high, because its box includes the descenders.
                 let lower = if whole_lines { 0.0 } else { size * 0.1 };
@@ -168,7 +168,7 @@ fn draw<B: DrawingBackend>(area: &Area<'_, B>, shapes: &[Shape], whole_lines: bo
 }
 
 /// Returns the rectangle covered by a horizontal or vertical segment, including the line's corners.
-fn thick(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
+fn segment_rect(a: (f64, f64), b: (f64, f64), width: f64) -> [(i32, i32); 2] {
     let half = width / 2.0;
     let from = fine((a.0.min(b.0) - half, a.1.min(b.1) - half));
     let to = fine((a.0.max(b.0) + half, a.1.max(b.1) + half));

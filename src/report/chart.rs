@@ -5,12 +5,12 @@
 //! appearance of a chart is defined in `draw`.
 
 use super::canvas::{png, svg};
-use super::format::{capital, title_of, words};
+use super::format::{capitalize, humanize, title_of};
 use super::{draw, strips};
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
-use winstorm_scenario::metrics::sampled::{close_up, telling};
-use winstorm_scenario::metrics::{By, Catalogue, FaultSpan, RunResult};
+use winstorm_scenario::metrics::sampled::{close_up, first_effective_fault};
+use winstorm_scenario::metrics::{Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width and height of a chart, in pixels. A chart with few strips is shorter.
 pub(super) const SIZE: (u32, u32) = (1200, 600);
@@ -32,15 +32,15 @@ pub struct Chart {
     pub(super) kind: ChartKind,
     pub(super) lines: Vec<ChartLine>,
     /// Higher-resolution versions of the lines around a fault, or empty if there are none.
-    pub(super) close: Vec<ChartLine>,
+    pub(super) close_up_lines: Vec<ChartLine>,
     /// The index of the fault to show in the close-up, or `None` to choose the most informative
     /// one.
-    pub(super) told_by: Option<usize>,
+    pub(super) close_up_fault: Option<usize>,
     /// The unit of the values: on the vertical axis of a time chart, or the horizontal axis of a
     /// distribution.
     pub(super) unit: String,
     /// The label of the value axis.
-    pub(super) what: String,
+    pub(super) axis_label: String,
     pub(super) faults: Vec<FaultSpan>,
     /// The time in seconds and the description of each step.
     pub(super) steps: Vec<(f64, String)>,
@@ -66,7 +66,7 @@ pub(super) enum ChartKind {
 pub(super) struct Panel {
     pub(super) title: String,
     /// The text under the title.
-    pub(super) what: String,
+    pub(super) subtitle: String,
     pub(super) unit: String,
     /// A line for each setting. The first coordinate of each point is the value of one seed's run;
     /// the second is unused.
@@ -116,7 +116,7 @@ impl Chart {
     /// Creates an empty strip chart. `what` is the label of the value axis.
     pub(super) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
         let (key, name, unit) = (name.into(), file_name(name), unit.into());
-        Chart { key, name, title, what, unit, ..Chart::default() }
+        Chart { key, name, title, axis_label: what, unit, ..Chart::default() }
     }
 
     /// Creates a panel chart.
@@ -159,9 +159,11 @@ impl Chart {
     /// Returns a close-up around the most informative fault, or `None` if there is no fault or a
     /// close-up would add nothing.
     fn close_up(&self, end: f64) -> Option<Chart> {
-        let fault = self.faults.get(self.told_by.unwrap_or_else(|| telling(&self.faults)))?;
+        let fault = self
+            .faults
+            .get(self.close_up_fault.unwrap_or_else(|| first_effective_fault(&self.faults)))?;
         let (from, until) = close_up(&self.key, fault, end)?;
-        let lines = if self.close.is_empty() { &self.lines } else { &self.close };
+        let lines = if self.close_up_lines.is_empty() { &self.lines } else { &self.close_up_lines };
         Some(Chart {
             name: format!("{}-fault", self.name),
             title: format!("{}, close to: {}", self.title, fault.title()),
@@ -180,7 +182,7 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
     for s in result.series.iter().filter(|s| s.points.iter().any(|p| p.1.is_finite())) {
         let kind = ChartKind::Time { from: 0.0, until };
         let line = ChartLine::new(s.line.clone(), s.steps, s.points.clone());
-        place(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
+        find_or_add_chart(&mut all, (&s.chart, &s.unit, kind), result).lines.push(line);
     }
     for h in &result.histograms {
         let mut values: Vec<f64> = h.values.iter().copied().filter(|v| v.is_finite()).collect();
@@ -190,13 +192,15 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
         values.sort_by(f64::total_cmp);
         let points = values.iter().enumerate().map(|(i, &v)| (v, (i + 1) as f64)).collect();
         let line = ChartLine { count: h.count, ..ChartLine::new(h.line.clone(), true, points) };
-        place(&mut all, (&h.chart, &h.unit, ChartKind::Distribution), result).lines.push(line);
+        find_or_add_chart(&mut all, (&h.chart, &h.unit, ChartKind::Distribution), result)
+            .lines
+            .push(line);
     }
-    told_apart(finish(all, result.sim_time.as_secs_f64()))
+    with_unique_names(finish(all, result.sim_time.as_secs_f64()))
 }
 
 /// Returns the chart with this name, unit and kind, creating it if necessary.
-fn place<'a>(
+fn find_or_add_chart<'a>(
     all: &'a mut Vec<Chart>,
     (chart, unit, kind): (&str, &str, ChartKind),
     result: &RunResult,
@@ -214,7 +218,7 @@ fn place<'a>(
     let (title, what) = describe(&result.catalogue, chart, unit, kind);
     let run = format!("{} · seed {}", title_of(result), result.seed);
     let subtitle = result.overrides.iter().fold(run, |text, set| text + " · " + set);
-    let steps = result.notable.iter().filter(|moment| moment.by == By::Step);
+    let steps = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
     let (faults, empty) = (result.faults.clone(), Chart::strips(chart, title, what, unit));
     all.push(Chart { name: own, subtitle, kind, faults, steps, ..empty });
@@ -228,12 +232,12 @@ fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> 
         if let Some(rest) =
             chart.strip_prefix(name).filter(|_| name == chart || name.ends_with('-'))
         {
-            return (format!("{title}{}", words(rest)), what.into());
+            return (format!("{title}{}", humanize(rest)), what.into());
         }
     }
-    let words = words(chart);
+    let words = humanize(chart);
     (
-        capital(&words),
+        capitalize(&words),
         if unit == "1" || kind == ChartKind::Distribution { words } else { unit.into() },
     )
 }
@@ -254,7 +258,7 @@ pub(super) fn finish(mut all: Vec<Chart>, until: f64) -> Vec<Chart> {
 
 /// Makes the file names of `charts` unique by numbering duplicates. Names come from the scenario
 /// and are truncated and sanitized, so any two may collide.
-pub(super) fn told_apart(mut charts: Vec<Chart>) -> Vec<Chart> {
+pub(super) fn with_unique_names(mut charts: Vec<Chart>) -> Vec<Chart> {
     let mut taken: BTreeSet<String> = charts.iter().map(|chart| chart.name.clone()).collect();
     let mut seen = BTreeSet::new();
     for chart in &mut charts {
@@ -283,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_chart_is_drawn_close_to_the_first_fault_that_did_anything() {
+    fn the_close_up_shows_the_first_fault_that_had_an_effect() {
         let fault = |from: f64, count| FaultSpan {
             name: format!("cut at {from}"),
             from,
@@ -309,7 +313,7 @@ mod tests {
         let names =
             [long, &format!("{long}: detect time"), long, "A b", "a-b", "a b 2", "a  b", "", "!"];
         let charts = names.map(|name| Chart::strips(name, String::new(), String::new(), "s"));
-        let charts = told_apart(charts.to_vec());
+        let charts = with_unique_names(charts.to_vec());
         let files: BTreeSet<String> =
             charts.iter().map(|c| c.name().to_ascii_lowercase()).collect();
         assert_eq!(files.len(), names.len(), "{files:?}");

@@ -2,7 +2,7 @@
 //! names it contains.
 
 use std::path::Path;
-use winstorm_base::{SimDuration, visible};
+use winstorm_base::{SimDuration, escape_controls};
 use winstorm_scenario::metrics::sweep::Sweep;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
@@ -19,24 +19,24 @@ fn quoted(argument: &str) -> String {
     } else {
         // Make control characters visible, because the terminal would act on them instead of
         // showing them.
-        format!("'{}'", visible(argument).replace('\'', "'\\''"))
+        format!("'{}'", escape_controls(argument).replace('\'', "'\\''"))
     }
 }
 
 /// Formats a path so that it cannot be taken for an option.
-pub fn path_word(path: &Path) -> String {
+pub fn path_argument(path: &Path) -> String {
     let text = path.display().to_string();
     if text.starts_with('-') { format!("./{text}") } else { text }
 }
 
 /// Returns the command that replays a run exactly, up to the time at which it ended.
-pub(super) fn again(result: &RunResult) -> String {
+pub(super) fn replay_command(result: &RunResult) -> String {
     let until = result.ends_early.then_some(result.sim_time);
     run_command(&result.scenario, result.seed, &result.overrides, until)
 }
 
 /// Returns the command `verb` (such as `why` or `shrink`) for one failure of a run.
-pub fn about_failure(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
+pub fn failure_command(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
     let which = (result.first_failure() != Some(failure)).then(|| failure_option(&failure.title()));
     command(verb, &result.scenario, ["--seed", &result.seed.to_string()], &result.overrides)
         + &which.unwrap_or_default()
@@ -59,7 +59,7 @@ pub(super) fn command(
     [option, seeds]: [&str; 2],
     overrides: &[String],
 ) -> String {
-    let scenario = path_word(Path::new(scenario));
+    let scenario = path_argument(Path::new(scenario));
     let mut words = ["winstorm", verb, &scenario, option, seeds].map(String::from).to_vec();
     words.extend(overrides.iter().flat_map(|set| ["--set".to_string(), set.clone()]));
     shell_line(&words)
@@ -73,7 +73,7 @@ pub(super) fn run_command(
     until: Option<SimDuration>,
 ) -> String {
     // Remove the spaces, so that the duration needs no quotes.
-    let until = until.map(|at| format!(" --until {}", at.exactly().replace(' ', "")));
+    let until = until.map(|at| format!(" --until {}", at.to_exact_string().replace(' ', "")));
     command("run", scenario, ["--seed", &seed.to_string()], overrides) + &until.unwrap_or_default()
 }
 
@@ -100,7 +100,7 @@ fn sweep_into(
     dir: &Path,
 ) -> String {
     let scenario = sweep.combinations.first().map_or("", |c| c.scenario.as_str());
-    let scenario = path_word(Path::new(scenario));
+    let scenario = path_argument(Path::new(scenario));
     let seeds = format!("{}..{}", sweep.seeds.start(), sweep.seeds.end());
     let mut words = ["winstorm", "sweep", &scenario, "--seeds", &seeds].map(String::from).to_vec();
     words.extend(sweep.options.iter().cloned());
@@ -108,7 +108,7 @@ fn sweep_into(
         words.extend(["--shard".to_string(), format!("{i}/{n}")]);
     }
     words.extend(measures.iter().flat_map(|name| ["--measure".to_string(), name.clone()]));
-    words.extend([option.to_string(), path_word(dir)]);
+    words.extend([option.to_string(), path_argument(dir)]);
     shell_line(&words)
 }
 
@@ -126,7 +126,7 @@ mod tests {
             ..RunResult::default()
         };
         assert_eq!(
-            again(&result),
+            replay_command(&result),
             "winstorm run './-a b.toml' --seed 7 --until 9h10min3.00000025s"
         );
     }

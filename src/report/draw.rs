@@ -8,7 +8,7 @@
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, SIZE};
-use super::format::{so_many, value};
+use super::format::{pluralize, value};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
 use plotters::style::RGBColor;
@@ -202,7 +202,7 @@ fn legend_text(chart: &Chart, line: &ChartLine) -> String {
     };
     let figures = format!("median {}, p99 {}, max {}", at(50), at(99), at(100));
     let name = if line.name.is_empty() { "all" } else { &line.name };
-    format!("{name}: {figures} ({})", so_many(line.count, "value"))
+    format!("{name}: {figures} ({})", pluralize(line.count, "value"))
 }
 
 fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
@@ -246,11 +246,12 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
                 _ => bars.push((left, right)),
             }
         }
-        let colour = if line.name.ends_with(winstorm_scenario::metrics::catalogue::NOBODY) {
-            AXIS
-        } else {
-            PALETTE[lane % PALETTE.len()]
-        };
+        let colour =
+            if line.name.ends_with(winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX) {
+                AXIS
+            } else {
+                PALETTE[lane % PALETTE.len()]
+            };
         for (left, right) in bars {
             let (from, to) = ((left, y - half), (right, y + half));
             out.push(Shape::Rect { from, to, colour, alpha: 0.9 });
@@ -377,7 +378,7 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, rows: &[LabelRow], top: f
     let unnamed = |(step, what, how)| {
         let all = rows.iter().filter(move |r| r.is_step == step);
         let missing = all.clone().filter(|r| r.row >= ROWS_MAX).count();
-        let all = so_many(all.count() as u64, what);
+        let all = pluralize(all.count() as u64, what);
         (missing > 0).then(|| format!("{missing} of {all} {how} without a name"))
     };
     let note = [(false, "fault", "shaded"), (true, "step", "marked")].map(unnamed);
@@ -406,9 +407,9 @@ fn axes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, x_ticks: &[Tick], y_ti
         }
     }
     let (x_name, y_name) = match chart.kind {
-        ChartKind::Time { .. } => ("simulated time".to_string(), chart.what.clone()),
+        ChartKind::Time { .. } => ("simulated time".to_string(), chart.axis_label.clone()),
         ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
-            let name = format!("{} (logarithmic)", chart.what);
+            let name = format!("{} (logarithmic)", chart.axis_label);
             (name, "of all values are at most so large".to_string())
         }
     };
@@ -443,19 +444,19 @@ fn lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
             ChartKind::Distribution | ChartKind::Strips | ChartKind::Panels => {
                 vec![cumulative(plot, line)]
             }
-            ChartKind::Time { from, until } if line.steps => holding(plot, line, from, until),
-            ChartKind::Time { from, until } => windows(plot, line, from, until),
+            ChartKind::Time { from, until } if line.steps => step_paths(plot, line, from, until),
+            ChartKind::Time { from, until } => window_paths(plot, line, from, until),
         };
         for points in paths.into_iter().filter(|p| p.len() > 1) {
             let width = thickness(index, count);
-            out.push(Shape::Line { points: thin(points), width, colour: colour(index) });
+            out.push(Shape::Line { points: decimate(points), width, colour: colour(index) });
         }
     }
 }
 
 /// Returns the paths of a step function, in which each value holds until the next point. A
 /// non-finite value breaks the line.
-fn holding(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
+fn step_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut paths = vec![Vec::new()];
     let nexts = line.points.iter().skip(1).map(|p| p.0).chain([f64::INFINITY]);
     for (&(t, v), next) in line.points.iter().zip(nexts) {
@@ -472,7 +473,7 @@ fn holding(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64
 
 /// Returns the paths of a series with one value for the window ending at each point. The line
 /// breaks where windows are missing.
-fn windows(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
+fn window_paths(plot: &Plot, line: &ChartLine, from: f64, until: f64) -> Vec<Vec<(f64, f64)>> {
     let mut gaps: Vec<f64> = line.points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);
     let usual = gaps.get(gaps.len() / 2).copied().unwrap_or(f64::INFINITY);
@@ -513,7 +514,7 @@ fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<(f64, f64)> {
 
 /// Keeps the first, lowest, highest and last point of each pixel column, in order, and makes every
 /// segment horizontal or vertical.
-fn thin(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
+fn decimate(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let column = |p: &(f64, f64)| (p.0 * COLUMNS).round() as i64;
     let mut kept: Vec<(f64, f64)> = Vec::new();
     for group in points.chunk_by(|a, b| column(a) == column(b)) {
@@ -535,11 +536,11 @@ fn thin(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
             }
         }
     }
-    straight(kept)
+    remove_collinear(kept)
 }
 
 /// Removes the interior points of straight segments.
-fn straight(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
+fn remove_collinear(points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
     let mut out: Vec<(f64, f64)> = Vec::with_capacity(points.len());
     for p in points {
         if let [.., a, b] = out[..] {
@@ -564,7 +565,7 @@ mod tests {
             (0..1_000_000).map(|i| (f64::from(i) / 1000.0, 300.0 + f64::from(i % 7))).collect();
         points[500_500].1 = 10.0;
         points[700_500].1 = 590.0;
-        let thinned = thin(points);
+        let thinned = decimate(points);
         assert!(thinned.len() < 12_000, "{}", thinned.len());
         assert!(thinned.iter().any(|p| p.1 == 10.0) && thinned.iter().any(|p| p.1 == 590.0));
         let along = |w: &[(f64, f64)]| w[0].0 == w[1].0 || w[0].1 == w[1].1;
@@ -572,7 +573,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_comes_again_and_again_is_named_once() {
+    fn a_recurring_fault_is_labelled_once() {
         let mut chart = Chart::over_time(&Default::default(), "queue", "", "requests", 3600.0);
         let fault = |i: u32, name: &str| winstorm_scenario::metrics::FaultSpan {
             name: name.into(),
@@ -595,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_so_or_not_is_a_bar_in_a_lane_of_its_own() {
+    fn a_boolean_series_is_a_bar_in_its_own_lane() {
         let mut chart = Chart::over_time(
             &Default::default(),
             "who",
@@ -628,7 +629,7 @@ mod tests {
         };
         let points = vec![(10.0, 50.0), (20.0, 60.0), (30.0, 70.0), (60.0, 80.0), (70.0, 90.0)];
         let line = ChartLine::new(String::new(), false, points);
-        let paths = windows(&plot, &line, 0.0, 100.0);
+        let paths = window_paths(&plot, &line, 0.0, 100.0);
         let paths: Vec<_> = paths.into_iter().filter(|p| !p.is_empty()).collect();
         assert_eq!(paths.len(), 2);
         assert_eq!(paths[0].first(), Some(&(0.0, 50.0)));

@@ -10,22 +10,22 @@
 //! half-written.
 
 use super::output::{Batch, OutputError, PendingFile, RealDisk, create_dir, failed, write_batch};
-use super::sweep::unfinished;
+use super::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
 /// The name of the manifest, which lists the files that winstorm wrote into a folder.
-pub(super) const LIST: &str = "files.txt";
+pub(super) const MANIFEST: &str = "files.txt";
 /// The first line of the manifest.
-const HEAD: &str =
+const MANIFEST_HEADER: &str =
     "Written by winstorm, which replaces this folder whole when it writes into it again:";
 /// The prefix and suffix of the numbered files that hold the rows of an unfinished sweep.
 const ROWS: (&str, &str) = ("unfinished-", ".jsonl");
 /// The subfolder that holds the rows of a shared sweep.
 pub(super) const BLOCKS: &str = "blocks";
 /// The name prefix of the blocks folder while it is being created.
-pub(super) const BLOCKS_BEGUN: &str = ".blocks-";
+pub(super) const BLOCKS_TEMP_PREFIX: &str = ".blocks-";
 /// The file in the blocks folder that describes the sweep.
 pub(super) const BLOCKS_HEAD: &str = "sweep.json";
 /// The maximum number of processes that can write into one folder.
@@ -75,7 +75,7 @@ impl Folder {
 
     fn open_beside_blocks(dir: &Path) -> Result<Folder, OutputError> {
         create_dir(&mut RealDisk, dir)?;
-        let (writer, lock) = take(dir).map_err(failed("write into", dir))?;
+        let (writer, lock) = acquire_writer(dir).map_err(failed("write into", dir))?;
         let found = FolderContents::default();
         let mut folder = Folder { dir: dir.to_path_buf(), writer, _lock: lock, found };
         folder.found = FolderContents::of(dir)?;
@@ -123,7 +123,7 @@ impl Folder {
 
     /// Returns whether an earlier command left results in the folder.
     pub(super) fn has_results(&self) -> bool {
-        self.found.old.iter().any(|name| name != LIST)
+        self.found.old.iter().any(|name| name != MANIFEST)
     }
 
     /// Creates a uniquely named file to which the rows of a sweep are appended.
@@ -184,18 +184,13 @@ impl Drop for Folder {
 impl FolderContents {
     fn of(dir: &Path) -> Result<FolderContents, OutputError> {
         let mut found = FolderContents::default();
-        found.look_through(dir, "", &listed(dir))?;
+        found.scan(dir, "", &listed(dir))?;
         Ok(found)
     }
 
     /// Classifies the entries of the subfolder `inside`: known files, leftovers of killed
     /// processes, and foreign files, which are an error.
-    fn look_through(
-        &mut self,
-        dir: &Path,
-        inside: &str,
-        known: &[String],
-    ) -> Result<(), OutputError> {
+    fn scan(&mut self, dir: &Path, inside: &str, known: &[String]) -> Result<(), OutputError> {
         let here = dir.join(inside);
         let entries = std::fs::read_dir(&here).map_err(failed("read", &here))?;
         let mut names = Vec::new();
@@ -208,12 +203,12 @@ impl FolderContents {
         for (name, is_dir) in names {
             let relative = format!("{inside}{name}");
             let path = dir.join(&relative);
-            if relative.starts_with(BLOCKS_BEGUN) || relative == BLOCKS && is_shared(dir) {
+            if relative.starts_with(BLOCKS_TEMP_PREFIX) || relative == BLOCKS && is_shared(dir) {
                 continue;
             }
             if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
-                self.look_through(dir, &format!("{relative}/"), known)?;
-            } else if !is_dir && (known.contains(&relative) || relative == LIST) {
+                self.scan(dir, &format!("{relative}/"), known)?;
+            } else if !is_dir && (known.contains(&relative) || relative == MANIFEST) {
                 self.old.push(relative);
             } else if let Some(writer) = writer_of(&name).filter(|_| !is_dir) {
                 self.temporary.push((writer, path));
@@ -222,7 +217,7 @@ impl FolderContents {
             } else if is_dir && is_empty(&path) {
                 // A process that was killed before it wrote a manifest may have left temporary
                 // files here. An unreadable folder, such as `lost+found`, is harmless.
-                let _ = self.look_through(dir, &format!("{relative}/"), known);
+                let _ = self.scan(dir, &format!("{relative}/"), known);
             } else {
                 // Emptying a shared folder would lose its runs.
                 let advice = match is_shared(dir) {
@@ -258,13 +253,13 @@ pub(super) fn is_shared(dir: &Path) -> bool {
 pub(super) fn list(names: &[String]) -> String {
     let mut names: Vec<&str> = names.iter().map(String::as_str).collect();
     names.sort_unstable();
-    names.into_iter().fold(format!("{HEAD}\n"), |text, name| text + name + "\n")
+    names.into_iter().fold(format!("{MANIFEST_HEADER}\n"), |text, name| text + name + "\n")
 }
 
 /// Returns the names in the manifest of `dir`, or nothing if it has none.
 fn listed(dir: &Path) -> Vec<String> {
-    let list = std::fs::read_to_string(dir.join(LIST)).unwrap_or_default();
-    let names = list.strip_prefix(HEAD).unwrap_or_default().lines();
+    let list = std::fs::read_to_string(dir.join(MANIFEST)).unwrap_or_default();
+    let names = list.strip_prefix(MANIFEST_HEADER).unwrap_or_default().lines();
     names.filter(|name| !name.is_empty()).map(String::from).collect()
 }
 
@@ -274,7 +269,7 @@ fn refused(dir: &Path, why: &str) -> OutputError {
 
 fn how_to_finish(rows: &Path, dir: &Path) -> String {
     let rows = std::fs::read_to_string(rows).unwrap_or_default();
-    unfinished(rows.lines().next().unwrap_or_default(), dir)
+    unfinished_sweep_message(rows.lines().next().unwrap_or_default(), dir)
 }
 
 fn is_rows(name: &str) -> bool {
@@ -306,7 +301,7 @@ fn writer_of(name: &str) -> Option<u32> {
 }
 
 /// Locks and returns the first writer number that no running process holds.
-fn take(dir: &Path) -> io::Result<(u32, File)> {
+fn acquire_writer(dir: &Path) -> io::Result<(u32, File)> {
     for writer in 1..=WRITERS_MAX {
         let path = dir.join(lock_name(writer));
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path)?;
@@ -365,19 +360,19 @@ mod tests {
         let first = Folder::open(&out).expect("a new folder");
         first.replace(&[file("a"), file("charts/b")], Vec::new()).expect("written");
         drop(first);
-        assert_eq!(names(&out), ["a", "charts", LIST]);
+        assert_eq!(names(&out), ["a", "charts", MANIFEST]);
         let second = Folder::open(&out).expect("our own");
         second.replace(&[file("c")], Vec::new()).expect("written");
         drop(second);
-        assert_eq!(names(&out), ["c", LIST], "nothing of the first is left");
+        assert_eq!(names(&out), ["c", MANIFEST], "nothing of the first is left");
         std::fs::write(out.join("notes"), "mine").expect("written");
         let error = Folder::open(&out).expect_err("somebody's notes are in it");
         assert!(error.is_refusal() && error.to_string().contains("`notes`"), "{error}");
-        assert_eq!(names(&out), ["c", LIST, "notes"], "and nothing was touched");
+        assert_eq!(names(&out), ["c", MANIFEST, "notes"], "and nothing was touched");
     }
 
     #[test]
-    fn what_a_killed_program_left_is_removed_and_a_living_one_keeps_its_own() {
+    fn leftovers_of_a_killed_process_are_removed_and_those_of_a_running_one_are_kept() {
         let dir = tempfile::tempdir().expect("a folder");
         let out = dir.path();
         for left in [".report.html.1.part", ".report.html.7.part", ".writer.7.lock"] {
@@ -391,6 +386,6 @@ mod tests {
         two.replace(&[file("a")], Vec::new()).expect("written");
         one.replace(&[file("a")], vec![half]).expect("written as well");
         drop((one, two));
-        assert_eq!(names(out), ["a", LIST, "long"]);
+        assert_eq!(names(out), ["a", MANIFEST, "long"]);
     }
 }

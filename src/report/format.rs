@@ -2,7 +2,7 @@
 //! [`winstorm_base::figures`].
 
 use std::collections::BTreeSet;
-pub(super) use winstorm_base::figures::{duration, grouped, number, seconds_per, so_many, value};
+pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per, value};
 use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
 
 /// Formats seconds since the start of the run as a clock time, such as `09:00:00` or `2d 09:00:00`.
@@ -36,30 +36,31 @@ pub(super) fn date(days: u64) -> String {
 }
 
 /// Replaces the separators of a name by spaces: `lookup.stale_answers` becomes `lookup stale answers`.
-pub(super) fn words(name: &str) -> String {
+pub(super) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
 }
 
 /// Returns the display name of a metric, such as `lookup time`. Names from the scenario come first:
 /// `power cut: recover time`, `billing: downtime`.
-pub(super) fn called(catalogue: &Catalogue, name: &str) -> String {
+pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
     if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        return catalogue::event_in_words(id, catalogue.events());
+        return catalogue::describe_event(id, catalogue.events());
     }
     let known = catalogue.find(name).filter(|known| !known.is_counted_when_seen());
-    let Some(parts) = known.and_then(|known| known.parts(name)) else { return words(name) };
-    let whose: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).map(words).collect();
+    let Some(parts) = known.and_then(|known| known.parts(name)) else { return humanize(name) };
+    let whose: Vec<String> =
+        parts.into_iter().filter(|part| !part.is_empty()).map(humanize).collect();
     let what = name.rsplit('.').next().unwrap_or_default();
     match whose.is_empty() {
-        true => words(name),
-        false => format!("{}: {}", whose.join(", "), words(what)),
+        true => humanize(name),
+        false => format!("{}: {}", whose.join(", "), humanize(what)),
     }
 }
 
 /// Returns the display name of a metric in `result`, which knows the meaning of the events logged
 /// in that run.
-pub(super) fn called_in(result: &RunResult, name: &str) -> String {
-    result.labels.get(name).cloned().unwrap_or_else(|| called(&result.catalogue, name))
+pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
+    result.labels.get(name).cloned().unwrap_or_else(|| metric_label(&result.catalogue, name))
 }
 
 /// Escapes `text` for HTML and XML.
@@ -87,7 +88,7 @@ pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
 }
 
 /// Returns `text` with its first letter in uppercase.
-pub(super) fn capital(text: &str) -> String {
+pub(super) fn capitalize(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
@@ -98,7 +99,7 @@ pub(super) fn title_of(result: &RunResult) -> &str {
 }
 
 /// Returns the distinct items, in order of first appearance.
-pub(super) fn in_order_once<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
+pub(super) fn unique_in_order<T: Ord + Clone>(items: impl Iterator<Item = T>) -> Vec<T> {
     let mut seen = BTreeSet::new();
     items.filter(|item| seen.insert(item.clone())).collect()
 }
@@ -108,7 +109,7 @@ mod tests {
     use super::*;
     use winstorm_scenario::metrics::Heading;
     use winstorm_scenario::metrics::definition::measures;
-    use winstorm_scenario::{Plugins, Protocol, Watching};
+    use winstorm_scenario::{Instrumentation, Plugin, Plugins};
 
     #[test]
     fn clocks_show_days_and_milliseconds_only_where_there_are_any() {
@@ -131,13 +132,16 @@ mod tests {
         DETECT = each "cluster.CLUSTER?.detect", "s", Less, Nothing, "Time to detect a failure.";
         BROKEN = "cluster.CLUSTER?.broken.RULE", "1", Less, Nothing, "Violations of one invariant.";
     }
-    static PLUGIN: Protocol = Protocol {
-        watching: Watching { measures: &[(Heading::Failover, MEASURES)], ..Watching::NOTHING },
-        ..Protocol::NOTHING
+    static PLUGIN: Plugin = Plugin {
+        instrumentation: Instrumentation {
+            metrics: &[(Heading::Failover, MEASURES)],
+            ..Instrumentation::EMPTY
+        },
+        ..Plugin::EMPTY
     };
 
     #[test]
-    fn measures_begin_with_what_the_scenario_names() {
+    fn metric_labels_begin_with_names_from_the_scenario() {
         for (name, text) in [
             ("lookup.time", "lookup time"),
             ("fault.power-cut.recover_time", "power cut: recover time"),
@@ -147,9 +151,9 @@ mod tests {
             ("cluster.broken.one-owner", "cluster broken one owner"),
             ("no.such", "no such"),
         ] {
-            assert_eq!(called(Plugins::new(&[&PLUGIN]).catalogue(), name), text);
+            assert_eq!(metric_label(Plugins::new(&[&PLUGIN]).catalogue(), name), text);
         }
-        assert_eq!([1, 2, 1000].map(|n| so_many(n, "run")), ["1 run", "2 runs", "1,000 runs"]);
+        assert_eq!([1, 2, 1000].map(|n| pluralize(n, "run")), ["1 run", "2 runs", "1,000 runs"]);
     }
 
     #[test]

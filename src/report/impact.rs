@@ -1,13 +1,13 @@
 //! The impact table, which shows the hosts that cannot reach a name after a change. The same table
 //! is written to the terminal, the page, CSV and JSON.
 
-use super::format::{clock, duration, escape, grouped, in_order_once, so_many};
+use super::format::{clock, duration, escape, grouped, pluralize, unique_in_order};
 use super::html::{Html, td};
 use super::summary::{Paint, Style, heading, more};
 use serde::Serialize;
 use winstorm_base::text::{columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, NameNeed};
-use winstorm_wire::name_calls::LookupWay;
+use winstorm_wire::name_calls::LookupOutcome;
 
 /// The maximum number of rows per setting on the terminal. The page has its own limit, and
 /// `impact.csv` has all rows.
@@ -59,13 +59,13 @@ pub(super) fn lines(all: &Impacts) -> Vec<ImpactLine> {
                 plan: plan.clone(),
                 what,
                 name: need.name.clone(),
-                hosts: who(need),
+                hosts: affected_hosts(need),
                 machines: need.hosts(),
                 first_s: need.worst.as_ref().map(|it| since(it.first_ns)),
                 last_s: need.worst.as_ref().map(|it| since(it.last_ns)),
                 takes_s: need.after.took_ns.map(seconds),
                 took_s: need.before.took_ns.map(seconds),
-                why: why(what, &[need]),
+                why: explanation(what, &[need]),
             }));
         }
     }
@@ -88,7 +88,7 @@ pub(super) fn cells(all: &Impacts) -> Vec<[String; 10]> {
     [head.map(String::from)].into_iter().chain(rows).collect()
 }
 
-fn who(need: &NameNeed) -> String {
+fn affected_hosts(need: &NameNeed) -> String {
     match &need.worst {
         Some(worst) if worst.hosts < need.of && worst.named.is_empty() => {
             format!("{} of {}", worst.hosts, need.who)
@@ -98,13 +98,13 @@ fn who(need: &NameNeed) -> String {
     }
 }
 
-fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
+fn explanation(harm: ImpactKind, needs: &[&NameNeed]) -> String {
     let now = needs[0].worst.as_ref().map_or("", |worst| &worst.way);
     let ways = needs
         .iter()
         .filter(|it| it.before.missed < it.before.asked)
         .map(|it| it.before.way.as_str());
-    let was = match in_order_once(ways.filter(|way| !way.is_empty())).join(" or ") {
+    let was = match unique_in_order(ways.filter(|way| !way.is_empty())).join(" or ") {
         ways if ways.is_empty() => "not seen before".into(),
         ways => format!("was found by {ways}"),
     };
@@ -113,7 +113,7 @@ fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
             "not asked since the last change, but for caches; or its holder is off".into()
         }
         ImpactKind::FailedBefore => format!("no answer, or a wrong one ({now})"),
-        ImpactKind::Slower if needs[0].before.is_in_vain() => {
+        ImpactKind::Slower if needs[0].before.always_failed() => {
             "never found; waits longer for that".into()
         }
         ImpactKind::Slower if was.ends_with(&format!("by {now}")) => {
@@ -121,7 +121,7 @@ fn why(harm: ImpactKind, needs: &[&NameNeed]) -> String {
         }
         ImpactKind::Slower | ImpactKind::Elsewhere => format!("{was}; now by {now}"),
         ImpactKind::NotFound | ImpactKind::Interrupted => {
-            format!("{was}; now: {now}{}", LookupWay::hint(&was, now))
+            format!("{was}; now: {now}{}", LookupOutcome::hint(&was, now))
         }
     }
 }
@@ -142,8 +142,8 @@ fn rows(impact: &Impact, most: usize) -> Vec<(ImpactKind, [String; 6])> {
         let key = (
             harm,
             needs[0].is_of_domain,
-            Vec::from_iter(needs.iter().map(|it| who(it))),
-            why(harm, &needs),
+            Vec::from_iter(needs.iter().map(|it| affected_hosts(it))),
+            explanation(harm, &needs),
         );
         match *places.entry(key).or_insert(joined.len()) {
             place if place < joined.len() => joined[place].1.push(needs),
@@ -185,7 +185,7 @@ fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
         all().filter_map(|it| it.after.took_ns).max(),
         all().filter_map(|it| it.before.took_ns).max(),
     ];
-    let hosts = listed(needs.iter().map(|it| who(it)).collect(), most);
+    let hosts = listed(needs.iter().map(|it| affected_hosts(it)).collect(), most);
     let count: u64 = needs.iter().map(|it| it.hosts()).sum();
     [
         what.into(),
@@ -193,7 +193,7 @@ fn row(harm: ImpactKind, names: &[Vec<&NameNeed>], since_ns: u64, most: usize) -
         if needs.len() > 1 { format!("{} in all: {hosts}", grouped(count)) } else { hosts },
         since,
         format!("{} ({})", time(now), time(before)),
-        why(harm, needs),
+        explanation(harm, needs),
     ]
 }
 
@@ -220,27 +220,30 @@ fn caveats(all: &Impacts) -> Vec<String> {
         };
         format!("Mind{of}: {caveat}")
     };
-    in_order_once(all.iter().flat_map(|(_, impact)| &impact.caveats)).into_iter().map(one).collect()
+    unique_in_order(all.iter().flat_map(|(_, impact)| &impact.caveats))
+        .into_iter()
+        .map(one)
+        .collect()
 }
 
 /// Summarizes the impact of one setting in a sentence.
 fn title((plan, impact): &(String, Impact)) -> String {
     let what = match (impact.lookups, impact.cut_off, impact.slowed) {
         (0, ..) => "NOT JUDGED: no look-up says anything of the change".into(),
-        (lookups, 0, 0) => format!("nothing breaks in {}", so_many(lookups, "look-up")),
-        (_, 0, slowed) => format!("{} slowed or interrupted", so_many(slowed, "machine")),
+        (lookups, 0, 0) => format!("nothing breaks in {}", pluralize(lookups, "look-up")),
+        (_, 0, slowed) => format!("{} slowed or interrupted", pluralize(slowed, "machine")),
         (_, hosts, _) => format!(
             "{} cut off from {}",
-            so_many(hosts, "machine"),
-            so_many(impact.names_lost() as u64, "name")
+            pluralize(hosts, "machine"),
+            pluralize(impact.names_lost() as u64, "name")
         ),
     };
-    let open = in_order_once(
+    let open = unique_in_order(
         impact.needs.iter().filter(|it| it.harm() == Some(ImpactKind::NotAsked)).map(|it| &it.name),
     );
     let what = match open.len() as u64 {
         count @ 1.. if impact.lookups > 0 => {
-            format!("{what}; {} not judged", so_many(count, "name"))
+            format!("{what}; {} not judged", pluralize(count, "name"))
         }
         _ => what,
     };

@@ -1,7 +1,7 @@
 //! The output of the `why`, `diff` and `when` commands.
 
 use super::chart::{Chart, ChartLine};
-use super::command::about_failure;
+use super::command::failure_command;
 use super::format::title_of;
 use super::json::reason_json;
 use super::summary::{
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use winstorm_base::SimTime;
 use winstorm_base::text::{columns, hanging, one_line, wrap};
 use winstorm_scenario::metrics::{
-    ExpectationResult, Explanation, Likelihood, NearRun, Parting, Reason, RunResult,
+    ComparisonRun, ExpectationResult, Explanation, Likelihood, Reason, RunDivergence, RunResult,
 };
 
 /// The maximum number of rows of a diff, unless all are requested. `when` lists half as many
@@ -31,7 +31,7 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
     let mut out = headline(result, &why.failure, style);
     heading(&mut out, "because", style);
     reasons(&mut out, &why.brief, style);
-    for remark in &why.remarks {
+    for remark in &why.warnings {
         out.push_str(&format!("  ({})\n", hanging(remark, 3, style.width.max(WIDTH_MIN))));
     }
     let chain = if full { &why.all } else { &why.chain };
@@ -45,7 +45,7 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
             format!(
                 "{}  {}\n",
                 style.paint(Paint::Dim, label),
-                about_failure(verb, result, &why.failure)
+                failure_command(verb, result, &why.failure)
             )
         });
     out + "\n" + &next.concat()
@@ -62,17 +62,17 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "time_ns": why.at.0,
         "brief": list(&why.brief),
         "chain": list(if full { &why.all } else { &why.chain }),
-        "remarks": why.remarks,
+        "remarks": why.warnings,
     })
 }
 
 /// Formats two runs side by side from where they diverge; with `full`, up to the failure.
-pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style) -> String {
+pub fn diff_text(result: &RunResult, parting: &RunDivergence, full: bool, style: Style) -> String {
     let width = style.width.max(WIDTH_MIN);
     let half = (width - 3) / 2;
     let (other, short) = match parting.other {
-        NearRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
-        NearRun::WithoutFault(place) => {
+        ComparisonRun::Seed(seed) => (format!("seed {seed}"), format!("seed {seed}")),
+        ComparisonRun::WithoutFault(place) => {
             let fault = &result.faults[place];
             let at = SimTime((fault.from * 1e9).round() as u64);
             (
@@ -89,7 +89,8 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
     }
     heading(&mut out, &format!("{:half$}   {short}", format!("seed {}", result.seed)), style);
     let cell = |reason: &Option<Reason>| {
-        let text = reason.iter().map(|it| one_line(&format!("{} {}: {}", it.at, it.who, it.says)));
+        let text =
+            reason.iter().map(|it| one_line(&format!("{} {}: {}", it.at, it.who, it.description)));
         let lines =
             wrap(text.collect::<String>().split(' '), " ", half - 2).into_iter().enumerate();
         Vec::from_iter(lines.map(|(n, line)| if n == 0 { line } else { format!("  {line}") }))
@@ -122,10 +123,10 @@ pub fn diff_text(result: &RunResult, parting: &Parting, full: bool, style: Style
 
 /// Returns the comparison of two runs as a JSON object. Each item of `rows` is a pair: the failing
 /// run, then the other.
-pub fn diff_json(result: &RunResult, parting: &Parting) -> Value {
+pub fn diff_json(result: &RunResult, parting: &RunDivergence) -> Value {
     let (seed, without) = match parting.other {
-        NearRun::Seed(seed) => (seed, None),
-        NearRun::WithoutFault(place) => (result.seed, Some(&result.faults[place])),
+        ComparisonRun::Seed(seed) => (seed, None),
+        ComparisonRun::WithoutFault(place) => (result.seed, Some(&result.faults[place])),
     };
     let rows = parting.rows.iter().map(|row| row.each_ref().map(|it| it.as_ref().map(reason_json)));
     json!({
@@ -206,7 +207,7 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
         result.seed,
         curve.tries
     );
-    chart.what = "of the runs fail".into();
+    chart.axis_label = "of the runs fail".into();
     chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();
     chart.lines = vec![ChartLine::new("with fresh chance from then on".into(), true, points)];

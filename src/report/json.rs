@@ -13,8 +13,7 @@ use serde::Serialize;
 use serde::ser::Serializer;
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
-    ExpectationResult, FaultSpan, Measure, Note, PacketsHit, Reason, RunResult, SwarmResult,
-    Verdict,
+    ExpectationResult, FaultSpan, Metric, Note, PacketsHit, Reason, RunResult, SwarmResult, Verdict,
 };
 
 #[derive(Serialize)]
@@ -30,7 +29,7 @@ struct RunSummary<'a> {
     missing_ns: Option<u64>,
     wall_s: Option<f64>,
     expectations: &'a [ExpectationResult],
-    measures: InOrder<&'a Measure>,
+    measures: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -59,9 +58,9 @@ struct FaultJson<'a> {
 }
 
 /// A JSON object whose keys keep their order.
-pub(super) struct InOrder<T>(pub Vec<(String, T)>);
+pub(super) struct OrderedObject<T>(pub Vec<(String, T)>);
 
-impl<T: Serialize> Serialize for InOrder<T> {
+impl<T: Serialize> Serialize for OrderedObject<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.0.iter().map(|(key, value)| (key, value)))
     }
@@ -109,17 +108,17 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
         wall_s,
         expectations: &result.expectations,
-        measures: InOrder(result.measures.iter().map(|m| (m.name.clone(), m)).collect()),
+        measures: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
-        remarks: &result.remarks,
+        remarks: &result.warnings,
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
     }
 }
 
 pub(super) fn reason_json(reason: &Reason) -> Value {
-    json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.says })
+    json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.description })
 }

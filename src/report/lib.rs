@@ -31,7 +31,7 @@ mod timeline;
 
 pub use chart::{Chart, charts};
 pub use command::{
-    about_failure, path_word, search_command, share_command, shell_line, sweep_command,
+    failure_command, path_argument, search_command, share_command, shell_line, sweep_command,
 };
 pub use folder::Folder;
 pub use inquest::{diff_json, diff_text, when_files, when_json, when_text, why_json, why_text};
@@ -39,11 +39,11 @@ pub use json::{json, json_pretty};
 pub use output::{OutputError, PendingFile, remove, render_all, write_all};
 pub use page::page;
 pub use perfetto::PerfettoWriter;
-pub use share::{BlockClaim, BlockList, MergeTurn, SeedBlock, Share, ShareError};
+pub use share::{BlockClaim, BlockList, MergeGuard, SeedBlock, ShareError, SharedSweep};
 pub use state::{state_json, state_text};
-pub use summary::{Extras, Style, text};
+pub use summary::{Style, SummaryExtras, text};
 pub use sweep::{
-    ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, sweep_files,
-    sweep_json, sweep_text, take_rows,
+    ReadError, RowWriter, compare_sweeps, is_measured, printed_name, read_sweep, resume_rows,
+    sweep_files, sweep_json, sweep_text,
 };
 pub use timeline::timeline;

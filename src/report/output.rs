@@ -8,7 +8,7 @@
 //! Long files that are written incrementally, such as captures, use [`PendingFile`]. [`Folder`]
 //! determines who owns the folder.
 
-use super::folder::{Folder, LIST, list, part_name};
+use super::folder::{Folder, MANIFEST, list, part_name};
 use super::sweep::run_files;
 use super::{Chart, charts, json_pretty, page, timeline};
 use std::fs::File;
@@ -180,11 +180,11 @@ pub(super) fn write_batch(
     batch.pending.iter_mut().try_for_each(PendingFile::complete)?;
     let pending = batch.pending.iter().map(|file| file.name.clone());
     let names: Vec<String> = pending.chain(batch.files.iter().map(|f| f.0.clone())).collect();
-    let list = (LIST.to_string(), list(&names).into_bytes());
+    let list = (MANIFEST.to_string(), list(&names).into_bytes());
     let files: Vec<&(String, Vec<u8>)> = [&list].into_iter().chain(batch.files).collect();
     let mut parts: Vec<(PathBuf, PathBuf)> = Vec::with_capacity(files.len());
     let outcome = write_parts(disk, dir, batch.writer, &files, &mut parts).and_then(|()| {
-        for old in batch.old.iter().filter(|old| *old != LIST && !names.contains(old)) {
+        for old in batch.old.iter().filter(|old| *old != MANIFEST && !names.contains(old)) {
             let path = dir.join(old);
             disk.remove(&path).map_err(failed("remove", &path))?;
             if let Some(folder) = path.parent().filter(|folder| *folder != dir) {
@@ -368,7 +368,7 @@ mod tests {
             let mut disk = FailingDisk { files: old.clone(), operations: 0, fails_at };
             let batch = Batch { writer: 1, old: &names, files: &new, pending: Vec::new() };
             let outcome = write_batch(&mut disk, out, batch);
-            let list = disk.files.remove(&out.join(LIST));
+            let list = disk.files.remove(&out.join(MANIFEST));
             for (path, bytes) in &disk.files {
                 let name = path.strip_prefix("out").expect("inside").to_str().expect("ascii");
                 let is_new = new.iter().any(|(n, b)| n == name && b == bytes);

@@ -50,7 +50,7 @@ fn one_panel(out: &mut Vec<Shape>, panel: &Panel, left: f64, right: f64) {
     let (top_value, marks) = ticks::value(values().fold(0.0, f64::max), &panel.unit, whole);
     let room = right - left;
     text(out, (left, 122.0), &shorten(&panel.title, 16.0, room), 16.0, Anchor::Start, INK);
-    text(out, (left, 144.0), &shorten(&panel.what, TEXT, room), TEXT, Anchor::Start, SOFT);
+    text(out, (left, 144.0), &shorten(&panel.subtitle, TEXT, room), TEXT, Anchor::Start, SOFT);
     let bottom = f64::from(SIZE.1) - BOTTOM;
     let widest = marks.iter().map(|(_, l)| text_width(l, TEXT)).fold(0.0, f64::max);
     let plot = left + widest + 8.0;
@@ -100,7 +100,7 @@ mod tests {
         };
         let panel = |unit: &str, scale: f64| Panel {
             title: "Stale answers".into(),
-            what: "answers in a run".into(),
+            subtitle: "answers in a run".into(),
             unit: unit.into(),
             lines: vec![
                 line("pair", &[9.0 * scale, 10.0 * scale, 30.0 * scale]),

@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// any length.
 const GROUP_ROWS: usize = 1 << 16;
 /// The `expect` message that states why writing cannot fail.
-const SOUND: &str = "writing to memory, with cells that match the schema";
+const INFALLIBLE: &str = "writing to memory, with cells that match the schema";
 
 /// The value of one column in one row.
 #[derive(Copy, Clone)]
@@ -63,7 +63,7 @@ impl ParquetTable {
             .set_created_by("winstorm".to_string())
             .build();
         let file = SerializedFileWriter::new(Vec::new(), Arc::new(schema), Arc::new(properties))
-            .expect(SOUND);
+            .expect(INFALLIBLE);
         let levels = file.schema_descr().columns().iter().map(|column| column.max_def_level());
         let columns = levels.map(|present| ParquetColumn { present, ..Default::default() });
         ParquetTable { columns: columns.collect(), file, rows: 0 }
@@ -76,7 +76,7 @@ impl ParquetTable {
     /// May panic if the cells do not match the schema.
     pub fn row<'a>(&mut self, cells: impl IntoIterator<Item = ParquetCell<'a>>) {
         let mut columns = self.columns.iter_mut();
-        let mut next = || columns.next().expect(SOUND);
+        let mut next = || columns.next().expect(INFALLIBLE);
         for cell in cells {
             let ParquetCell::Bins(bins) = cell else {
                 next().add(cell, false);
@@ -94,16 +94,16 @@ impl ParquetTable {
         }
         self.rows += 1;
         if self.rows == GROUP_ROWS {
-            self.encode().expect(SOUND);
+            self.encode().expect(INFALLIBLE);
         }
     }
 
     /// Encodes the remaining rows and returns the bytes of the file.
     pub fn finish(mut self) -> Vec<u8> {
         if self.rows > 0 {
-            self.encode().expect(SOUND);
+            self.encode().expect(INFALLIBLE);
         }
-        self.file.into_inner().expect(SOUND)
+        self.file.into_inner().expect(INFALLIBLE)
     }
 
     fn encode(&mut self) -> Result<()> {
@@ -112,7 +112,7 @@ impl ParquetTable {
             let empty = ParquetColumn { present: column.present, ..Default::default() };
             let it = std::mem::replace(column, empty);
             let (defined, repeated) = (Some(&it.defined[..]), Some(&it.repeated[..]));
-            let mut writer = group.next_column()?.expect(SOUND);
+            let mut writer = group.next_column()?.expect(INFALLIBLE);
             match writer.untyped() {
                 ColumnWriter::ByteArrayColumnWriter(w) => {
                     w.write_batch(&it.texts, defined, repeated)

@@ -215,7 +215,7 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
 
     // Both checksums cover a pseudo header and the whole datagram or segment (RFC 768, RFC 9293 3.1).
     let at = ETHERNET_LEN + IP_LEN;
-    let mut sum = Sum::default();
+    let mut sum = InternetChecksum::default();
     sum.add(&from.ip().octets());
     sum.add(&to.ip().octets());
     sum.add(&[0, protocol]);
@@ -247,7 +247,7 @@ fn push_ip_header(
     header[9] = protocol;
     header[12..16].copy_from_slice(&packet.header.source.ip().octets());
     header[16..20].copy_from_slice(&packet.header.destination.ip().octets());
-    let mut sum = Sum::default();
+    let mut sum = InternetChecksum::default();
     sum.add(&header);
     header[10..12].copy_from_slice(&sum.checksum().to_be_bytes());
     out.extend_from_slice(&header);
@@ -275,9 +275,9 @@ fn push_transport(packet: &CapturedPacket<'_>, transport_len: u16, out: &mut Vec
 /// An accumulator for the Internet checksum (RFC 1071). Pieces are added in order, and all but the
 /// last must have an even length.
 #[derive(Default)]
-struct Sum(u64);
+struct InternetChecksum(u64);
 
-impl Sum {
+impl InternetChecksum {
     fn add(&mut self, bytes: &[u8]) {
         let (words, odd) = bytes.as_chunks::<2>();
         for word in words {
@@ -335,7 +335,7 @@ mod tests {
             0x45, 0x00, 0x00, 0x73, 0x00, 0x00, 0x40, 0x00, 0x40, 0x11, 0x00, 0x00, 0xC0, 0xA8,
             0x00, 0x01, 0xC0, 0xA8, 0x00, 0xC7,
         ];
-        let mut sum = Sum::default();
+        let mut sum = InternetChecksum::default();
         sum.add(&header);
         assert_eq!(sum.checksum(), 0xB861);
     }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::io::Write;
 use winstorm_base::{ActorId, SimDuration, SimTime};
-use winstorm_scenario::metrics::{FaultSpan, Incident, PacketWords};
+use winstorm_scenario::metrics::{FaultSpan, Incident, PacketDescription};
 use winstorm_sim::net::DropCause;
 
 /// The maximum number of sent messages remembered. A message received after this many later sends
@@ -19,7 +19,7 @@ use winstorm_sim::net::DropCause;
 const MESSAGES_MAX: usize = 200_000;
 
 /// The idle time after which a transaction ends, and its number may be reused.
-const SILENCE: SimDuration = SimDuration::from_mins(1);
+const TRANSACTION_TIMEOUT: SimDuration = SimDuration::from_mins(1);
 
 /// Writes a Perfetto trace incrementally.
 pub struct PerfettoWriter<W> {
@@ -64,7 +64,7 @@ fn process_of(actor: ActorId) -> u64 {
 }
 
 /// The ID of the process that holds the faults.
-const FAULTS: u64 = 1;
+const FAULTS_PID: u64 = 1;
 
 impl<W: Write> PerfettoWriter<W> {
     /// Starts a trace.
@@ -73,7 +73,7 @@ impl<W: Write> PerfettoWriter<W> {
     ///
     /// Returns any error from the underlying writer.
     pub fn new(mut out: W) -> io::Result<PerfettoWriter<W>> {
-        let first = json!({ "ph": "M", "name": "process_name", "pid": FAULTS, "tid": FAULTS, "args": { "name": "faults" } });
+        let first = json!({ "ph": "M", "name": "process_name", "pid": FAULTS_PID, "tid": FAULTS_PID, "args": { "name": "faults" } });
         write!(out, "{{\"displayTimeUnit\":\"ns\",\"traceEvents\":[\n{first}")?;
         let (actors, free_from, messages, transactions, by_age) = Default::default();
         Ok(PerfettoWriter {
@@ -100,8 +100,13 @@ impl<W: Write> PerfettoWriter<W> {
     ///
     /// Returns any error from the underlying writer.
     pub fn incident(&mut self, incident: &Incident) -> io::Result<()> {
-        self.mark(incident.actor, incident.at, &incident.says, json!({ "kind": incident.kind }))
-            .map(drop)
+        self.mark(
+            incident.actor,
+            incident.at,
+            &incident.description,
+            json!({ "kind": incident.kind }),
+        )
+        .map(drop)
     }
 
     /// Records that the actor `by` sent a message.
@@ -114,21 +119,22 @@ impl<W: Write> PerfettoWriter<W> {
         at: SimTime,
         message: u64,
         by: ActorId,
-        words: &PacketWords,
+        words: &PacketDescription,
     ) -> io::Result<()> {
-        let args = json!({ "message": message, "says": words.says });
+        let args = json!({ "message": message, "says": words.description });
         let slice_ns = self.mark(by, at, &format!("sends {}", words.label), args)?;
         let (label, transaction) = (words.label.clone(), words.transaction);
         self.messages.insert(message, SentMessage { by, slice_ns, label, transaction });
         if self.messages.len() > MESSAGES_MAX {
             self.messages.pop_first();
         }
-        self.close_transactions(SimTime(at.0.saturating_sub(SILENCE.0)))?;
+        self.close_transactions(SimTime(at.0.saturating_sub(TRANSACTION_TIMEOUT.0)))?;
         if let Some(key) = transaction {
-            let new = || OpenTransaction { by, name: words.says.clone(), from: at, until: at };
+            let new =
+                || OpenTransaction { by, name: words.description.clone(), from: at, until: at };
             self.transactions.entry(key).or_insert_with(new);
         }
-        self.goes_on(transaction, at);
+        self.extend_transaction(transaction, at);
         Ok(())
     }
 
@@ -137,11 +143,11 @@ impl<W: Write> PerfettoWriter<W> {
     /// # Errors
     ///
     /// Returns any error from the underlying writer.
-    pub fn taken(&mut self, at: SimTime, message: u64, by: ActorId) -> io::Result<()> {
+    pub fn received(&mut self, at: SimTime, message: u64, by: ActorId) -> io::Result<()> {
         let Some(sent) = self.messages.get(&message).cloned() else { return Ok(()) };
         let slice_ns =
             self.mark(by, at, &format!("takes {}", sent.label), json!({ "message": message }))?;
-        self.goes_on(sent.transaction, at);
+        self.extend_transaction(sent.transaction, at);
         self.flows += 1;
         for (phase, actor, ns) in
             [(r#""s""#, sent.by, sent.slice_ns), (r#""f","bp":"e""#, by, slice_ns)]
@@ -183,7 +189,7 @@ impl<W: Write> PerfettoWriter<W> {
         for fault in faults {
             let [from, until] =
                 [fault.from, fault.until].map(|seconds| SimTime((seconds * 1e9).round() as u64));
-            self.on_own_thread(FAULTS, "fault", &fault.title(), (from, until))?;
+            self.on_own_thread(FAULTS_PID, "fault", &fault.title(), (from, until))?;
         }
         writeln!(self.out, "\n]}}")
     }
@@ -193,7 +199,7 @@ impl<W: Write> PerfettoWriter<W> {
         self.out
     }
 
-    fn goes_on(&mut self, transaction: Option<u64>, at: SimTime) {
+    fn extend_transaction(&mut self, transaction: Option<u64>, at: SimTime) {
         if let Some((key, open)) =
             transaction.and_then(|key| Some((key, self.transactions.get_mut(&key)?)))
         {

@@ -1,7 +1,7 @@
 //! The output of the `show` command.
 
 use super::format::{clock, title_of};
-use super::json::{InOrder, compact};
+use super::json::{OrderedObject, compact};
 use super::summary::{Paint, Style, heading, more};
 use serde::Serialize;
 use winstorm_base::text::{columns, one_line};
@@ -66,7 +66,7 @@ struct StateJson<'a> {
     seed: u64,
     time_ns: u64,
     faults: Vec<String>,
-    tables: InOrder<Vec<InOrder<&'a String>>>,
+    tables: OrderedObject<Vec<OrderedObject<&'a String>>>,
 }
 
 /// Returns the state at the end of a run as a JSON object, with all rows. `tables` maps each title
@@ -77,13 +77,15 @@ pub fn state_json<'a>(
     tables: &'a [StateTable],
 ) -> String {
     let rows = |table: &'a StateTable| {
-        table.rows.iter().map(|row| InOrder(column_names(table).zip(row).collect())).collect()
+        table.rows.iter().map(|row| OrderedObject(column_names(table).zip(row).collect())).collect()
     };
     compact(&StateJson {
         scenario: &result.scenario,
         seed: result.seed,
         time_ns: result.sim_time.nanos(),
         faults: faults.iter().map(|fault| fault.title()).collect(),
-        tables: InOrder(tables.iter().map(|table| (table.head.0.into(), rows(table))).collect()),
+        tables: OrderedObject(
+            tables.iter().map(|table| (table.head.0.into(), rows(table))).collect(),
+        ),
     })
 }

@@ -7,7 +7,7 @@
 use super::canvas::{Anchor, Shape, text_width};
 use super::chart::{Chart, ChartLine, SIZE};
 use super::draw::{AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, stroke, text};
-use super::format::{quantile, so_many};
+use super::format::{pluralize, quantile};
 use super::ticks;
 
 /// The maximum number of dots in a strip, not counting the two extremes.
@@ -57,7 +57,11 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
         }
     }
     stroke(out, (axis.left, bottom), (axis.right, bottom), 1.0, AXIS);
-    let what = if axis.log { format!("{} (logarithmic)", chart.what) } else { chart.what.clone() };
+    let what = if axis.log {
+        format!("{} (logarithmic)", chart.axis_label)
+    } else {
+        chart.axis_label.clone()
+    };
     let what = shorten(&what, TEXT, width - 2.0 * MARGIN);
     text(out, (axis.right, bottom + 40.0), &what, TEXT, Anchor::End, SOFT);
     for (index, line) in lines.iter().enumerate() {
@@ -73,7 +77,7 @@ pub(super) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
         dots(out, &axis, line, index, (middle, strip));
     }
     if chart.lines.len() > lines.len() {
-        let more = so_many((chart.lines.len() - lines.len()) as u64, "more setting");
+        let more = pluralize((chart.lines.len() - lines.len()) as u64, "more setting");
         let more = format!("and {more}");
         text(out, (MARGIN, bottom + 40.0), &more, TEXT, Anchor::Start, SOFT);
     }

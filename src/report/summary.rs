@@ -4,15 +4,15 @@
 //! Lines fit the width of [`Style`], and columns are aligned. Without colour the text has no
 //! control characters, so it is the same in a pipe, a file and a test.
 
-use super::command::{about_failure, again};
-use super::format::{called_in, clock, duration, seconds_per, title_of, value};
+use super::command::{failure_command, replay_command};
+use super::format::{clock, duration, metric_label_in, seconds_per, title_of, value};
 use super::timeline;
 use super::timeline::fault_figures;
 use std::path::PathBuf;
+use winstorm_base::escape_controls;
 use winstorm_base::text::{columns, hanging, one_line, wrap};
-use winstorm_base::visible;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, Measure, Rank, Reason, RunResult, Verdict};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, Metric, Rank, Reason, RunResult, Verdict};
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
@@ -72,17 +72,17 @@ pub(super) enum Paint {
 
 /// Information for the summary that is not part of the result.
 #[derive(Clone, Default, Debug)]
-pub struct Extras {
+pub struct SummaryExtras {
     /// The wall time of the run, in seconds.
     pub wall_s: Option<f64>,
     /// The files that were written, if any.
     pub files: Vec<PathBuf>,
     /// The commands that execute the missing runs of a sweep.
-    pub completing: Vec<String>,
+    pub resume_commands: Vec<String>,
 }
 
 /// Returns the summary of a run, with a trailing newline.
-pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
+pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
     out.push_str(&headline(result, extras, style));
@@ -90,7 +90,7 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &missing)));
     }
     if let Some(swarm) = &result.swarm {
-        out.push_str(&format!("      {}\n", hanging(&swarm.in_words(), 6, style.width)));
+        out.push_str(&format!("      {}\n", hanging(&swarm.describe(), 6, style.width)));
     }
     expectations(&mut out, result, style);
     if let Some(why) = result.why.as_ref().filter(|why| !why.brief.is_empty()) {
@@ -101,16 +101,16 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
         );
         reasons(&mut out, &why.brief, style);
     }
-    if !result.remarks.is_empty() {
+    if !result.warnings.is_empty() {
         heading(&mut out, "remarks", style);
         result
-            .remarks
+            .warnings
             .iter()
             .for_each(|it| out.push_str(&format!("  {}\n", hanging(it, 4, style.width))));
     }
     faults(&mut out, result, style);
     steps(&mut out, result, style);
-    if !result.only_asks() {
+    if !result.is_impact_only() {
         numbers(&mut out, result, style);
     }
     super::impact::text(&mut out, &result.impacts(), style);
@@ -120,10 +120,10 @@ pub fn text(result: &RunResult, extras: &Extras, style: Style) -> String {
         out.push_str(&format!(
             "{}  {}\n",
             style.paint(Paint::Dim, "cause"),
-            about_failure("why", result, &why.failure)
+            failure_command("why", result, &why.failure)
         ));
     }
-    out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), again(result)));
+    out.push_str(&format!("{}  {}\n", style.paint(Paint::Dim, "again"), replay_command(result)));
     out
 }
 
@@ -140,7 +140,7 @@ pub(super) fn missing(result: &RunResult) -> Option<String> {
     })
 }
 
-fn headline(result: &RunResult, extras: &Extras, style: Style) -> String {
+fn headline(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
     let verdict = result.verdict();
     let wall = extras.wall_s.map(|s| format!(" in {}", duration(s))).unwrap_or_default();
     let facts = [
@@ -149,7 +149,7 @@ fn headline(result: &RunResult, extras: &Extras, style: Style) -> String {
         format!("digest {:016x}", result.digest),
     ];
     let title = one_line(title_of(result));
-    let (paint, word) = if result.only_asks() {
+    let (paint, word) = if result.is_impact_only() {
         (Paint::Strong, DONE)
     } else {
         (verdict_paint(verdict), verdict_word(verdict))
@@ -236,7 +236,7 @@ pub(super) fn reasons(out: &mut String, reasons: &[Reason], style: Style) {
     let time = reasons.iter().map(|it| columns(&it.at.to_string())).max().unwrap_or(0);
     let who = reasons.iter().map(|it| columns(&it.who).min(WHO_MAX)).max().unwrap_or(0);
     for reason in reasons {
-        let says = hanging(&reason.says, time + who + 6, style.width.max(WIDTH_MIN));
+        let says = hanging(&reason.description, time + who + 6, style.width.max(WIDTH_MIN));
         let at = style.paint(Paint::Dim, &format!("{:>time$}", reason.at.to_string()));
         out.push_str(&format!("  {at}  {:who$}  {says}\n", one_line(&reason.who)));
     }
@@ -295,12 +295,12 @@ pub(super) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
 
 /// Returns the rest of a metric name if it belongs to the fault `slug`: `fault.SLUG.detect_time`
 /// gives `detect_time`.
-pub(super) fn fault_measure<'a>(measure: &'a str, slug: &str) -> Option<&'a str> {
+pub(super) fn fault_metric<'a>(measure: &'a str, slug: &str) -> Option<&'a str> {
     measure.strip_prefix("fault.")?.strip_prefix(slug)?.strip_prefix('.')
 }
 
 /// Formats a metric briefly: a single value, or the median and maximum.
-pub(super) fn brief(m: &Measure) -> String {
+pub(super) fn brief(m: &Metric) -> String {
     if m.n == 0 {
         return "never".to_string();
     }
@@ -311,13 +311,13 @@ pub(super) fn brief(m: &Measure) -> String {
 }
 
 /// Returns whether a single number fully describes a metric.
-pub(super) fn is_single(m: &Measure) -> bool {
+pub(super) fn is_single(m: &Metric) -> bool {
     m.n <= 1 || (m.n > 0 && m.min == m.max && seconds_per(&m.unit).is_none())
 }
 
 /// Returns the metrics that fit, in their original order. Zeros are dropped first, then details,
 /// starting from the end.
-fn most_telling<'a>(catalogue: &Catalogue, rows: &[&'a Measure]) -> Vec<&'a Measure> {
+fn most_informative<'a>(catalogue: &Catalogue, rows: &[&'a Metric]) -> Vec<&'a Metric> {
     let mut kept: Vec<_> = rows.iter().copied().enumerate().collect();
     kept.sort_by_cached_key(|(_, m)| {
         // A zero is informative for a metric where more is better.
@@ -331,12 +331,13 @@ fn most_telling<'a>(catalogue: &Catalogue, rows: &[&'a Measure]) -> Vec<&'a Meas
 
 fn numbers(out: &mut String, result: &RunResult, style: Style) {
     let slugs: Vec<String> = result.faults.iter().take(FAULTS_MAX).map(FaultSpan::slug).collect();
-    let free = |m: &&Measure| !slugs.iter().any(|s| fault_measure(&m.name, s).is_some());
-    let rows: Vec<&Measure> = result.measures.iter().filter(free).collect();
-    let shown = most_telling(&result.catalogue, &rows);
-    let (single, spread): (Vec<&Measure>, Vec<&Measure>) =
+    let free = |m: &&Metric| !slugs.iter().any(|s| fault_metric(&m.name, s).is_some());
+    let rows: Vec<&Metric> = result.metrics.iter().filter(free).collect();
+    let shown = most_informative(&result.catalogue, &rows);
+    let (single, spread): (Vec<&Metric>, Vec<&Metric>) =
         shown.iter().copied().partition(|m| is_single(m));
-    let longest = shown.iter().map(|m| columns(&called_in(result, &m.name))).max().unwrap_or(0);
+    let longest =
+        shown.iter().map(|m| columns(&metric_label_in(result, &m.name))).max().unwrap_or(0);
     let name_column = longest.clamp(NAME_COLUMN_MIN, NAME_COLUMN_MAX);
     if !single.is_empty() {
         heading(out, "numbers", style);
@@ -345,7 +346,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
             .map(|m| if m.n == 0 { "-".into() } else { value(m.max, &m.unit) })
             .collect();
         let column = figures.iter().map(|f| columns(f)).max().unwrap_or(0);
-        let name_column = beside(name_column, column + 2, style);
+        let name_column = name_column_width(name_column, column + 2, style);
         for (m, figure) in single.iter().zip(&figures) {
             out.push_str(&format!(
                 "  {}  {figure:>column$}\n",
@@ -362,7 +363,7 @@ fn numbers(out: &mut String, result: &RunResult, style: Style) {
 fn distributions(
     out: &mut String,
     result: &RunResult,
-    rows: &[&Measure],
+    rows: &[&Metric],
     name_column: usize,
     style: Style,
 ) {
@@ -378,7 +379,7 @@ fn distributions(
     while 2 + name_column + wide(&shown) > style.width && shown.len() > 3 {
         shown.remove(1);
     }
-    let name_column = beside(name_column, wide(&shown), style);
+    let name_column = name_column_width(name_column, wide(&shown), style);
     out.push('\n');
     for (i, row) in table.iter().enumerate() {
         let mut line = match i {
@@ -397,13 +398,13 @@ fn distributions(
 }
 
 /// Returns the width of the name column next to numbers of width `figures`.
-fn beside(names: usize, figures: usize, style: Style) -> usize {
+fn name_column_width(names: usize, figures: usize, style: Style) -> usize {
     names.min(style.width.saturating_sub(figures + 2)).max(NAME_COLUMN_MIN)
 }
 
 /// Pads a metric's name to `column`. A longer name gets its own line.
 fn name_cell(result: &RunResult, name: &str, column: usize) -> String {
-    let name = called_in(result, &one_line(name));
+    let name = metric_label_in(result, &one_line(name));
     if columns(&name) > column {
         format!("{name}\n  {:column$}", "")
     } else {
@@ -417,7 +418,7 @@ pub(super) fn files(out: &mut String, files: &[PathBuf], style: Style) {
     let mut folders: Vec<(String, Vec<String>)> = Vec::new();
     for file in files {
         let folder = file.parent().map(|p| p.display().to_string()).unwrap_or_default();
-        let folder = visible(&folder).into_owned();
+        let folder = escape_controls(&folder).into_owned();
         let folder = if folder.is_empty() { ".".to_string() } else { folder };
         let name = file.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
         match folders.iter_mut().find(|(f, _)| *f == folder) {
@@ -444,15 +445,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zeros_and_then_details_make_room_and_the_order_stays() {
+    fn zeros_and_then_details_are_dropped_and_the_order_is_kept() {
         let catalogue = Catalogue::default();
         let row = |name, value| catalogue.find(name).expect("a measure").count(&[], value);
         let first = [row("lookup.stale", 0.0), row("net.bytes", 9.0), row("lookup.success", 0.0)];
         let other = row("lookup.count", 1.0);
         for too_many in 0..3 {
             let others = std::iter::repeat_n(&other, ROWS_MAX - first.len() + too_many);
-            let rows: Vec<&Measure> = first.iter().chain(others).collect();
-            assert_eq!(most_telling(&catalogue, &rows), rows[too_many..]);
+            let rows: Vec<&Metric> = first.iter().chain(others).collect();
+            assert_eq!(most_informative(&catalogue, &rows), rows[too_many..]);
         }
     }
 }

@@ -2,9 +2,9 @@
 //! The text file, the page, the summary and the JSON all use these entries.
 
 use super::format::{clock, date, grouped};
-use super::summary::{brief, fault_measure};
+use super::summary::{brief, fault_metric};
 use serde::Serialize;
-use winstorm_scenario::metrics::{By, FaultSpan, Measure, RunResult};
+use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, RunResult};
 
 /// An entry of the timeline.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -28,11 +28,11 @@ pub(super) fn fault_figures(result: &RunResult, place: usize) -> Vec<String> {
     let fault = &result.faults[place];
     let slug = fault.slug();
     let measured = |slug: &str| -> Vec<String> {
-        let named = result.measures.iter().filter_map(|m| Some((m, fault_measure(&m.name, slug)?)));
+        let named = result.metrics.iter().filter_map(|m| Some((m, fault_metric(&m.name, slug)?)));
         // Omit `not_recovered` when it is zero.
-        let told = |m: &Measure, what: &str| what != "not_recovered" || m.max > 0.0;
+        let told = |m: &Metric, what: &str| what != "not_recovered" || m.max > 0.0;
         let own = named.filter(|(m, what)| !what.contains('.') && told(m, what));
-        own.map(|(m, what)| format!("{} {}", super::format::words(what), brief(m))).collect()
+        own.map(|(m, what)| format!("{} {}", super::format::humanize(what), brief(m))).collect()
     };
     let nth = result.faults[..=place].iter().filter(|other| other.slug() == slug).count();
     let mut all = measured(&format!("{slug}.{nth}"));
@@ -82,7 +82,7 @@ pub(super) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
         who: e.who.clone(),
         what: e.what.clone(),
         fault: false,
-        step: e.by == By::Step,
+        step: e.by == EventOrigin::Step,
     }));
     all.sort_by(|a, b| a.at.total_cmp(&b.at));
     all

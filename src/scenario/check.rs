@@ -3,16 +3,18 @@
 //! Reports unknown and missing keys, wrong types and bad units. A document that passes can be read
 //! without further type checks. Whether names exist and settings are consistent is checked later.
 
-use super::diagnose::{Basis, Mistake, Mistakes, listed, nearest};
+use super::diagnose::{Basis, Diagnostic, Diagnostics, listed, nearest};
 use super::document::{Item, Span, Table, Toml, write_value};
-use super::language::{EACH_OF, Key, Kind, Lead, SCENARIO, Spec, lead, meanings, tables_of};
+use super::language::{
+    AliasTarget, EACH_OF, Key, Kind, SCENARIO, Spec, keys_for_alias, resolve_alias, tables_of,
+};
 use super::values;
-use super::values::Unfit;
+use super::values::ParseError;
 use crate::grammar::Vocabulary;
-use winstorm_wire::{Suffix, WrittenName};
+use winstorm_wire::{ParsedName, Suffix};
 
 /// The maximum number of allowed keys or keywords listed in a message.
-const LISTED: usize = 16;
+const KEYS_LISTED: usize = 16;
 /// The maximum number of tables listed as accepting a key.
 const TABLES_LISTED: usize = 3;
 
@@ -22,7 +24,7 @@ pub fn check_table(
     table: &Table,
     spec: &'static Spec,
     span: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
 ) {
     // Keys that were probably misspelled. Also reporting them as missing would duplicate the error.
     let mut meant = Vec::new();
@@ -45,7 +47,7 @@ pub fn check_table(
     let missing = spec.required(vocabulary, several).filter(|key| table.get(key.name).is_none());
     for key in missing.filter(|key| !is_unclear && !meant.contains(&key.name)) {
         out.add(
-            Mistake::new(span, format!("{} needs the key `{}`", spec.what, key.name))
+            Diagnostic::new(span, format!("{} needs the key `{}`", spec.what, key.name))
                 .note(format!("`{}`: {}", key.name, key.doc)),
         );
     }
@@ -57,9 +59,9 @@ pub fn check_table(
             if is_unclear || keys.iter().any(|key| meant.contains(&key.name)) {
                 continue;
             }
-            let names = listed(None, keys.iter().map(|key| key.name), LISTED);
+            let names = listed(None, keys.iter().map(|key| key.name), KEYS_LISTED);
             let message = format!("{} must say {}", spec.what, choice.decides);
-            out.add(Mistake::new(span, message).note(format!("one of: {names}")));
+            out.add(Diagnostic::new(span, message).note(format!("one of: {names}")));
         } else if let (Some(first), Some(second)) = (first, second) {
             let message =
                 format!("{} takes only one of `{}` and `{}`", spec.what, first.key, second.key);
@@ -69,7 +71,12 @@ pub fn check_table(
 }
 
 /// Returns `true` if the table has `key`, or an unknown key that was probably meant to be `key`.
-pub fn says(vocabulary: &Vocabulary, table: &Table, key: &str, spec: &'static Spec) -> bool {
+pub fn has_key_or_misspelling(
+    vocabulary: &Vocabulary,
+    table: &Table,
+    key: &str,
+    spec: &'static Spec,
+) -> bool {
     let means = |word: &str| {
         spec.find(vocabulary, word).is_none() && meant_key(vocabulary, word, spec) == Some(key)
     };
@@ -78,8 +85,8 @@ pub fn says(vocabulary: &Vocabulary, table: &Table, key: &str, spec: &'static Sp
 
 /// Returns the key of `spec` that the unknown key `word` was most likely meant to be, if any.
 pub fn meant_key(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<&'static str> {
-    match lead(vocabulary, word, spec) {
-        Some(Lead::Here(key)) => Some(key.name),
+    match resolve_alias(vocabulary, word, spec) {
+        Some(AliasTarget::Here(key)) => Some(key.name),
         _ => nearest(word, spec.all_keys(vocabulary).map(|key| key.name)),
     }
 }
@@ -92,25 +99,25 @@ fn unknown_key(
     span: Span,
     spec: &'static Spec,
     table: &Table,
-) -> (Mistake, Option<&'static str>) {
-    let mistake = Mistake::new(span, format!("unknown key `{key}`"));
+) -> (Diagnostic, Option<&'static str>) {
+    let mistake = Diagnostic::new(span, format!("unknown key `{key}`"));
     let names = || spec.all_keys(vocabulary).map(|key| key.name);
-    let takes = |near| format!("{} takes: {}", spec.what, listed(near, names(), LISTED));
+    let takes = |near| format!("{} takes: {}", spec.what, listed(near, names(), KEYS_LISTED));
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
         return (mistake.hint(format!("it belongs in `{inner}`")).note(takes(None)), None);
     }
-    let lead = lead(vocabulary, key, spec);
-    if let Some(Lead::Here(same)) = lead {
+    let lead = resolve_alias(vocabulary, key, spec);
+    if let Some(AliasTarget::Here(same)) = lead {
         let mistake = mistake.suggest(Some(same.name));
         let mistake = mistake.note(format!("`{}`: {}", same.name, same.doc));
         return (mistake.note(takes(Some(same.name))), Some(same.name));
     }
     let near = nearest(key, names());
     let mistake = match (near, lead) {
-        (None, Some(Lead::Inside(inner, same))) => mistake
+        (None, Some(AliasTarget::Inside(inner, same))) => mistake
             .hint(format!("did you mean `{}` in `{inner}`?", same.name))
             .note(format!("`{}`: {}", same.name, same.doc)),
-        (None, Some(Lead::Elsewhere(same, tables))) => {
+        (None, Some(AliasTarget::Elsewhere(same, tables))) => {
             let tables = listed(None, tables.into_iter(), TABLES_LISTED);
             mistake.hint(format!("did you mean `{same}`? it is a key of {tables}"))
         }
@@ -142,7 +149,7 @@ fn check(
     kind: &Kind,
     key: &str,
     key_span: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
 ) {
     match (kind, &node.value) {
         (Kind::Any | Kind::Vary, _) => {}
@@ -162,15 +169,18 @@ fn check(
         (Kind::Named(what, item), Toml::Table(table)) => {
             for entry in &table.entries {
                 if entry.key.trim().is_empty() {
-                    out.add(Mistake::new(entry.key_span, format!("a {what} needs a name")));
+                    out.add(Diagnostic::new(entry.key_span, format!("a {what} needs a name")));
                 }
                 check(vocabulary, &entry.node, item, &entry.key, entry.key_span, out);
             }
         }
         (Kind::Either(kinds), _) => check_either(vocabulary, node, kinds, key, key_span, out),
         _ => {
-            if let Err(unfit) = fits(vocabulary, node, kind) {
-                out.add(unfit_mistake(vocabulary, node, kind, key, unfit).based_on(Basis::Value));
+            if let Err(unfit) = check_scalar(vocabulary, node, kind) {
+                out.add(
+                    parse_error_diagnostic(vocabulary, node, kind, key, unfit)
+                        .based_on(Basis::Value),
+                );
             }
         }
     }
@@ -182,7 +192,7 @@ fn check_either(
     kinds: &[Kind],
     key: &str,
     key_span: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
 ) {
     // Structured alternatives are distinguished by type, and scalar ones by whether they parse.
     let same_type = |kind: &&Kind| match (&node.value, kind) {
@@ -199,26 +209,26 @@ fn check_either(
         [] => {
             let wanted: Vec<String> = kinds.iter().map(describe).collect();
             let message = format!("`{key}` is {}, not {}", node.type_name(), wanted.join(" or "));
-            out.add(Mistake::new(node.span, message));
+            out.add(Diagnostic::new(node.span, message));
         }
-        several if several.iter().any(|kind| fits(vocabulary, node, kind).is_ok()) => {}
+        several if several.iter().any(|kind| check_scalar(vocabulary, node, kind).is_ok()) => {}
         several => {
             let wanted: Vec<String> = several.iter().map(|kind| describe(kind)).collect();
             let message = format!("bad value for `{key}`");
             out.add(
-                Mistake::new(node.span, message).note(format!("write {}", wanted.join(" or "))),
+                Diagnostic::new(node.span, message).note(format!("write {}", wanted.join(" or "))),
             );
         }
     }
 }
 
-fn unfit_mistake(
+fn parse_error_diagnostic(
     vocabulary: &Vocabulary,
     node: &Item,
     kind: &Kind,
     key: &str,
-    unfit: Unfit,
-) -> Mistake {
+    unfit: ParseError,
+) -> Diagnostic {
     let message = match node.text() {
         Some(text) if text.trim().is_empty() => format!("`{key}` is empty"),
         _ if unfit.why.is_empty() => {
@@ -227,16 +237,16 @@ fn unfit_mistake(
         Some(text) => format!("bad value `{text}` for `{key}`"),
         None => format!("bad value for `{key}`"),
     };
-    let mut mistake = Mistake::new(node.span, message);
+    let mut mistake = Diagnostic::new(node.span, message);
     let why = unfit.why;
     let allowed = match kind {
-        Kind::Word(words) if words.len() > 1 => {
+        Kind::Keyword(words) if words.len() > 1 => {
             let words = listed(unfit.meant.as_deref(), words.iter().copied(), words.len());
             format!("one of: {words}")
         }
         kind => describe(kind),
     };
-    if why.is_empty() && unfit.meant.is_none() || message_says_it(&mistake) {
+    if why.is_empty() && unfit.meant.is_none() || is_self_explanatory(&mistake) {
         let is_entry =
             SCENARIO.find(vocabulary, key).is_some_and(|outer| std::ptr::eq(&outer.kind, kind));
         return match (&node.value, wrapped(vocabulary, node, kind)) {
@@ -260,7 +270,7 @@ fn unfit_mistake(
 /// `{ at_least = "99%" }`.
 fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> {
     match kind {
-        Kind::List(item) if fits(vocabulary, node, item).is_ok() => {
+        Kind::List(item) if check_scalar(vocabulary, node, item).is_ok() => {
             Some(format!("[{}]", write_value(node)))
         }
         Kind::Table(spec) => {
@@ -268,8 +278,8 @@ fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> 
             // meant.
             let any = Item { span: node.span, value: Toml::Text("?".to_string()) };
             let takes = |key: &&Key| {
-                fits(vocabulary, node, &key.kind).is_ok()
-                    && fits(vocabulary, &any, &key.kind).is_err()
+                check_scalar(vocabulary, node, &key.kind).is_ok()
+                    && check_scalar(vocabulary, &any, &key.kind).is_err()
             };
             let key = spec.all_keys(vocabulary).find(takes)?;
             Some(format!("{{ {} = {} }}", key.name, write_value(node)))
@@ -279,7 +289,7 @@ fn wrapped(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Option<String> 
 }
 
 /// Returns `true` if the message needs no further explanation.
-fn message_says_it(mistake: &Mistake) -> bool {
+fn is_self_explanatory(mistake: &Diagnostic) -> bool {
     mistake.message.ends_with(" is empty")
 }
 
@@ -288,21 +298,21 @@ fn message_says_it(mistake: &Mistake) -> bool {
 /// # Errors
 ///
 /// Fails if the value has the wrong type, in which case the reason is empty, or cannot be parsed.
-pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unfit> {
-    let wrong_type = Err(Unfit { why: String::new(), meant: None });
+pub fn check_scalar(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), ParseError> {
+    let wrong_type = Err(ParseError { why: String::new(), meant: None });
     let text = match (&node.value, kind) {
         (Toml::Switch(_), Kind::Switch) => return Ok(()),
         (Toml::Integer(n), Kind::Number(low, high)) => {
             let n = n.and_then(|n| u64::try_from(n).ok());
             return match n {
                 Some(n) if (*low..=*high).contains(&n) => Ok(()),
-                _ => Err(Unfit { why: "out of range".to_string(), meant: None }),
+                _ => Err(ParseError { why: "out of range".to_string(), meant: None }),
             };
         }
         (Toml::Integer(Some(0..)), Kind::Amount | Kind::Limit) => return Ok(()),
         (Toml::Integer(Some(n)), Kind::Duration | Kind::Interval | Kind::Range | Kind::Time) => {
             let why = "a number needs a unit, in quotes".to_string();
-            return Err(Unfit { why, meant: Some(format!("\"{n}s\"")) });
+            return Err(ParseError { why, meant: Some(format!("\"{n}s\"")) });
         }
         (Toml::Text(text), _) => text.as_str(),
         _ => return wrong_type,
@@ -327,15 +337,15 @@ pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unf
         Kind::Size => values::size(text).map(drop),
         Kind::Address => values::address(text).map(drop),
         Kind::Cidr => values::cidr(text).map(drop),
-        Kind::Word(words) if words.contains(&text) => Ok(()),
-        Kind::Word(words) => Err(Unfit {
+        Kind::Keyword(words) if words.contains(&text) => Ok(()),
+        Kind::Keyword(words) => Err(ParseError {
             why: "no such word".to_string(),
-            meant: meanings(vocabulary, text)
+            meant: keys_for_alias(vocabulary, text)
                 .find(|word| words.contains(word))
                 .or_else(|| nearest(text, words.iter().copied()))
                 .map(str::to_string),
         }),
-        Kind::Name | Kind::BareName => name_fits(text, matches!(kind, Kind::BareName)),
+        Kind::Name | Kind::BareName => check_name(text, matches!(kind, Kind::BareName)),
         Kind::Text
         | Kind::Ref(_)
         | Kind::HostOrAddress
@@ -345,7 +355,7 @@ pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unf
         | Kind::Any
         | Kind::Vary
         | Kind::Either(_) => match text.trim().is_empty() {
-            true => Err(Unfit { why: "it is empty".to_string(), meant: None }),
+            true => Err(ParseError { why: "it is empty".to_string(), meant: None }),
             false => Ok(()),
         },
     }
@@ -356,14 +366,14 @@ pub fn fits(vocabulary: &Vocabulary, node: &Item, kind: &Kind) -> Result<(), Unf
 /// # Errors
 ///
 /// Fails if the name is malformed or has a suffix that is not allowed.
-pub fn name_fits(text: &str, bare: bool) -> Result<(), Unfit> {
-    match text.parse::<WrittenName>() {
+pub fn check_name(text: &str, bare: bool) -> Result<(), ParseError> {
+    match text.parse::<ParsedName>() {
         Ok(name) if bare && name.suffix().is_some() => {
-            let meant = Some(name.or(Suffix::SERVER).text());
-            Err(Unfit { why: "no suffix here".to_string(), meant })
+            let meant = Some(name.with_default_suffix(Suffix::SERVER).text());
+            Err(ParseError { why: "no suffix here".to_string(), meant })
         }
         Ok(_) => Ok(()),
-        Err(error) => Err(Unfit { why: error.to_string(), meant: None }),
+        Err(error) => Err(ParseError { why: error.to_string(), meant: None }),
     }
 }
 
@@ -393,8 +403,8 @@ pub fn describe(kind: &Kind) -> String {
         Kind::Limit => "a number, a percentage such as \"95%\" or a duration such as \"20min\"".into(),
         Kind::Bandwidth => "a bandwidth such as \"64kbit/s\" or \"10Mbit/s\"".into(),
         Kind::Size => "a size such as \"64KB\" or \"2GB\"".into(),
-        Kind::Word([one]) => format!("\"{one}\""),
-        Kind::Word(words) => format!("one of: {}", words.join(", ")),
+        Kind::Keyword([one]) => format!("\"{one}\""),
+        Kind::Keyword(words) => format!("one of: {}", words.join(", ")),
         Kind::Address => "an address such as \"10.1.0.7\"".into(),
         Kind::Cidr => "a network such as \"10.1.0.0/24\"".into(),
         Kind::Name => "a NetBIOS name such as \"FILES\" or \"CORP#1C\"".into(),

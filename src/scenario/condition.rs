@@ -6,20 +6,20 @@ use super::limits::{Figure, Limit};
 use super::plan::Plan;
 use super::step::Step;
 use super::types::HostRef;
-use super::witness::{Ended, Witness};
-use crate::metrics::definition::Definition;
+use super::witness::{CompletedLookup, Oracle};
+use crate::metrics::definition::MetricDefinition;
 use crate::metrics::lookups::LookupResult;
-use crate::metrics::{Breach, Watcher};
+use crate::metrics::{Collector, Violation};
 use std::any::Any;
 use winstorm_base::{Odds, SimDuration, SimTime};
-use winstorm_sim::{What, World};
+use winstorm_sim::{HostEventKind, World};
 
 /// A predicate over a run that an expectation requires or forbids.
 pub struct Condition {
     /// A human-readable description of the condition.
-    pub says: String,
+    pub description: String,
     /// The way in which the condition is evaluated.
-    pub how: How,
+    pub evaluation: ConditionEvaluation,
     /// The hosts concerned, used to detect a condition that holds only because none of them was
     /// ever powered on.
     pub about: Vec<HostRef>,
@@ -29,60 +29,61 @@ pub struct Condition {
     pub echoes: Box<dyn Fn(&Step) -> bool + Send + Sync>,
     /// Describes what still prevents the condition at the end of the run, beyond what was found at
     /// the violation.
-    pub in_the_end: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
+    pub final_state: Option<Box<dyn Fn(&View<'_>) -> String + Send + Sync>>,
     /// For a condition on named invariants, finds the first violation within an interval.
-    pub breach: Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Breach> + Send + Sync>>,
+    pub first_violation:
+        Option<Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> Option<Violation> + Send + Sync>>,
 }
 
 /// The way in which a condition is evaluated.
-pub enum How {
+pub enum ConditionEvaluation {
     /// A predicate that is true or false at every instant.
     Level(Level),
     /// A predicate that is true or false at every instant for each of many hosts.
-    Each(Each),
+    Each(PerHostCondition),
     /// A predicate on each lookup, which returns `Some(true)` if the lookup supports the condition,
     /// `Some(false)` if it contradicts it, and `None` if it is irrelevant.
-    Lookup(Box<dyn Fn(&Ended<'_>) -> Option<bool> + Send + Sync>),
+    Lookup(Box<dyn Fn(&CompletedLookup<'_>) -> Option<bool> + Send + Sync>),
     /// A test of whether any of these hosts logs the event with this ID.
     Event(Vec<HostRef>, u32),
     /// A limit on the number of lookups with certain outcomes in an interval.
     Tally(Tally),
     /// A limit on a metric, evaluated at the end of the run.
-    Measure(Measured),
+    Metric(MetricCondition),
     /// A predicate on the observations within an interval.
-    Stretch(Stretch),
+    Interval(IntervalCondition),
 }
 
 /// A filter that returns `true` for host events that may change a condition's value.
-pub type Concerns = fn(&What) -> bool;
+pub type EventFilter = fn(&HostEventKind) -> bool;
 /// A function that computes a value from the current [`View`].
-pub type Look<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
+pub type ViewFn<T> = Box<dyn Fn(&View<'_>) -> T + Send + Sync>;
 
 /// A state predicate that is true or false at every instant.
 pub struct Level {
     /// Returns `true` for host events that may change the predicate's value.
-    pub concerns: Box<dyn Fn(&What) -> bool + Send + Sync>,
+    pub concerns: Box<dyn Fn(&HostEventKind) -> bool + Send + Sync>,
     /// Evaluates the predicate now. Returns `None` while there is no host to which it could apply.
-    pub now: Look<Option<bool>>,
+    pub now: ViewFn<Option<bool>>,
     /// Describes the current state of the predicate's subject. Returns `None` if the condition's
     /// own description is enough.
-    pub found: Look<Option<String>>,
+    pub found: ViewFn<Option<String>>,
 }
 
 /// A state predicate on each of many hosts. A change at one host needs only that host to be
 /// re-evaluated.
-pub struct Each {
+pub struct PerHostCondition {
     /// The hosts to which the predicate applies, in order.
     pub hosts: Vec<HostRef>,
     /// The minimum fraction of the hosts for which the predicate must hold.
     pub at_least: Odds,
     /// Returns `true` for host events that may change the predicate's value.
-    pub concerns: Concerns,
+    pub concerns: EventFilter,
     /// Evaluates the predicate for one host.
     pub holds: Box<dyn Fn(HostRef, &View<'_>) -> bool + Send + Sync>,
     /// Describes the current state of the hosts. Returns `None` if the condition's own description
     /// is enough.
-    pub found: Look<Option<String>>,
+    pub found: ViewFn<Option<String>>,
 }
 
 /// A limit on the number of lookups with certain outcomes.
@@ -104,9 +105,9 @@ pub struct Tally {
 
 /// A limit on one statistic of a metric.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct MetricCondition {
     /// The definition of the metric; `None` for a metric that a probe creates.
-    pub definition: Option<&'static Definition>,
+    pub definition: Option<&'static MetricDefinition>,
     /// The metric's dotted name, such as `replication.lag`.
     pub name: String,
     /// The statistic of the metric's distribution to test.
@@ -116,11 +117,11 @@ pub struct Measured {
 }
 
 /// A condition evaluated from the observations within an interval.
-pub struct Stretch {
+pub struct IntervalCondition {
     /// Returns whether the condition held in the interval, and a description of what was found.
-    pub judge: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
+    pub evaluate: Box<dyn Fn(&View<'_>, (SimTime, SimTime)) -> (bool, String) + Send + Sync>,
     /// Returns the reason why the condition cannot be evaluated, if there is one.
-    pub open: Look<Option<&'static str>>,
+    pub inconclusive_reason: ViewFn<Option<&'static str>>,
     /// Given whether the condition holds now, returns `true` if that result can no longer change.
     pub is_final: Box<dyn Fn(bool) -> bool + Send + Sync>,
 }
@@ -133,33 +134,33 @@ pub struct View<'a> {
     /// The current state of the world.
     pub world: &'a World,
     /// The oracles, which track the ground truth.
-    pub witnesses: &'a [Box<dyn Witness>],
+    pub oracles: &'a [Box<dyn Oracle>],
     /// Returns the metric collectors, synchronizing with their worker thread first if necessary.
-    pub watchers: &'a dyn Fn() -> &'a [Box<dyn Watcher>],
+    pub collectors: &'a dyn Fn() -> &'a [Box<dyn Collector>],
 }
 
 impl<'a> View<'a> {
     /// Returns the oracle or collector of type `T`, if there is one.
     pub fn seen<T: Any>(&self) -> Option<&'a T> {
-        let witness = self.witnesses.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
+        let witness = self.oracles.iter().find_map(|one| (&**one as &dyn Any).downcast_ref());
         witness.or_else(|| {
-            (self.watchers)().iter().find_map(|one| (&**one as &dyn Any).downcast_ref())
+            (self.collectors)().iter().find_map(|one| (&**one as &dyn Any).downcast_ref())
         })
     }
 }
 
 impl Condition {
     /// Creates a condition from its description, the hosts it concerns and its way of evaluation.
-    pub fn new(says: String, about: Vec<HostRef>, how: How) -> Condition {
+    pub fn new(says: String, about: Vec<HostRef>, how: ConditionEvaluation) -> Condition {
         let facts = Facts::default();
         Condition {
-            says,
-            how,
+            description: says,
+            evaluation: how,
             about,
             facts,
             echoes: Box::new(|_| false),
-            in_the_end: None,
-            breach: None,
+            final_state: None,
+            first_violation: None,
         }
     }
 
@@ -167,16 +168,20 @@ impl Condition {
     pub fn level(
         says: String,
         about: Vec<HostRef>,
-        concerns: impl Fn(&What) -> bool + Send + Sync + 'static,
+        concerns: impl Fn(&HostEventKind) -> bool + Send + Sync + 'static,
         now: impl Fn(&View<'_>) -> Option<bool> + Send + Sync + 'static,
         found: impl Fn(&View<'_>) -> Option<String> + Send + Sync + 'static,
     ) -> Condition {
         let (now, found) = (Box::new(now), Box::new(found));
-        Condition::new(says, about, How::Level(Level { concerns: Box::new(concerns), now, found }))
+        Condition::new(
+            says,
+            about,
+            ConditionEvaluation::Level(Level { concerns: Box::new(concerns), now, found }),
+        )
     }
 
     /// Attaches a typed fact to the condition.
-    pub fn tells(mut self, fact: impl Any + Send + Sync) -> Condition {
+    pub fn with_fact(mut self, fact: impl Any + Send + Sync) -> Condition {
         self.facts.add(fact);
         self
     }
@@ -188,12 +193,12 @@ impl Condition {
 
     /// Returns `true` if the condition is evaluated from lookups.
     pub fn is_about_lookups(&self) -> bool {
-        matches!(self.how, How::Lookup(_) | How::Tally(_))
+        matches!(self.evaluation, ConditionEvaluation::Lookup(_) | ConditionEvaluation::Tally(_))
     }
 }
 
 /// Picks the item to report: the first that does not satisfy `fits`, or else the first of all,
 /// since all of them fitting is then the unwanted result.
-pub fn odd_one<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
+pub fn first_mismatch<T: Copy>(all: &[T], fits: impl Fn(T) -> bool) -> Option<T> {
     all.iter().copied().find(|&one| !fits(one)).or(all.first().copied())
 }

@@ -3,7 +3,7 @@
 //!
 //! All errors of a file are collected and shown together in file order, with overrides last. A
 //! setting that has no effect, or a surprising one, is reported in the same format as a warning
-//! ([`Mistakes::remark`]); commands show warnings as notes and continue. Tests pin the format, and
+//! ([`Diagnostics::warn`]); commands show warnings as notes and continue. Tests pin the format, and
 //! tools may parse `path:line:column` from the second line.
 
 use super::types::Span;
@@ -11,7 +11,7 @@ use crate::metrics::Note;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fmt::Write;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 
 /// The parts of a scenario that must be correct for an error to be real, rather than a consequence
 /// of another error.
@@ -36,7 +36,7 @@ pub enum Basis {
 
 /// An error or warning about a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Mistake {
+pub struct Diagnostic {
     /// The location in the scenario file or in an override.
     pub span: Span,
     /// A lowercase sentence fragment that describes the problem.
@@ -64,18 +64,18 @@ pub struct FileLine {
 
 /// The errors and warnings for one scenario file and its overrides.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Mistakes {
+pub struct Diagnostics {
     path: Box<str>,
     text: Box<str>,
     overrides: Box<[String]>,
     /// The `--vary` arguments. Their source numbers follow those of the overrides.
     varied: Vec<String>,
-    list: Vec<Mistake>,
-    remarks: Vec<Mistake>,
+    list: Vec<Diagnostic>,
+    warnings: Vec<Diagnostic>,
 }
 
 /// A diagnostic's location, resolved for display.
-struct ShownPlace<'a> {
+struct ResolvedLocation<'a> {
     /// The file name, or the command-line option.
     name: &'a str,
     line: usize,
@@ -91,33 +91,33 @@ pub const SHOWN_MAX: usize = 50;
 /// The maximum number of characters shown from a source line.
 const LINE_MAX: usize = 160;
 
-impl Mistake {
+impl Diagnostic {
     /// Creates a diagnostic at `span`.
-    pub fn new(span: Span, message: impl Into<String>) -> Mistake {
+    pub fn new(span: Span, message: impl Into<String>) -> Diagnostic {
         let (message, basis) = (message.into(), Basis::Nearby);
-        Mistake { span, message, hint: None, notes: Vec::new(), line: None, basis }
+        Diagnostic { span, message, hint: None, notes: Vec::new(), line: None, basis }
     }
 
     /// Points the diagnostic at line `number` of the file `path`, which the scenario refers to.
-    pub fn in_line(mut self, path: &str, number: u32, text: &str) -> Mistake {
+    pub fn in_line(mut self, path: &str, number: u32, text: &str) -> Diagnostic {
         let (path, text) = (path.to_string(), text.trim_end().to_string());
         self.line = Some(Box::new(FileLine { path, number, text }));
         self
     }
 
     /// Sets the hint shown to the right of the underline.
-    pub fn hint(mut self, hint: impl Into<String>) -> Mistake {
+    pub fn hint(mut self, hint: impl Into<String>) -> Diagnostic {
         self.hint = Some(hint.into());
         self
     }
 
     /// Sets the parts of the scenario that the diagnostic depends on.
-    pub fn based_on(self, basis: Basis) -> Mistake {
-        Mistake { basis, ..self }
+    pub fn based_on(self, basis: Basis) -> Diagnostic {
+        Diagnostic { basis, ..self }
     }
 
     /// Marks the diagnostic as an unknown-name error, and suggests `word` if it is given.
-    pub fn suggest(self, word: Option<&str>) -> Mistake {
+    pub fn suggest(self, word: Option<&str>) -> Diagnostic {
         let mistake = self.based_on(Basis::Name);
         match word {
             Some(word) => mistake.hint(format!("did you mean `{word}`?")),
@@ -127,14 +127,14 @@ impl Mistake {
 
     /// Marks the diagnostic as being about the unknown name `word`. Suggests the nearest of
     /// `known`, and lists all of them in a note headed `title`.
-    pub fn among(self, word: &str, title: &str, known: &[impl AsRef<str>]) -> Mistake {
+    pub fn suggest_among(self, word: &str, title: &str, known: &[impl AsRef<str>]) -> Diagnostic {
         let known: Vec<&str> = known.iter().map(AsRef::as_ref).collect();
         let all = format!("{title}: {}", known.join(", "));
         self.suggest(nearest(word, known.into_iter())).note(all)
     }
 
     /// Replaces the last note with `note` if that note is an empty list.
-    pub fn if_none(mut self, note: &str) -> Mistake {
+    pub fn if_none(mut self, note: &str) -> Diagnostic {
         if self.notes.pop_if(|last| last.ends_with(": ")).is_some() {
             self.note(note)
         } else {
@@ -143,22 +143,22 @@ impl Mistake {
     }
 
     /// Adds a line below the source.
-    pub fn note(mut self, note: impl Into<String>) -> Mistake {
+    pub fn note(mut self, note: impl Into<String>) -> Diagnostic {
         self.notes.push(note.into());
         self
     }
 }
 
-impl Mistakes {
+impl Diagnostics {
     /// Creates an empty collection for the file `path` with content `text`, and for the `--set` and
     /// `--vary` arguments.
-    pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Mistakes {
+    pub fn new(path: &str, text: &str, overrides: &[String], varied: &[String]) -> Diagnostics {
         let (path, text, overrides) = (path.into(), text.into(), overrides.into());
-        Mistakes { path, text, overrides, varied: varied.to_vec(), ..Mistakes::default() }
+        Diagnostics { path, text, overrides, varied: varied.to_vec(), ..Diagnostics::default() }
     }
 
     /// Adds an error, unless an identical one is already present.
-    pub fn add(&mut self, mistake: Mistake) {
+    pub fn add(&mut self, mistake: Diagnostic) {
         if !self.list.contains(&mistake) {
             self.list.push(mistake);
         }
@@ -166,12 +166,12 @@ impl Mistakes {
 
     /// Adds an error with a hint.
     pub fn refuse(&mut self, span: Span, message: impl Into<String>, hint: impl Into<String>) {
-        self.add(Mistake::new(span, message).hint(hint));
+        self.add(Diagnostic::new(span, message).hint(hint));
     }
 
     /// Keeps only the errors for which `stays` returns `true`, visiting them in the order they were
     /// added.
-    pub fn retain(&mut self, stays: impl FnMut(&Mistake) -> bool) {
+    pub fn retain(&mut self, stays: impl FnMut(&Diagnostic) -> bool) {
         self.list.retain(stays);
     }
 
@@ -182,31 +182,31 @@ impl Mistakes {
             return;
         };
         let in_text = |span: &Span| {
-            let ShownPlace { name, line, .. } = self.text_place(*span);
+            let ResolvedLocation { name, line, .. } = self.span_location(*span);
             (name, line)
         };
-        let note = same_in(in_text(first), others.iter().map(in_text).collect());
+        let note = other_locations_note(in_text(first), others.iter().map(in_text).collect());
         if let Some(mistake) = self.list.iter_mut().find(|mistake| mistake.span == *first) {
             mistake.notes.extend(note);
         }
     }
 
     /// Adds a warning, such as for a setting that has no effect or a surprising one.
-    pub fn remark(&mut self, remark: Mistake) {
-        if !self.remarks.contains(&remark) {
-            self.remarks.push(remark);
+    pub fn warn(&mut self, remark: Diagnostic) {
+        if !self.warnings.contains(&remark) {
+            self.warnings.push(remark);
         }
     }
 
     /// Returns the rendered warnings in file order. A warning that applies to several lines of a
     /// file is reported once, at the first.
     pub fn notes(&self) -> Vec<Note> {
-        let mut list: Vec<&Mistake> = self.remarks.iter().collect();
+        let mut list: Vec<&Diagnostic> = self.warnings.iter().collect();
         list.sort_by_key(|m| m.span);
         let mut told: BTreeMap<_, usize> = BTreeMap::new();
-        let mut remarks: Vec<(Mistake, Vec<usize>)> = Vec::new();
+        let mut remarks: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
         for remark in list {
-            let ShownPlace { name, line, .. } = self.place(remark);
+            let ResolvedLocation { name, line, .. } = self.location(remark);
             let key = (name, remark.message.as_str(), remark.hint.as_deref(), &remark.notes);
             let first = *told.entry(key).or_insert(remarks.len());
             match remarks.get_mut(first) {
@@ -214,11 +214,11 @@ impl Mistakes {
                 None => remarks.push((remark.clone(), vec![line])),
             }
         }
-        let note = |(mut remark, lines): (Mistake, Vec<usize>)| {
-            let name = self.place(&remark).name.to_string();
+        let note = |(mut remark, lines): (Diagnostic, Vec<usize>)| {
+            let name = self.location(&remark).name.to_string();
             let places = lines.iter().map(|line| (name.as_str(), *line)).collect();
-            remark.notes.extend(same_in((&name, lines[0]), places));
-            let (place, mut shown) = (self.place(&remark), String::new());
+            remark.notes.extend(other_locations_note((&name, lines[0]), places));
+            let (place, mut shown) = (self.location(&remark), String::new());
             self.render("note", &remark, &mut shown);
             Note {
                 file: place.name.to_string(),
@@ -226,7 +226,7 @@ impl Mistakes {
                 column: place.column as u32,
                 message: remark.message.clone(),
                 hint: remark.hint.clone(),
-                shown,
+                rendered: shown,
             }
         };
         remarks.into_iter().map(note).collect()
@@ -244,8 +244,8 @@ impl Mistakes {
     }
 
     /// Returns an empty collection for the same sources.
-    pub fn emptied(&self) -> Mistakes {
-        Mistakes { list: Vec::new(), remarks: Vec::new(), ..self.clone() }
+    pub fn emptied(&self) -> Diagnostics {
+        Diagnostics { list: Vec::new(), warnings: Vec::new(), ..self.clone() }
     }
 
     /// Returns the span of line `number` within the multi-line string at `span`, or `span` itself
@@ -281,8 +281,8 @@ impl Mistakes {
     }
 
     /// Returns all errors in file order.
-    pub fn sorted(&self) -> Vec<&Mistake> {
-        let mut list: Vec<&Mistake> = self.list.iter().collect();
+    pub fn sorted(&self) -> Vec<&Diagnostic> {
+        let mut list: Vec<&Diagnostic> = self.list.iter().collect();
         list.sort_by_key(|m| m.span);
         list
     }
@@ -299,17 +299,17 @@ impl Mistakes {
         out
     }
 
-    fn place<'a>(&'a self, mistake: &'a Mistake) -> ShownPlace<'a> {
+    fn location<'a>(&'a self, mistake: &'a Diagnostic) -> ResolvedLocation<'a> {
         if let Some(line) = &mistake.line {
             let FileLine { path, number, text } = &**line;
             let column = text.chars().take_while(|c| c.is_whitespace()).count() + 1;
             let marked = text.trim().chars().count().max(1);
-            return ShownPlace { name: path, line: *number as usize, column, marked, text };
+            return ResolvedLocation { name: path, line: *number as usize, column, marked, text };
         }
-        self.text_place(mistake.span)
+        self.span_location(mistake.span)
     }
 
-    fn text_place(&self, span: Span) -> ShownPlace<'_> {
+    fn span_location(&self, span: Span) -> ResolvedLocation<'_> {
         let (name, text, first_line) = match span.source {
             0 => (&*self.path, &*self.text, 1),
             n => match (n as usize).checked_sub(self.overrides.len() + 1) {
@@ -321,7 +321,7 @@ impl Mistakes {
         let end = text.floor_char_boundary((span.end as usize).max(start));
         let line_start = text[..start].rfind('\n').map_or(0, |i| i + 1);
         let line_end = text[start..].find('\n').map_or(text.len(), |i| start + i);
-        ShownPlace {
+        ResolvedLocation {
             name,
             line: first_line + text[..start].matches('\n').count(),
             column: text[line_start..start].chars().count() + 1,
@@ -330,8 +330,8 @@ impl Mistakes {
         }
     }
 
-    fn render(&self, severity: &str, mistake: &Mistake, out: &mut String) {
-        let ShownPlace { name, line, column, marked, text } = self.place(mistake);
+    fn render(&self, severity: &str, mistake: &Diagnostic, out: &mut String) {
+        let ResolvedLocation { name, line, column, marked, text } = self.location(mistake);
         // Show a very long line starting a little before the error.
         let skip = if column + marked > LINE_MAX { column.saturating_sub(20) } else { 0 };
         let clean = |c: char| if c.is_control() { ' ' } else { c };
@@ -356,7 +356,7 @@ impl Mistakes {
 
 /// Returns a note that lists the `places` other than `own`, if there are any. Each is a file or
 /// option name with a line number.
-fn same_in(own: (&str, usize), mut places: Vec<(&str, usize)>) -> Option<String> {
+fn other_locations_note(own: (&str, usize), mut places: Vec<(&str, usize)>) -> Option<String> {
     places.retain(|place| *place != own);
     places.sort_unstable();
     places.dedup();
@@ -368,18 +368,18 @@ fn same_in(own: (&str, usize), mut places: Vec<(&str, usize)>) -> Option<String>
     (!all.is_empty()).then(|| format!("the same in {}", all.join(", ")))
 }
 
-impl fmt::Display for Mistakes {
+impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.body())?;
         f.write_str(&closing_line(self.len(), 1))
     }
 }
 
-impl std::error::Error for Mistakes {}
+impl std::error::Error for Diagnostics {}
 
 /// Returns the summary line of an error report, with the numbers of errors and files.
 pub fn closing_line(mistakes: usize, files: usize) -> String {
-    format!("{} in {}", so_many(mistakes as u64, "mistake"), so_many(files as u64, "file"))
+    format!("{} in {}", pluralize(mistakes as u64, "mistake"), pluralize(files as u64, "file"))
 }
 
 /// Returns the item of `known` that `word` was most likely meant to be, if any is close enough.
@@ -419,32 +419,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remarks_are_told_like_mistakes_and_are_none() {
+    fn warnings_are_rendered_like_errors_but_not_counted() {
         let text = "title = 't'\nhost.a.registry = '''\nREGEDIT4\n  [HKEY_X]\n'''\n";
-        let mut found = Mistakes::new("a.toml", text, &[], &[]);
+        let mut found = Diagnostics::new("a.toml", text, &[], &[]);
         let (start, end) = (text.find("'''").unwrap() as u32, text.len() as u32 - 1);
         let span = Span { source: 0, start, end };
         let second = found.line_within(span, 2);
-        found.remark(Mistake::new(second, "this key concerns no machine").hint("passed over"));
-        let other = Mistake::new(span, "no effect").in_line("b.reg", 7, "  \"A\"=\"1\"\r");
-        found.remark(other);
+        found.warn(Diagnostic::new(second, "this key concerns no machine").hint("passed over"));
+        let other = Diagnostic::new(span, "no effect").in_line("b.reg", 7, "  \"A\"=\"1\"\r");
+        found.warn(other);
         assert!(found.is_empty());
         let notes = found.notes();
         let places: Vec<String> =
             notes.iter().map(|n| format!("{}:{}:{}", n.file, n.line, n.column)).collect();
         assert_eq!(places, ["b.reg:7:3", "a.toml:4:3"]);
         assert_eq!(
-            notes[1].shown,
+            notes[1].rendered,
             "note: this key concerns no machine\n  a.toml:4:3\n    4 |   [HKEY_X]\n      |   ^^^^^^^^ \
              passed over\n"
         );
     }
 
     #[test]
-    fn the_same_elsewhere_is_told_once_for_each_line_and_never_for_its_own() {
-        let mut found = Mistakes::new("a.toml", "x, x\nx\nx", &["a = 'x'".to_string()], &[]);
+    fn other_locations_are_listed_once_and_exclude_the_first() {
+        let mut found = Diagnostics::new("a.toml", "x, x\nx\nx", &["a = 'x'".to_string()], &[]);
         let span = |source, start| Span { source, start, end: start + 1 };
-        found.add(Mistake::new(span(0, 0), "no x"));
+        found.add(Diagnostic::new(span(0, 0), "no x"));
         found.repeat(&[span(0, 0), span(0, 3)]);
         assert_eq!(found.sorted()[0].notes, [] as [&str; 0]);
         found.repeat(&[span(0, 0), span(1, 5), span(0, 7), span(0, 3), span(0, 5), span(0, 7)]);

@@ -1,7 +1,7 @@
 //! A TOML document that keeps the source location of every key and value, in file order.
 
-use super::diagnose::{Mistake, Mistakes};
-use super::values::Unfit;
+use super::diagnose::{Diagnostic, Diagnostics};
+use super::values::ParseError;
 use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -92,7 +92,7 @@ impl Item {
 
 /// Parses a file's text. Syntax errors are added to `mistakes`, and whatever could be recovered is
 /// returned.
-pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
+pub fn parse(text: &str, mistakes: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let range = error.span().unwrap_or(0..0);
@@ -101,15 +101,15 @@ pub fn parse(text: &str, mistakes: &mut Mistakes) -> Table {
         let special =
             text.get(span.start as usize..).is_some_and(|rest| rest.starts_with(['{', '*']));
         mistakes.add(match message.as_str() {
-            "duplicate key" => Mistake::new(span, "this is given twice")
+            "duplicate key" => Diagnostic::new(span, "this is given twice")
                 .hint("a key and a [table] stand once in a file: put both together"),
             _ if message.starts_with("string values must be quoted") => {
-                Mistake::new(span, "a text stands in quotes")
+                Diagnostic::new(span, "a text stands in quotes")
                     .hint("write it as \"office\" or \"1h\"")
             }
-            _ if special => Mistake::new(span, "a name with such characters stands in quotes")
+            _ if special => Diagnostic::new(span, "a name with such characters stands in quotes")
                 .hint("write [host.\"desk-{1..20}\"]"),
-            _ => Mistake::new(span, format!("this is not TOML: {message}")),
+            _ => Diagnostic::new(span, format!("this is not TOML: {message}")),
         });
     }
     convert_table(&|range| span_of(0, range), table.get_ref())
@@ -256,7 +256,7 @@ impl Table {
         self.entries.iter().find(|e| e.key == key).map(|e| &e.node)
     }
     /// Parses the string at `key` with `read`. Returns `None` if it is absent or invalid.
-    pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, Unfit>) -> Option<T> {
+    pub fn parse<T>(&self, key: &str, read: impl Fn(&str) -> Result<T, ParseError>) -> Option<T> {
         read(self.get(key)?.text()?).ok()
     }
     /// Reads an optional key. Returns `Some(None)` if the key is absent, and `None` if its value is

@@ -6,19 +6,19 @@ use winstorm_base::SimTime;
 
 /// The maximum number of actions recorded per workload. Beyond that, the volume matters rather than
 /// any single action.
-const DEEDS_MAX: usize = 2000;
+const ACTIONS_MAX: usize = 2000;
 
 /// The faults, boots and workload actions that were drawn at random in a run.
 #[derive(Clone, Default, Debug)]
-pub struct DrawnStory {
+pub struct DrawnActions {
     /// The fault occurrences that began, in chronological order.
     pub faults: Vec<DrawnFault>,
     /// The time of each host's first boot, whether set by its own entry or by a workload.
     pub boots: Vec<(HostRef, SimTime)>,
     /// The recorded actions, indexed by workload.
-    deeds: Vec<Vec<WorkDeed>>,
+    actions: Vec<Vec<WorkloadAction>>,
     /// The index of the workload that is currently acting.
-    working: usize,
+    current_workload: usize,
 }
 
 /// A single occurrence of a fault, with its drawn times and targets.
@@ -36,7 +36,7 @@ pub struct DrawnFault {
 
 /// A single action of a workload, expressed as an equivalent scenario entry.
 #[derive(Clone, Debug)]
-pub struct WorkDeed {
+pub struct WorkloadAction {
     /// The time of the action.
     pub at: SimTime,
     /// The scenario list that the equivalent entry belongs to: `step` or `fault`.
@@ -45,21 +45,23 @@ pub struct WorkDeed {
     pub keys: String,
 }
 
-impl DrawnStory {
+impl DrawnActions {
     /// Returns all actions of `workload`, or `None` if there were too many to record.
-    pub fn deeds_of(&self, workload: WorkloadRef) -> Option<&[WorkDeed]> {
-        let deeds = self.deeds.get(workload.index()).map_or(&[][..], Vec::as_slice);
-        (deeds.len() < DEEDS_MAX).then_some(deeds)
+    pub fn actions_of(&self, workload: WorkloadRef) -> Option<&[WorkloadAction]> {
+        let deeds = self.actions.get(workload.index()).map_or(&[][..], Vec::as_slice);
+        (deeds.len() < ACTIONS_MAX).then_some(deeds)
     }
 
     /// Attributes subsequent actions to `workload`.
-    pub fn turn_to(&mut self, workload: WorkloadRef) {
-        self.working = workload.index();
-        self.deeds.resize_with(self.deeds.len().max(self.working + 1), Vec::new);
+    pub fn set_current_workload(&mut self, workload: WorkloadRef) {
+        self.current_workload = workload.index();
+        self.actions.resize_with(self.actions.len().max(self.current_workload + 1), Vec::new);
     }
 
-    pub(super) fn add(&mut self, deed: impl FnOnce() -> WorkDeed) {
-        if let Some(deeds) = self.deeds.get_mut(self.working).filter(|it| it.len() < DEEDS_MAX) {
+    pub(super) fn add(&mut self, deed: impl FnOnce() -> WorkloadAction) {
+        if let Some(deeds) =
+            self.actions.get_mut(self.current_workload).filter(|it| it.len() < ACTIONS_MAX)
+        {
             deeds.push(deed());
         }
     }

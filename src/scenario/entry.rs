@@ -26,13 +26,13 @@ impl Plan {
         let faults = (0..self.faults.len() as u32).map(FaultRef).map(EntryRef::Fault);
         let steps = (0..self.steps.len() as u32).map(StepRef).map(EntryRef::Step);
         let each = workloads.chain(faults).chain(steps);
-        let mut entries: Vec<EntryRef> = each.map(|entry| self.whole(entry)).collect();
+        let mut entries: Vec<EntryRef> = each.map(|entry| self.enclosing_entry(entry)).collect();
         entries.dedup();
         entries
     }
 
     /// Returns the bundle that `entry` belongs to, or `entry` itself if it is in none.
-    pub fn whole(&self, entry: EntryRef) -> EntryRef {
+    pub fn enclosing_entry(&self, entry: EntryRef) -> EntryRef {
         let bundle = match entry {
             EntryRef::Fault(fault) => self.faults[fault.index()].bundle,
             EntryRef::Step(step) => self.steps[step.index()].bundle,

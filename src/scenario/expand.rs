@@ -4,14 +4,14 @@
 //! lists words, and `{1..5,8}` combines ranges and lists. Several brace groups form a Cartesian
 //! product in which the last group varies fastest.
 
-use super::values::Unfit;
+use super::values::ParseError;
 
 /// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;
 
 /// A name produced by expanding a template.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Expanded {
+pub struct ExpandedName {
     /// The name with all brace groups substituted.
     pub name: String,
     /// The value of the first brace group, which replaces `{n}` in the entry's other strings. Empty
@@ -25,9 +25,9 @@ pub struct Expanded {
 ///
 /// Fails if braces are unmatched, nested or empty, if a range is invalid, or if there would be more
 /// than [`NAMES_MAX`] names.
-pub fn expand(template: &str) -> Result<Vec<Expanded>, Unfit> {
-    let bad = |why: String| Unfit { why, meant: None };
-    let mut names = vec![Expanded { name: String::new(), number: String::new() }];
+pub fn expand(template: &str) -> Result<Vec<ExpandedName>, ParseError> {
+    let bad = |why: String| ParseError { why, meant: None };
+    let mut names = vec![ExpandedName { name: String::new(), number: String::new() }];
     let mut rest = template;
     while let Some(open) = rest.find(['{', '}']) {
         let (before, inner) = (&rest[..open], &rest[open + 1..]);
@@ -38,14 +38,14 @@ pub fn expand(template: &str) -> Result<Vec<Expanded>, Unfit> {
         if inner[close..].starts_with('{') {
             return Err(bad("braces inside braces".to_string()));
         }
-        let words = words(&inner[..close]).map_err(bad)?;
+        let words = expand_group(&inner[..close]).map_err(bad)?;
         if names.len().saturating_mul(words.len()) > NAMES_MAX {
             return Err(bad(format!("more than {NAMES_MAX} names")));
         }
         names = names
             .iter()
             .flat_map(|made| {
-                words.iter().map(move |word| Expanded {
+                words.iter().map(move |word| ExpandedName {
                     name: format!("{}{before}{word}", made.name),
                     number: if made.number.is_empty() { word } else { &made.number }.to_string(),
                 })
@@ -93,11 +93,11 @@ pub fn matches(pattern: &str, name: &str) -> bool {
     left.len() >= last.len() && left.ends_with(last)
 }
 
-fn words(inner: &str) -> Result<Vec<String>, String> {
+fn expand_group(inner: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     for part in inner.split(',').map(str::trim) {
         match part.split_once("..") {
-            Some((low, high)) => words.extend(numbers(low, high, inner)?),
+            Some((low, high)) => words.extend(expand_range(low, high, inner)?),
             None if part.is_empty() => {
                 return Err(format!("`{{{inner}}}` names nothing; write {{1..200}}"));
             }
@@ -110,7 +110,7 @@ fn words(inner: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
-fn numbers(low: &str, high: &str, inner: &str) -> Result<Vec<String>, String> {
+fn expand_range(low: &str, high: &str, inner: &str) -> Result<Vec<String>, String> {
     let (low, high) = (low.trim(), high.trim());
     let (Ok(from), Ok(to)) = (low.parse::<u32>(), high.parse::<u32>()) else {
         return Err(format!("`{{{inner}}}` is no range of numbers; write {{1..200}}"));

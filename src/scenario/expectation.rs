@@ -4,7 +4,7 @@
 
 use super::condition::Condition;
 use super::types::{FaultRef, StepRef};
-use crate::metrics::Expected;
+use crate::metrics::ExpectationKind;
 use winstorm_base::{SimDuration, SimTime};
 
 /// An expectation of a scenario: a named condition and when it must hold.
@@ -24,18 +24,18 @@ pub struct ExpectPlan {
 impl ExpectPlan {
     /// Returns the expectation's name as shown in reports.
     pub fn title(&self) -> String {
-        self.kind.word().title(&self.name)
+        self.kind.keyword().title(&self.name)
     }
 }
 
 impl ExpectKind {
     /// Returns the scenario keyword for this kind of expectation.
-    pub fn word(&self) -> Expected {
+    pub fn keyword(&self) -> ExpectationKind {
         match self {
-            ExpectKind::Never(_) => Expected::Never,
-            ExpectKind::Always(_) => Expected::Always,
-            ExpectKind::Goal { .. } => Expected::Goal,
-            ExpectKind::Reach(_) => Expected::Reach,
+            ExpectKind::Never(_) => ExpectationKind::Never,
+            ExpectKind::Always(_) => ExpectationKind::Always,
+            ExpectKind::Goal { .. } => ExpectationKind::Goal,
+            ExpectKind::Reach(_) => ExpectationKind::Reach,
         }
     }
 }

@@ -35,13 +35,13 @@ pub struct Moves;
 pub struct Edits(pub HostTarget, pub Option<(KeyPath, String)>);
 
 /// The fact that an action performs lookups, by any protocol.
-pub struct LooksUp;
+pub struct PerformsLookups;
 
 /// The fact that a workload's hosts look up these names repeatedly.
 pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 
 /// The fact that a step's change may take up to this long to reach all hosts.
-pub struct TakesUpTo(pub winstorm_base::SimDuration);
+pub struct PropagationDelay(pub winstorm_base::SimDuration);
 
 /// Marks a group of hosts that run a server which others know by its address. Set it with
 /// [`WorldPlan::set_part_of_group`](super::WorldPlan::set_part_of_group).

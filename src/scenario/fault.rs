@@ -2,11 +2,11 @@
 //! the built-in actions and by the protocol plugins.
 
 use super::occurrence::{Occurrence, Undo};
-use super::stage::Stage;
+use super::stage::ActionContext;
 use super::target::HostTarget;
 use super::types::{BundleRef, DurationRange, HostRef};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_sim::{Life, World};
+use winstorm_sim::{HostState, World};
 
 /// A fault of a scenario, with its schedule.
 #[derive(Debug)]
@@ -30,16 +30,19 @@ pub struct FaultPlan {
 
 impl FaultPlan {
     /// Returns the hosts that the occurrence `hit` would affect if it began now.
-    pub fn victims(&self, hit: &Occurrence, stage: &Stage<'_>) -> Vec<HostRef> {
-        self.what.hosts.as_ref().map_or(Vec::new(), |target| target.now(&hit.hosts, stage.world))
+    pub fn victims(&self, hit: &Occurrence, stage: &ActionContext<'_>) -> Vec<HostRef> {
+        self.what
+            .hosts
+            .as_ref()
+            .map_or(Vec::new(), |target| target.resolve(&hit.hosts, stage.world))
     }
 
     /// Begins an occurrence of the fault, and records in `hit` how to undo it.
-    pub fn begin(&self, hit: &mut Occurrence, stage: &mut Stage<'_>) {
+    pub fn begin(&self, hit: &mut Occurrence, stage: &mut ActionContext<'_>) {
         hit.label.clone_from(&self.label);
         // Resolve dynamic targets once: the hosts selected now stay affected until the end.
         hit.hosts = self.victims(hit, stage);
-        hit.in_vain = (self.what.in_vain)(&hit.hosts, stage.world);
+        hit.no_effect_reason = (self.what.no_effect_check)(&hit.hosts, stage.world);
         hit.packets = Some((stage.world.net.totals().sent, None));
         hit.undo = (self.what.begin)(hit, stage);
     }
@@ -47,7 +50,7 @@ impl FaultPlan {
     /// Returns the duration given in the scenario, or else the fault's default. Returns `None` if
     /// the fault is permanent or instantaneous.
     pub fn length(&self) -> Option<DurationRange> {
-        self.lasts.or(self.what.usual_length.map(DurationRange::fixed))
+        self.lasts.or(self.what.default_duration.map(DurationRange::fixed))
     }
 }
 
@@ -72,73 +75,73 @@ pub enum FaultSchedule {
 /// The behavior of a fault: its targets, and how it begins and ends.
 pub struct Fault {
     /// A human-readable description of the fault.
-    pub says: String,
+    pub description: String,
     /// The target hosts; `None` if the fault does not target hosts.
     pub hosts: Option<HostTarget>,
     /// Whether the fault is instantaneous unless the scenario gives it a duration.
-    pub is_over_at_once: bool,
+    pub is_instantaneous: bool,
     /// The duration used if the scenario gives none. `None` means the rest of the run.
-    pub usual_length: Option<SimDuration>,
+    pub default_duration: Option<SimDuration>,
     /// Begins an occurrence and returns the action that undoes it.
-    pub begin: Box<dyn Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync>,
-    pub in_vain: InVain,
+    pub begin: Box<dyn Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync>,
+    pub no_effect_check: NoEffectCheck,
 }
 
 /// Returns the reason why a fault would have no effect on any of its target hosts, as a phrase to
 /// follow their names.
-type InVain = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
+type NoEffectCheck = Box<dyn Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync>;
 
 impl Fault {
     /// Creates a fault with no target hosts. `begin` starts an occurrence and returns the action
     /// that undoes it.
     pub fn new(
         says: String,
-        begin: impl Fn(&mut Occurrence, &mut Stage<'_>) -> Undo + Send + Sync + 'static,
+        begin: impl Fn(&mut Occurrence, &mut ActionContext<'_>) -> Undo + Send + Sync + 'static,
     ) -> Fault {
         Fault {
-            says,
+            description: says,
             hosts: None,
-            is_over_at_once: false,
-            usual_length: None,
+            is_instantaneous: false,
+            default_duration: None,
             begin: Box::new(begin),
-            in_vain: Box::new(|_, _| None),
+            no_effect_check: Box::new(|_, _| None),
         }
     }
 
     /// Creates a fault that calls `act` for each target host, with `true` when an occurrence begins
     /// and `false` when it ends.
-    pub fn at_each(
+    pub fn for_each_host(
         hosts: HostTarget,
         says: String,
-        act: impl Fn(HostRef, bool, &mut Stage<'_>) + Clone + Send + Sync + 'static,
+        act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + Clone + Send + Sync + 'static,
     ) -> Fault {
-        let fault = Fault::new(says, move |hit, stage| hit.at_each(stage, act.clone()));
+        let fault = Fault::new(says, move |hit, stage| hit.for_each_host(stage, act.clone()));
         Fault { hosts: Some(hosts), ..fault }
     }
 
     /// Marks the fault as instantaneous by default.
-    pub fn over_at_once(self) -> Fault {
-        Fault { is_over_at_once: true, ..self }
+    pub fn instantaneous(self) -> Fault {
+        Fault { is_instantaneous: true, ..self }
     }
 
     /// Marks the fault as having no effect if all its target hosts are off.
     pub fn needs_power(self) -> Fault {
-        self.in_vain(off_already)
+        self.with_no_effect_check(off_already)
     }
 
     /// Sets the check that returns the reason why an occurrence would have no effect, if that is
     /// the case.
-    pub fn in_vain(
+    pub fn with_no_effect_check(
         self,
         why: impl Fn(&[HostRef], &World) -> Option<&'static str> + Send + Sync + 'static,
     ) -> Fault {
-        Fault { in_vain: Box::new(why), ..self }
+        Fault { no_effect_check: Box::new(why), ..self }
     }
 }
 
 /// Returns the no-effect reason "off already" if `hosts` is not empty and all of them are powered
 /// off.
 pub fn off_already(hosts: &[HostRef], world: &World) -> Option<&'static str> {
-    let is_off = |host: &HostRef| world.host(host.id()).life() == Life::Off;
+    let is_off = |host: &HostRef| world.host(host.id()).state() == HostState::Off;
     (!hosts.is_empty() && hosts.iter().all(is_off)).then_some("off already")
 }

@@ -6,44 +6,44 @@
 //! locations.
 
 use super::check::meant_key;
-use super::diagnose::{Basis, Mistake, Mistakes, nearest};
+use super::diagnose::{Basis, Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml};
 use super::expand::matches;
 use super::grammar::{Kind, Spec};
 use super::language::SCENARIO;
-use super::lower::{ReadFile, lower, made_label, made_step_label};
+use super::lower::{ReadFile, default_label, lower, made_step_label};
 use super::plan::Plan;
-use super::setup::{Setup, Sort};
+use super::setup::{EntityKind, Setup};
 use super::vary::{Axis, axes};
 use crate::grammar::Vocabulary;
 use crate::metrics::definition::slug;
 use crate::plugins::Plugins;
 use std::collections::{BTreeMap, BTreeSet};
 
-const SORTS: [(&str, Sort); 8] = [
-    ("subnet", Sort::Subnet),
-    ("router", Sort::Router),
-    ("link", Sort::Link),
-    ("host", Sort::Host),
-    ("workload", Sort::Workload),
-    ("fault", Sort::Happening),
-    ("step", Sort::Happening),
-    ("expect", Sort::Expectation),
+const SORTS: [(&str, EntityKind); 8] = [
+    ("subnet", EntityKind::Subnet),
+    ("router", EntityKind::Router),
+    ("link", EntityKind::Link),
+    ("host", EntityKind::Host),
+    ("workload", EntityKind::Workload),
+    ("fault", EntityKind::Action),
+    ("step", EntityKind::Action),
+    ("expect", EntityKind::Expectation),
 ];
 
-struct Thing<'a> {
-    sort: Sort,
+struct Entity<'a> {
+    sort: EntityKind,
     /// The index of the enclosing entity, if any.
-    inside: Option<usize>,
+    parent: Option<usize>,
     /// The names by which other parts of the file can refer to the entity.
     names: Vec<String>,
     /// The strings in the entity's own table, excluding nested tables. Any of them may refer to
     /// another entity.
-    stands_on: Vec<&'a str>,
+    references: Vec<&'a str>,
     /// Whether the entity has an error, or depends on one that does.
     broken: bool,
     /// Whether the entity depends on one that has an error.
-    shaken: bool,
+    has_broken_dependency: bool,
 }
 
 /// A table's index and the index of a key in it. `None` denotes the table itself.
@@ -52,7 +52,7 @@ type TableSlot = (usize, Option<usize>);
 /// A key or value of the document, with its position in the outline.
 struct Token<'a> {
     span: Span,
-    thing: Option<usize>,
+    entity: Option<usize>,
     text: Option<&'a str>,
     slot: TableSlot,
     /// The index of the table that is this key's value, if any.
@@ -62,8 +62,8 @@ struct Token<'a> {
 #[derive(Default)]
 struct Outline<'a> {
     setups: Vec<&'static dyn Setup>,
-    things: Vec<Thing<'a>>,
-    places: Vec<Token<'a>>,
+    entities: Vec<Entity<'a>>,
+    tokens: Vec<Token<'a>>,
     /// For each table, its strings (excluding those of nested tables) and its slot in the enclosing
     /// table.
     tables: Vec<(Vec<&'a str>, Option<TableSlot>)>,
@@ -82,19 +82,19 @@ pub fn plan_of(
     plugins: &Plugins,
     root: &Table,
     story: Vec<String>,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) -> Plan {
     let shapes = out.len();
     let mut plan = lower(plugins, root, story, out, read_file);
     plan.vary = axes(plugins.vocabulary(), root, out).iter().map(Axis::plan).collect();
-    drop_followers(plugins, root, shapes, out);
+    drop_cascading_errors(plugins, root, shapes, out);
     plan
 }
 
 /// Removes the errors that are consequences of others. The first `shapes` errors come from
 /// structural validation and are always kept.
-fn drop_followers(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Mistakes) {
+fn drop_cascading_errors(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Diagnostics) {
     if out.len() < 2 || out.len() == shapes {
         return;
     }
@@ -110,19 +110,20 @@ fn drop_followers(plugins: &Plugins, root: &Table, shapes: usize, out: &mut Mist
             at += 1;
             return at <= shapes;
         }
-        let place = file.place(mistake.span);
+        let place = file.token_at(mistake.span);
         at += 1;
-        let mut stays = at <= shapes || !place.is_some_and(|place| file.follows(mistake, place));
-        let text = place.and_then(|place| file.places[place].text);
+        let mut stays =
+            at <= shapes || !place.is_some_and(|place| file.is_cascading(mistake, place));
+        let text = place.and_then(|place| file.tokens[place].text);
         if let (true, Basis::Name, Some(text)) = (stays && at > shapes, mistake.basis, text) {
             let places = nobodys.entry(text).or_default();
             places.push(mistake.span);
             stays = places.len() == 1;
         }
         if let Some(place) = place {
-            file.breaks(place);
+            file.mark_token_broken(place);
             if at <= shapes || mistake.basis == Basis::Name {
-                file.faulty.insert(file.places[place].slot);
+                file.faulty.insert(file.tokens[place].slot);
             }
         }
         stays
@@ -135,7 +136,7 @@ impl<'a> Outline<'a> {
         let mut file = Outline { setups: plugins.setups().collect(), ..Outline::default() };
         for key in SCENARIO.all_keys(plugins.vocabulary()) {
             if let Kind::Named(_, Kind::Table(spec)) = key.kind {
-                file.learn(plugins, spec);
+                file.collect_named_keys(plugins, spec);
             }
         }
         for entry in &root.entries {
@@ -145,42 +146,49 @@ impl<'a> Outline<'a> {
                 None => meant_key(plugins.vocabulary(), &entry.key, &SCENARIO),
             };
             let sort = SORTS.iter().find(|(name, _)| Some(*name) == key).map(|(_, sort)| *sort);
-            let sort = sort.or_else(|| plugins.setups().find_map(|setup| setup.sort_of(key?)));
-            let from = file.things.len();
+            let sort =
+                sort.or_else(|| plugins.setups().find_map(|setup| setup.entity_kind_of(key?)));
+            let from = file.entities.len();
             match (&entry.node.value, sort) {
                 (Toml::Table(named), Some(sort)) => {
-                    named.entries.iter().for_each(|entry| file.named(sort, entry, None, None));
+                    named
+                        .entries
+                        .iter()
+                        .for_each(|entry| file.add_named_entity(sort, entry, None, None));
                 }
                 (Toml::List(items), Some(sort)) => {
                     for node in items {
                         let names = node.table().map_or(Vec::new(), |table| {
                             labels(plugins.vocabulary(), &entry.key, table)
                         });
-                        let (thing, slot) = (file.thing(sort, names, node, None), file.shell(None));
+                        let (thing, slot) = (
+                            file.add_entity(sort, names, node, None),
+                            file.add_wrapper_table(None),
+                        );
                         file.walk(node, Some(thing), slot);
                     }
                 }
                 _ => {
-                    let (span, slot) = (entry.key_span, file.shell(None));
-                    file.places.push(Token { span, thing: None, text: None, slot, below: None });
+                    let (span, slot) = (entry.key_span, file.add_wrapper_table(None));
+                    file.tokens.push(Token { span, entity: None, text: None, slot, below: None });
                     file.walk(&entry.node, None, slot);
                 }
             }
             if key != Some(&*entry.key) {
-                (from..file.things.len()).for_each(|thing| file.shake(thing));
+                (from..file.entities.len()).for_each(|thing| file.mark_dependent_broken(thing));
             }
         }
-        file.places.sort_by_key(|place| (place.span.source, place.span.start));
+        file.tokens.sort_by_key(|place| (place.span.source, place.span.start));
         file
     }
 
     /// Records the keys of `spec` whose values are tables keyed by names.
-    fn learn(&mut self, plugins: &Plugins, spec: &Spec) {
+    fn collect_named_keys(&mut self, plugins: &Plugins, spec: &Spec) {
         for key in spec.all_keys(plugins.vocabulary()) {
             match key.kind {
                 Kind::Named(_, Kind::Table(part)) => {
                     self.with_parts.push(key.name);
-                    self.learn(plugins, part);
+                    self.collect_named_keys(plugins, part);
                 }
                 Kind::Named(..) | Kind::Either([Kind::Named(..), ..]) => {
                     self.with_references.push(key.name)
@@ -191,9 +199,9 @@ impl<'a> Outline<'a> {
     }
 
     /// Adds a named entity and everything nested in it.
-    fn named(
+    fn add_named_entity(
         &mut self,
-        sort: Sort,
+        sort: EntityKind,
         entry: &'a Entry,
         inside: Option<usize>,
         slot: Option<TableSlot>,
@@ -201,25 +209,31 @@ impl<'a> Outline<'a> {
         let mut names = vec![entry.key.clone()];
         let others = ["computer", "name", "address"].map(|key| entry.node.keys().text(key));
         names.extend(others.into_iter().flatten().map(str::to_string));
-        let thing = self.thing(sort, names, &entry.node, inside);
-        let slot = self.shell(slot);
+        let thing = self.add_entity(sort, names, &entry.node, inside);
+        let slot = self.add_wrapper_table(slot);
         // Missing keys are reported at the table's name.
         let table = entry.node.table().map(|_| (self.tables.len(), None));
         let (span, thing, text) = (entry.key_span, Some(thing), Some(&*entry.key));
-        self.places.push(Token { span, thing, text, slot: table.unwrap_or(slot), below: None });
+        self.tokens.push(Token {
+            span,
+            entity: thing,
+            text,
+            slot: table.unwrap_or(slot),
+            below: None,
+        });
         self.walk(&entry.node, thing, slot);
     }
 
     /// Adds a synthetic one-key table around an entity, so that errors in its siblings do not
     /// affect it.
-    fn shell(&mut self, around: Option<TableSlot>) -> TableSlot {
+    fn add_wrapper_table(&mut self, around: Option<TableSlot>) -> TableSlot {
         self.tables.push((Vec::new(), around));
         (self.tables.len() - 1, Some(0))
     }
 
-    fn thing(
+    fn add_entity(
         &mut self,
-        sort: Sort,
+        sort: EntityKind,
         names: Vec<String>,
         node: &'a Item,
         inside: Option<usize>,
@@ -233,12 +247,25 @@ impl<'a> Outline<'a> {
                 stands_on.extend(inner.entries.iter().map(|entry| &*entry.key));
             }
         }
-        self.things.push(Thing { sort, inside, names, stands_on, broken: false, shaken: false });
-        self.things.len() - 1
+        self.entities.push(Entity {
+            sort,
+            parent: inside,
+            names,
+            references: stands_on,
+            broken: false,
+            has_broken_dependency: false,
+        });
+        self.entities.len() - 1
     }
 
     fn walk(&mut self, node: &'a Item, thing: Option<usize>, slot: TableSlot) {
-        self.places.push(Token { span: node.span, thing, text: node.text(), slot, below: None });
+        self.tokens.push(Token {
+            span: node.span,
+            entity: thing,
+            text: node.text(),
+            slot,
+            below: None,
+        });
         match &node.value {
             Toml::Text(text) => self.tables[slot.0].0.push(text),
             Toml::List(items) => items.iter().for_each(|node| self.walk(node, thing, slot)),
@@ -251,11 +278,17 @@ impl<'a> Outline<'a> {
                     let parts = entry.node.table().filter(|_| has_parts);
                     let below = entry.node.table().filter(|_| parts.is_none());
                     let (text, below) = (Some(&*entry.key), below.map(|_| self.tables.len()));
-                    self.places.push(Token { span: entry.key_span, thing, text, slot, below });
+                    self.tokens.push(Token {
+                        span: entry.key_span,
+                        entity: thing,
+                        text,
+                        slot,
+                        below,
+                    });
                     match parts {
                         Some(parts) => {
                             for entry in &parts.entries {
-                                self.named(Sort::Part, entry, thing, Some(slot));
+                                self.add_named_entity(EntityKind::Part, entry, thing, Some(slot));
                             }
                         }
                         None => self.walk(&entry.node, thing, slot),
@@ -268,37 +301,39 @@ impl<'a> Outline<'a> {
 
     /// Returns `true` if an entity's `key`, possibly misspelled, holds a table of named entities.
     fn has_parts(&self, thing: usize, key: &str) -> bool {
-        matches!(self.things[thing].sort, Sort::Host | Sort::Joined | Sort::Part)
-            && nearest(key, self.with_parts.iter().copied()).is_some()
+        matches!(
+            self.entities[thing].sort,
+            EntityKind::Host | EntityKind::HostComposite | EntityKind::Part
+        ) && nearest(key, self.with_parts.iter().copied()).is_some()
     }
 
     /// Returns the index of the key or value that `span` points at or into.
-    fn place(&self, span: Span) -> Option<usize> {
+    fn token_at(&self, span: Span) -> Option<usize> {
         let start = (span.source, span.start);
         let after =
-            self.places.partition_point(|place| (place.span.source, place.span.start) <= start);
-        after.checked_sub(1).filter(|&at| self.places[at].span.source == span.source)
+            self.tokens.partition_point(|place| (place.span.source, place.span.start) <= start);
+        after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
     }
 
-    fn follows(&self, mistake: &Mistake, place: usize) -> bool {
-        let Token { thing, text, slot: (table, _), below, .. } = &self.places[place];
-        let broken = |sorts: std::ops::RangeInclusive<Sort>| {
-            self.things.iter().any(|other| other.broken && sorts.contains(&other.sort))
+    fn is_cascading(&self, mistake: &Diagnostic, place: usize) -> bool {
+        let Token { entity: thing, text, slot: (table, _), below, .. } = &self.tokens[place];
+        let broken = |sorts: std::ops::RangeInclusive<EntityKind>| {
+            self.entities.iter().any(|other| other.broken && sorts.contains(&other.sort))
         };
-        let leans = |text: &&str| self.leans(text, *thing);
+        let leans = |text: &&str| self.refers_to_broken(text, *thing);
         match mistake.basis {
             // An undefined name is a root error, unless it may refer to a broken entity.
             Basis::Name => {
                 return text.is_some_and(|text| names_in(&self.setups, text).iter().any(leans));
             }
-            Basis::Scenario if broken(Sort::Host..=Sort::Workload) => return true,
-            Basis::Faults if broken(Sort::Happening..=Sort::Happening) => return true,
-            Basis::Network if broken(Sort::Subnet..=Sort::Link) => return true,
+            Basis::Scenario if broken(EntityKind::Host..=EntityKind::Workload) => return true,
+            Basis::Faults if broken(EntityKind::Action..=EntityKind::Action) => return true,
+            Basis::Network if broken(EntityKind::Subnet..=EntityKind::Link) => return true,
             _ => {}
         }
         let around = || {
-            self.outwards(*thing).any(|thing| self.things[thing].shaken)
-                || self.is_beside_a_mistake(self.places[place].slot)
+            self.self_and_ancestors(*thing).any(|thing| self.entities[thing].has_broken_dependency)
+                || self.has_sibling_error(self.tokens[place].slot)
         };
         let texts = |table: usize| self.tables[table].0.iter();
         mistake.basis == Basis::Around && around()
@@ -307,71 +342,72 @@ impl<'a> Outline<'a> {
     }
 
     /// Returns `true` if an enclosing table has an error in another key, or lacks a required key.
-    fn is_beside_a_mistake(&self, slot: TableSlot) -> bool {
+    fn has_sibling_error(&self, slot: TableSlot) -> bool {
         std::iter::successors(Some(slot), |(table, _)| self.tables[*table].1).any(|(table, key)| {
             self.faulty.range((table, None)..(table + 1, None)).any(|(_, other)| *other != key)
         })
     }
 
     /// Returns an entity and its ancestors, innermost first.
-    fn outwards(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
-        std::iter::successors(thing, |&thing| self.things[thing].inside)
+    fn self_and_ancestors(&self, thing: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(thing, |&thing| self.entities[thing].parent)
     }
 
     /// Returns `true` if `text` may refer to a broken entity other than `own` and its ancestors.
-    fn leans(&self, text: &str, own: Option<usize>) -> bool {
-        let is_around = |thing: usize| self.outwards(own).any(|outer| outer == thing);
-        let is_broken = |thing: &Thing<'_>| {
-            let outer = thing.inside.filter(|&outer| !is_around(outer));
-            thing.broken || outer.is_some_and(|outer| self.things[outer].broken)
+    fn refers_to_broken(&self, text: &str, own: Option<usize>) -> bool {
+        let is_around = |thing: usize| self.self_and_ancestors(own).any(|outer| outer == thing);
+        let is_broken = |thing: &Entity<'_>| {
+            let outer = thing.parent.filter(|&outer| !is_around(outer));
+            thing.broken || outer.is_some_and(|outer| self.entities[outer].broken)
         };
-        let mut all = self.things.iter().enumerate();
+        let mut all = self.entities.iter().enumerate();
         all.any(|(i, thing)| {
-            is_broken(thing) && !is_around(i) && thing.is_meant(&self.setups, text)
+            is_broken(thing) && !is_around(i) && thing.may_be_named_by(&self.setups, text)
         })
     }
 
     /// Marks the entities that enclose a token as broken, together with everything that depends on
     /// them.
-    fn breaks(&mut self, place: usize) {
-        Vec::from_iter(self.outwards(self.places[place].thing))
+    fn mark_token_broken(&mut self, place: usize) {
+        Vec::from_iter(self.self_and_ancestors(self.tokens[place].entity))
             .into_iter()
-            .for_each(|t| self.spread(t));
+            .for_each(|t| self.mark_broken(t));
     }
 
-    fn spread(&mut self, thing: usize) {
-        if std::mem::replace(&mut self.things[thing].broken, true) {
+    fn mark_broken(&mut self, thing: usize) {
+        if std::mem::replace(&mut self.entities[thing].broken, true) {
             return;
         }
-        let root = &self.things[thing];
-        let stands = |other: &Thing<'_>| {
-            !other.shaken
-                && (other.sort > root.sort || other.sort == Sort::Part && root.sort == Sort::Part)
-                && other.stands_on.iter().any(|text| root.is_meant(&self.setups, text))
+        let root = &self.entities[thing];
+        let stands = |other: &Entity<'_>| {
+            !other.has_broken_dependency
+                && (other.sort > root.sort
+                    || other.sort == EntityKind::Part && root.sort == EntityKind::Part)
+                && other.references.iter().any(|text| root.may_be_named_by(&self.setups, text))
         };
-        let all = self.things.iter().enumerate();
+        let all = self.entities.iter().enumerate();
         let found = all.filter(|(i, other)| *i != thing && stands(other)).map(|(i, _)| i);
-        found.collect::<Vec<_>>().into_iter().for_each(|other| self.shake(other));
+        found.collect::<Vec<_>>().into_iter().for_each(|other| self.mark_dependent_broken(other));
     }
 
-    fn shake(&mut self, thing: usize) {
-        self.things[thing].shaken = true;
-        self.spread(thing);
+    fn mark_dependent_broken(&mut self, thing: usize) {
+        self.entities[thing].has_broken_dependency = true;
+        self.mark_broken(thing);
     }
 }
 
-impl Thing<'_> {
+impl Entity<'_> {
     /// Returns `true` if `text` may refer to this entity, alone or among others.
-    fn is_meant(&self, setups: &[&dyn Setup], text: &str) -> bool {
+    fn may_be_named_by(&self, setups: &[&dyn Setup], text: &str) -> bool {
         let text = text.trim();
         match text {
             "hosts" | "clients" => {
-                return matches!(self.sort, Sort::Host | Sort::Joined);
+                return matches!(self.sort, EntityKind::Host | EntityKind::HostComposite);
             }
-            "heal" => return self.sort == Sort::Happening,
+            "heal" => return self.sort == EntityKind::Action,
             _ => {}
         }
-        if setups.iter().any(|setup| setup.may_mean(text, self.sort)) {
+        if setups.iter().any(|setup| setup.may_refer_to(text, self.sort)) {
             return true;
         }
         let called = |word: &str| self.names.iter().any(|name| may_mean(word, name));
@@ -390,7 +426,9 @@ impl Thing<'_> {
 /// keyword, only the subjects of that role.
 fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
     match text.split_once(" of ") {
-        Some((role, of)) if setups.iter().any(|setup| setup.may_mean(role, Sort::Host)) => {
+        Some((role, of))
+            if setups.iter().any(|setup| setup.may_refer_to(role, EntityKind::Host)) =>
+        {
             of.split(" on ").collect()
         }
         _ => vec![text],
@@ -400,7 +438,8 @@ fn names_in<'a>(setups: &[&dyn Setup], text: &'a str) -> Vec<&'a str> {
 /// Returns the labels by which a fault or step may be referred to, including those under a
 /// misspelled key and the derived label.
 fn labels(vocabulary: &Vocabulary, kind: &str, table: &Table) -> Vec<String> {
-    let made = if kind == "step" { made_step_label(table) } else { made_label(vocabulary, table) };
+    let made =
+        if kind == "step" { made_step_label(table) } else { default_label(vocabulary, table) };
     let is_label = |key: &str| nearest(key, ["label", "name", "title"].into_iter()).is_some();
     let said = table.entries.iter().filter(|entry| is_label(&entry.key));
     said.filter_map(|entry| entry.node.text().map(str::to_string)).chain([made]).collect()

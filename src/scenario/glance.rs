@@ -2,14 +2,14 @@
 
 use super::plan::Plan;
 use super::types::HostRef;
-use super::witness::machine_at;
+use super::witness::host_name_at;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_sim::{Host, World};
 
 /// A host at one instant, with access to the plan and the world.
 #[derive(Copy, Clone)]
-pub struct Glance<'a> {
+pub struct HostView<'a> {
     /// The plan being run.
     pub plan: &'a Plan,
     /// The current state of the world.
@@ -20,19 +20,19 @@ pub struct Glance<'a> {
     pub at: SimTime,
 }
 
-impl<'a> Glance<'a> {
+impl<'a> HostView<'a> {
     /// Returns the run-time state of the host being viewed.
     pub fn host(&self) -> &'a Host {
         self.world.host(self.me.id())
     }
 
     /// Returns a display name for the host that has `address`.
-    pub fn who(&self, address: Ipv4Addr) -> String {
-        machine_at(self.plan, self.world, address)
+    pub fn describe_address(&self, address: Ipv4Addr) -> String {
+        host_name_at(self.plan, self.world, address)
     }
 
     /// Formats `stamp` relative to the host's own clock, as in `in 5min`, `3s ago` or `never`.
-    pub fn when(&self, stamp: WallTime) -> String {
+    pub fn describe_wall_time(&self, stamp: WallTime) -> String {
         let now = self.host().wall(self.at);
         match stamp.0.checked_sub(now.0) {
             _ if stamp == WallTime::NEVER => "never".into(),
@@ -43,7 +43,11 @@ impl<'a> Glance<'a> {
 
     /// Formats a simulation time relative to the host's own clock. `SimTime::MAX` is shown as
     /// `never`.
-    pub fn when_at(&self, at: SimTime) -> String {
-        self.when(if at == SimTime::MAX { WallTime::NEVER } else { self.host().wall(at) })
+    pub fn describe_time(&self, at: SimTime) -> String {
+        self.describe_wall_time(if at == SimTime::MAX {
+            WallTime::NEVER
+        } else {
+            self.host().wall(at)
+        })
     }
 }

@@ -42,7 +42,7 @@ pub enum Kind {
     /// A size in bytes, such as `64KB`.
     Size,
     /// A keyword from the given list.
-    Word(&'static [&'static str]),
+    Keyword(&'static [&'static str]),
     /// An IPv4 address.
     Address,
     /// A network address with its prefix.
@@ -135,8 +135,8 @@ pub enum KeywordKind {
 #[derive(Default)]
 pub struct Vocabulary {
     pub(crate) keywords: Vec<(KeywordKind, Vec<&'static Key>)>,
-    pub(crate) contributed: Vec<&'static Brought>,
-    pub(crate) synonyms: Vec<OtherWords>,
+    pub(crate) contributed: Vec<&'static ContributedKeys>,
+    pub(crate) synonyms: Vec<Synonyms>,
 }
 
 impl Vocabulary {
@@ -165,15 +165,15 @@ pub struct Spec {
 ///
 /// Foreign terms are lowercase with underscores. The first equivalent key or keyword that is valid
 /// in the context is suggested.
-pub type OtherWords = &'static [(&'static [&'static str], &'static [&'static str])];
+pub type Synonyms = &'static [(&'static [&'static str], &'static [&'static str])];
 
 /// Keys that a plugin adds to a table of the core language.
-pub struct Brought {
+pub struct ContributedKeys {
     /// The target table, identified by its description, such as `a host`.
     pub to: &'static str,
     /// The existing key after which messages list these keys, or empty to list them last. The most
     /// used keys come first.
-    pub behind: &'static str,
+    pub after: &'static str,
     /// The keys to add.
     pub keys: &'static [Key],
 }
@@ -185,7 +185,7 @@ impl Spec {
         let mut all: Vec<&Key> = chosen.chain(self.keys).chain(self.more).collect();
         let mut end = all.len();
         let contributed = vocabulary.contributed.iter().filter(|keys| keys.to == self.what);
-        let placed = contributed.flat_map(|it| it.keys.iter().map(|key| (it.behind, key)));
+        let placed = contributed.flat_map(|it| it.keys.iter().map(|key| (it.after, key)));
         let services = vocabulary.keywords_of(self.services).map(|key| ("", key));
         for (behind, key) in Vec::from_iter(placed.chain(services)).into_iter().rev() {
             let place = all[..end].iter().position(|own| own.name == behind);
@@ -196,7 +196,7 @@ impl Spec {
     }
     /// Returns `true` if `name` is one of the table's common keys, such as an entry's time, rather
     /// than a key that selects its action.
-    pub fn is_beside(&self, name: &str) -> bool {
+    pub fn is_common_key(&self, name: &str) -> bool {
         self.keys.iter().chain(self.more).any(|key| key.name == name)
     }
     /// Returns the required keys. An entry that expands to several has none, because each part may
@@ -223,7 +223,7 @@ pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key { name, kind, required: false, doc }
 }
 /// Creates a required key.
-pub const fn must(name: &'static str, kind: Kind, doc: &'static str) -> Key {
+pub const fn required_key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key { name, kind, required: true, doc }
 }
 /// Creates an optional key that takes the data of a registry value.
@@ -236,4 +236,4 @@ pub const fn spec(what: &'static str, keys: &'static [Key]) -> Spec {
 }
 
 /// The required `key` field, which names the registry key that a keyword acts on.
-pub const REGISTRY_KEY: Key = must("key", Kind::Text, "The key, relative to HKLM.");
+pub const REGISTRY_KEY: Key = required_key("key", Kind::Text, "The key, relative to HKLM.");

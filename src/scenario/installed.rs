@@ -7,9 +7,9 @@ use winstorm_sim::World;
 use winstorm_sim::kernel::Kernel;
 
 /// A service to be installed by a scenario.
-pub struct Installed {
+pub struct InstalledService {
     /// A human-readable description of the service.
-    pub says: String,
+    pub description: String,
     /// Whether the service starts before all others, because they depend on it.
     pub is_first: bool,
     /// Whether the service uses its host's processor and disk.
@@ -20,14 +20,14 @@ pub struct Installed {
     pub install: Box<dyn Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync>,
 }
 
-impl Installed {
+impl InstalledService {
     /// Creates a non-server service that starts after those set up by the protocols.
     pub fn new(
         says: String,
         install: impl Fn(&WorldPlan, HostRef, &mut World, &mut Kernel) + Send + Sync + 'static,
-    ) -> Installed {
-        Installed {
-            says,
+    ) -> InstalledService {
+        InstalledService {
+            description: says,
             is_first: false,
             is_server: false,
             facts: Facts::default(),
@@ -42,5 +42,5 @@ pub struct InstalledPlan {
     /// The hosts of one scenario entry, in order.
     pub hosts: Vec<HostRef>,
     /// The service to install on each host.
-    pub what: Installed,
+    pub what: InstalledService,
 }

@@ -7,7 +7,7 @@ pub struct LaterWindows {
     /// The release year of the modelled build.
     pub year: u16,
     /// The keyword that selects the release in scenarios.
-    pub word: &'static str,
+    pub keyword: &'static str,
     /// The product name shown to users.
     pub title: &'static str,
     /// The major and minor version that the release reports on the wire.
@@ -20,7 +20,7 @@ const fn release(
     year: u16,
     version: [u8; 2],
 ) -> LaterWindows {
-    LaterWindows { year, word, title, version }
+    LaterWindows { year, keyword: word, title, version }
 }
 
 impl LaterWindows {

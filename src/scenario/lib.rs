@@ -54,50 +54,62 @@ mod word;
 mod workload;
 mod world_plan;
 
-pub use condition::{Condition, Each, How, Measured, Stretch, Tally, View, odd_one};
-pub use diagnose::{Mistake, Mistakes, closing_line, nearest};
+pub use condition::{
+    Condition, ConditionEvaluation, IntervalCondition, MetricCondition, PerHostCondition, Tally,
+    View, first_mismatch,
+};
+pub use diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use document::Span;
-pub use drawn::{DrawnFault, DrawnStory, WorkDeed};
+pub use drawn::{DrawnActions, DrawnFault, WorkloadAction};
 pub use entry::EntryRef;
 pub use expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use explain::{
-    Words, amounts, changes, data_of, explain, host_row, hosts_by_name, hosts_in_words, value_name,
+    Describer, amounts, changes, data_of, describe_hosts, explain, host_row, hosts_by_name,
+    value_name,
 };
-pub use facts::{Boots, Edits, LooksUp, Moves, NamesWanted, NeedsFixedAddress, TakesUpTo};
+pub use facts::{
+    Boots, Edits, Moves, NamesWanted, NeedsFixedAddress, PerformsLookups, PropagationDelay,
+};
 pub use failover::{FailoverSet, VirtualServer, VirtualServerRef, VirtualServerState};
 pub use fault::{Fault, FaultPlan, FaultSchedule, off_already};
-pub use glance::Glance;
-pub use installed::{Installed, InstalledPlan};
+pub use glance::HostView;
+pub use installed::{InstalledPlan, InstalledService};
 pub use later::LaterWindows;
 pub use limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use load::{SweepPlan, load, load_file, load_sweep, load_text};
-pub use lower::{Build, each_alone, in_capitals};
+pub use lower::{PlanBuilder, bundle_members, netbios_uppercase};
 pub use occurrence::{Occurrence, Undo};
 pub use pace::WorkPace;
 pub use plan::Plan;
 pub use plugins::Plugins;
 pub use reference::reference;
-pub use registry_file::{RegistryFile, STAYS, SaidIn, Values, known_key, service_key};
-pub use rule::{NamedRule, Referee, Refereed, RuleBook};
+pub use registry_file::{
+    KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
+};
+pub use rule::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
 pub use schema::schema;
-pub use setup::{Cells, Explained, IdleService, IfOwn, RawWorld, ReadPass, Setup, Sort};
-pub use step::{Gone, Step, StepPlan};
+pub use setup::{
+    Cells, EntityKind, ExplainSections, IdleService, KeywordMatch, ReadPass, Setup, WorldBuilder,
+};
+pub use step::{EffectCheck, Step, StepPlan};
 pub use world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
     SubnetPlan, WorldPlan,
 };
 
-pub use stage::{Lasting, Places, Stage, away};
+pub use stage::{ActionContext, ActionState, PlanActors, unavailable_reason};
 pub use swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub use target::{Choose, HostTarget, JUDGED_NODES, NODES, Whoever};
+pub use target::{CONDITION_NODES_HELP, DynamicTarget, HostTarget, NODES_HELP, Selection};
 pub use types::{
-    BundlePlan, BundleRef, Changed, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, StepRef,
-    VaryPlan, VaryValue, WorkloadRef,
+    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, HostRef, KbPlan, ParameterOverride,
+    StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use vary::SMALL_PICK as SMALL;
-pub use witness::{Audience, Ended, Narrator, Saying, Witness, machine_at};
-pub use word::{Of, Protocol, Ruling, Watching, Word, table_word, word};
-pub use workload::{Next, Probe, ProbePlan, Source, Workload, WorkloadPlan};
+pub use witness::{Annotation, CompletedLookup, EventFormatter, Oracle, OracleSink, host_name_at};
+pub use word::{
+    BuiltinInvariants, Instrumentation, Keyword, KeywordSelector, Plugin, keyword, table_keyword,
+};
+pub use workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 
 /// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
 /// 00:00 UTC.

@@ -38,7 +38,7 @@ impl<T: Copy> Bounds<T> {
 
     /// Describes the bounds, as in `at least 5s, at most 10s`. `between` separates them and `value`
     /// formats each one.
-    pub fn in_words(&self, between: &str, value: impl Fn(T) -> String) -> String {
+    pub fn describe(&self, between: &str, value: impl Fn(T) -> String) -> String {
         let low = self.at_least.map(|low| format!("at least {}", value(low)));
         let high = self.at_most.map(|high| format!("at most {}", value(high)));
         Vec::from_iter(low.into_iter().chain(high)).join(between)

@@ -1,7 +1,7 @@
 //! Loads a scenario file into a plan, or reports all its errors.
 
 use super::check::check_table;
-use super::diagnose::{Mistake, Mistakes};
+use super::diagnose::{Diagnostic, Diagnostics};
 use super::document;
 use super::document::{Span, Table};
 use super::followers::plan_of;
@@ -33,21 +33,21 @@ pub fn load(
     text: &str,
     overrides: &[String],
     read_file: &dyn Fn(&str) -> Result<String, String>,
-) -> Result<Plan, Mistakes> {
+) -> Result<Plan, Diagnostics> {
     let read_bytes = |file: &str| read_file(file).map(String::into_bytes);
-    checked(plugins, path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
+    load_checked(plugins, path, text, overrides, &[], &read_bytes).map(|(plan, _)| plan)
 }
 
 /// Parses and validates a scenario, and returns the plan with the document it was built from.
-fn checked(
+fn load_checked(
     plugins: &Plugins,
     path: &str,
     text: &str,
     overrides: &[String],
     varied: &[String],
     read_file: &ReadFile<'_>,
-) -> Result<(Plan, Table), Mistakes> {
-    let mut mistakes = Mistakes::new(path, text, overrides, varied);
+) -> Result<(Plan, Table), Diagnostics> {
+    let mut mistakes = Diagnostics::new(path, text, overrides, varied);
     let mut root = document::parse(text, &mut mistakes);
     if !mistakes.is_empty() {
         // Syntax errors leave gaps in the document that would cause spurious errors.
@@ -77,13 +77,13 @@ fn checked(
 }
 
 /// Returns the code page in which the scenario's names are written.
-fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
+fn code_page(root: &Table, mistakes: &mut Diagnostics) -> CodePage {
     let Some(node) = root.get("code_page") else { return CodePage::DEFAULT };
     // Structural validation reports a value that is not a valid number.
     let number = root.count("code_page").and_then(|number| u16::try_from(number).ok());
     let page = number.map_or(Ok(CodePage::DEFAULT), CodePage::try_from);
     page.unwrap_or_else(|error| {
-        mistakes.add(Mistake::new(node.span, error.to_string()));
+        mistakes.add(Diagnostic::new(node.span, error.to_string()));
         CodePage::DEFAULT
     })
 }
@@ -93,7 +93,11 @@ fn code_page(root: &Table, mistakes: &mut Mistakes) -> CodePage {
 /// # Errors
 ///
 /// Returns all errors in the scenario, including a failure to read a file.
-pub fn load_file(plugins: &Plugins, path: &Path, overrides: &[String]) -> Result<Plan, Mistakes> {
+pub fn load_file(
+    plugins: &Plugins,
+    path: &Path,
+    overrides: &[String],
+) -> Result<Plan, Diagnostics> {
     load_sweep(plugins, path, overrides, &[]).map(|sweep| sweep.plan)
 }
 
@@ -124,7 +128,7 @@ pub fn load_sweep(
     path: &Path,
     overrides: &[String],
     varied: &[String],
-) -> Result<SweepPlan, Mistakes> {
+) -> Result<SweepPlan, Diagnostics> {
     load_text(plugins, path, read_scenario(path)?, overrides, varied)
 }
 
@@ -135,11 +139,11 @@ pub fn load_text(
     text: String,
     overrides: &[String],
     varied: &[String],
-) -> Result<SweepPlan, Mistakes> {
+) -> Result<SweepPlan, Diagnostics> {
     let name = path.display().to_string();
     let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
     let files = RefCell::new(vec![path.to_path_buf()]);
-    let (plan, root) = checked(plugins, &name, &text, overrides, varied, &|file| {
+    let (plan, root) = load_checked(plugins, &name, &text, overrides, varied, &|file| {
         let (path, mut files) = (folder.join(file), files.borrow_mut());
         if !files.contains(&path) {
             files.push(path.clone());
@@ -147,7 +151,7 @@ pub fn load_text(
         read_named(&path)
     })?;
     let plan = Plan { files: files.into_inner(), ..plan };
-    let axes = axes(plugins.vocabulary(), &root, &mut Mistakes::default());
+    let axes = axes(plugins.vocabulary(), &root, &mut Diagnostics::default());
     let combinations = combinations(&axes);
     Ok(SweepPlan { plan, combinations, name, text, base: base(&root), folder, axes })
 }
@@ -167,8 +171,8 @@ impl SweepPlan {
     /// # Panics
     ///
     /// Panics if `index` is out of range.
-    pub fn combination(&self, index: usize) -> Result<Plan, Mistakes> {
-        let mut mistakes = Mistakes::new(&self.name, &self.text, &[], &[]);
+    pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
+        let mut mistakes = Diagnostics::new(&self.name, &self.text, &[], &[]);
         let read_file = |file: &str| read_named(&self.folder.join(file));
         let plan = match combined(
             self.plan.plugins().vocabulary(),
@@ -203,12 +207,12 @@ impl SweepPlan {
 }
 
 /// Reads the text of a scenario file, reporting a failure as a diagnostic.
-fn read_scenario(path: &Path) -> Result<String, Mistakes> {
+fn read_scenario(path: &Path) -> Result<String, Diagnostics> {
     let name = path.display().to_string();
     read_text(path).map_err(|why| {
-        let mut mistakes = Mistakes::new(&name, "", &[], &[]);
+        let mut mistakes = Diagnostics::new(&name, "", &[], &[]);
         let message = format!("cannot read the scenario: {why}");
-        mistakes.add(Mistake::new(Span::default(), message));
+        mistakes.add(Diagnostic::new(Span::default(), message));
         mistakes
     })
 }

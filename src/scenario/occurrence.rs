@@ -4,7 +4,7 @@
 //! An occurrence records the network rules it adds and the links and routers it takes down, and
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
-use super::stage::{Lasting, Stage};
+use super::stage::{ActionContext, ActionState};
 use super::types::{FaultRef, HostRef};
 use crate::metrics::PacketsHit;
 use winstorm_base::{ActorId, SimTime};
@@ -28,7 +28,7 @@ pub struct Occurrence {
     /// The affected hosts.
     pub hosts: Vec<HostRef>,
     /// The reason why the occurrence had no effect on its hosts, as a phrase to follow their names.
-    pub in_vain: Option<&'static str>,
+    pub no_effect_reason: Option<&'static str>,
     /// The network's total of sent packets at the start and end; `None` if the occurrence never
     /// began.
     pub packets: CountSpan,
@@ -44,14 +44,14 @@ pub struct Occurrence {
 /// The action that reverts an occurrence when it ends. Network rules and broken links are reverted
 /// automatically.
 #[derive(Default)]
-pub struct Undo(Option<Box<dyn FnOnce(&mut Occurrence, &mut Stage<'_>)>>);
+pub struct Undo(Option<Box<dyn FnOnce(&mut Occurrence, &mut ActionContext<'_>)>>);
 
 impl Undo {
     /// An undo action that does nothing.
     pub const NOTHING: Undo = Undo(None);
 
     /// Creates an undo action from a closure.
-    pub fn by(undo: impl FnOnce(&mut Occurrence, &mut Stage<'_>) + 'static) -> Undo {
+    pub fn by(undo: impl FnOnce(&mut Occurrence, &mut ActionContext<'_>) + 'static) -> Undo {
         Undo(Some(Box::new(undo)))
     }
 }
@@ -70,7 +70,7 @@ impl Occurrence {
             from,
             until,
             hosts,
-            in_vain: None,
+            no_effect_reason: None,
             packets: None,
             rules: Vec::new(),
             broken: Vec::new(),
@@ -81,7 +81,7 @@ impl Occurrence {
     }
 
     /// Ends the occurrence and reverts its effects.
-    pub fn end(&mut self, stage: &mut Stage<'_>) {
+    pub fn end(&mut self, stage: &mut ActionContext<'_>) {
         if let Some((_, after)) = &mut self.packets {
             *after = Some(stage.world.net.totals().sent);
         }
@@ -94,12 +94,12 @@ impl Occurrence {
         if let Some(undo) = std::mem::take(&mut self.undo).0 {
             undo(self, stage);
         }
-        self.broken.iter().for_each(|&part| stage.mend(part, self.index));
+        self.broken.iter().for_each(|&part| stage.repair(part, self.index));
     }
 
     /// Adds a network rule that lasts until the occurrence ends. `more` is a name suffix that gives
     /// each rule of one occurrence its own random number stream.
-    pub fn rule(&mut self, more: &str, effect: RuleEffect, stage: &mut Stage<'_>) {
+    pub fn add_rule(&mut self, more: &str, effect: RuleEffect, stage: &mut ActionContext<'_>) {
         let name = format!("{}/{}{more}", self.label, self.index);
         let rule = Rule { name, begin: stage.now(), end: SimTime::MAX, effect };
         self.rules.push(stage.world.net.add_rule(rule));
@@ -107,20 +107,20 @@ impl Occurrence {
 
     /// Calls `act` with `true` for each affected host, and returns an undo action that calls it
     /// with `false`.
-    pub fn at_each(
+    pub fn for_each_host(
         &self,
-        stage: &mut Stage<'_>,
-        act: impl Fn(HostRef, bool, &mut Stage<'_>) + 'static,
+        stage: &mut ActionContext<'_>,
+        act: impl Fn(HostRef, bool, &mut ActionContext<'_>) + 'static,
     ) -> Undo {
         self.hosts.iter().for_each(|&host| act(host, true, stage));
         Undo::by(move |hit, stage| hit.hosts.iter().for_each(|&host| act(host, false, stage)))
     }
 
     /// Takes a link or router down until the occurrence ends.
-    pub fn breaks(&mut self, part: Carrier, stage: &mut Stage<'_>) {
+    pub fn take_down(&mut self, part: Carrier, stage: &mut ActionContext<'_>) {
         if !self.broken.contains(&part) {
             self.broken.push(part);
-            stage.break_down(part, self.index);
+            stage.take_down(part, self.index);
         }
     }
 
@@ -134,14 +134,16 @@ impl Occurrence {
     }
 
     /// Returns the occurrence's effect on packets, or `None` if the fault does not act on packets.
-    pub fn packets_hit(&self, lasting: &Lasting, world: &World) -> Option<PacketsHit> {
+    pub fn packets_hit(&self, lasting: &ActionState, world: &World) -> Option<PacketsHit> {
         let stopped = |count| PacketsHit { how: "stopped", count };
         let rules = self.rules.iter().map(|rule| {
             let (rule, counters) = world.net.rule(*rule);
-            PacketsHit { how: how(&rule.effect), count: counters.acted }
+            PacketsHit { how: describe_effect(&rule.effect), count: counters.acted }
         });
-        let parts =
-            self.broken.iter().map(|&part| stopped(lasting.stopped(part, self.index, world)));
+        let parts = self
+            .broken
+            .iter()
+            .map(|&part| stopped(lasting.dropped_packets(part, self.index, world)));
         let both = rules.chain(parts).reduce(|a, b| PacketsHit { count: a.count + b.count, ..a });
         both.or_else(|| {
             let (from, until) = self.missed?;
@@ -151,11 +153,11 @@ impl Occurrence {
     }
 }
 
-fn how(effect: &RuleEffect) -> &'static str {
+fn describe_effect(effect: &RuleEffect) -> &'static str {
     use winstorm_sim::net::Impairment::{Corrupt, Delay, Duplicate, Loss, Reorder};
     match effect {
         RuleEffect::Partition { .. } | RuleEffect::Block(_) => "stopped",
-        RuleEffect::Impair { how, .. } => match how {
+        RuleEffect::Impair { impairment: how, .. } => match how {
             Loss(_) | Corrupt(_) => "stopped",
             Delay(..) | Reorder(..) => "delayed",
             Duplicate(_) => "duplicated",

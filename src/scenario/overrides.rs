@@ -3,9 +3,9 @@
 //! Overrides modify the document before validation, so an error in one is reported like an error in
 //! the file, but points at the override.
 
-use super::diagnose::Mistake;
+use super::diagnose::Diagnostic;
 use super::document::{Table, override_value, span_of};
-use super::paths::{set, sides, split_path};
+use super::paths::{set, split_assignment, split_path};
 use super::vary::{apply_vary, choose};
 use crate::grammar::Vocabulary;
 
@@ -19,9 +19,9 @@ pub fn apply_override(
     root: &mut Table,
     n: u32,
     text: &str,
-) -> Result<(), Mistake> {
+) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
-    let (path, value) = sides(text, whole)?;
+    let (path, value) = split_assignment(text, whole)?;
     let node = override_value(n, path.len() + 1, value);
     choose(vocabulary, root, path, value, whole)
         .unwrap_or_else(|| set(vocabulary, root, &split_path(n, path), node))
@@ -38,12 +38,12 @@ pub fn vary_override(
     root: &mut Table,
     n: u32,
     text: &str,
-) -> Result<(), Mistake> {
+) -> Result<(), Diagnostic> {
     let whole = span_of(n, 0..text.len());
     let parts =
         text.split_once('=').filter(|(path, values)| !path.is_empty() && !values.is_empty());
     let Some((path, values)) = parts else {
-        let mistake = Mistake::new(whole, "what varies needs a path and values");
+        let mistake = Diagnostic::new(whole, "what varies needs a path and values");
         return Err(mistake.hint("write path=value,value, such as link.wan.delay=5ms,50ms"));
     };
     let mut nodes = Vec::new();
@@ -51,7 +51,8 @@ pub fn vary_override(
         let offset = path.len() + 1 + range.start;
         let value = &values[range];
         if value.trim().is_empty() {
-            let mistake = Mistake::new(span_of(n, offset..offset + value.len()), "an empty value");
+            let mistake =
+                Diagnostic::new(span_of(n, offset..offset + value.len()), "an empty value");
             return Err(mistake.hint("a comma stands between two values"));
         }
         nodes.push(override_value(n, offset, value));

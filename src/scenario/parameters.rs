@@ -8,10 +8,10 @@
 use super::document::{Entry, Item, Table, Toml, write_value};
 use super::grammar::{Key, Kind, key};
 use super::limits::{Figure, LimitValue};
-use super::types::Changed;
+use super::types::ParameterOverride;
 use super::values;
-use winstorm_base::{DurationRange, SimDuration, Worded};
-use winstorm_wire::name_calls::AskingProgram;
+use winstorm_base::{DurationRange, EnumNames, SimDuration};
+use winstorm_wire::name_calls::CallerKind;
 use winstorm_wire::name_service::NodeType;
 
 /// The parameters of a profile that a table can set one by one.
@@ -43,14 +43,14 @@ impl<P> Parameters<P> {
 /// A type that a parameter can have.
 pub trait Setting: Sized {
     /// The syntax of the type's values in a scenario.
-    const WRITTEN: Written;
+    const WRITTEN: ValueSyntax;
     /// Reads a value. Returns `None` if it is invalid, which structural validation has already
     /// reported.
     fn read(node: &Item) -> Option<Self>;
 }
 
 /// The syntax of a parameter type's values.
-pub enum Written {
+pub enum ValueSyntax {
     /// A boolean.
     Switch,
     /// A duration.
@@ -82,25 +82,25 @@ pub const fn row<P, T: Setting>(
     _place: fn(&mut P) -> &mut T,
 ) -> Key {
     let kind = match (T::WRITTEN, kind) {
-        (Written::Switch, [Kind::Switch]) => Kind::Switch,
-        (Written::Only(kind), []) => kind,
-        (Written::Time, [kind @ (Kind::Duration | Kind::Interval)]) => *kind,
-        (Written::Number(most), [kind @ Kind::Number(_, high)]) if *high <= most => *kind,
-        (Written::Number(most), [Kind::Size]) if most >= u32::MAX as u64 => Kind::Size,
+        (ValueSyntax::Switch, [Kind::Switch]) => Kind::Switch,
+        (ValueSyntax::Only(kind), []) => kind,
+        (ValueSyntax::Time, [kind @ (Kind::Duration | Kind::Interval)]) => *kind,
+        (ValueSyntax::Number(most), [kind @ Kind::Number(_, high)]) if *high <= most => *kind,
+        (ValueSyntax::Number(most), [Kind::Size]) if most >= u32::MAX as u64 => Kind::Size,
         _ => panic!("{}", unfit),
     };
     key(name, kind, doc)
 }
 
 impl Setting for bool {
-    const WRITTEN: Written = Written::Switch;
+    const WRITTEN: ValueSyntax = ValueSyntax::Switch;
     fn read(node: &Item) -> Option<bool> {
         if let Toml::Switch(on) = node.value { Some(on) } else { None }
     }
 }
 
 impl Setting for SimDuration {
-    const WRITTEN: Written = Written::Time;
+    const WRITTEN: ValueSyntax = ValueSyntax::Time;
     fn read(node: &Item) -> Option<SimDuration> {
         values::duration(node.text()?).ok()
     }
@@ -108,38 +108,38 @@ impl Setting for SimDuration {
 
 /// An optional parameter is `Some` whenever its key is present.
 impl<T: Setting> Setting for Option<T> {
-    const WRITTEN: Written = T::WRITTEN;
+    const WRITTEN: ValueSyntax = T::WRITTEN;
     fn read(node: &Item) -> Option<Self> {
         T::read(node).map(Some)
     }
 }
 
 impl Setting for DurationRange {
-    const WRITTEN: Written = Written::Only(Kind::Range);
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(Kind::Range);
     fn read(node: &Item) -> Option<DurationRange> {
         values::range(node.text()?).ok()
     }
 }
 
 impl Setting for String {
-    const WRITTEN: Written = Written::Only(Kind::Text);
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(Kind::Text);
     fn read(node: &Item) -> Option<String> {
         node.text().map(str::to_string)
     }
 }
 
 impl Setting for LimitValue {
-    const WRITTEN: Written = Written::Only(Kind::Limit);
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(Kind::Limit);
     fn read(node: &Item) -> Option<LimitValue> {
         node.text().map_or_else(|| u64::read(node).map(Self::Count), |t| values::limit(t).ok())
     }
 }
 
-/// Implements [`Setting`] for integer types, which also accept sizes if they are wide enough.
+/// Implements [`LabScenario`] for integer types, which also accept sizes if they are wide enough.
 macro_rules! numbers {
     ($($type:ty)*) => { $(
         impl Setting for $type {
-            const WRITTEN: Written = Written::Number(<$type>::MAX as u64);
+            const WRITTEN: ValueSyntax = ValueSyntax::Number(<$type>::MAX as u64);
             fn read(node: &Item) -> Option<$type> {
                 let number = match &node.value {
                     Toml::Integer(number) => u64::try_from((*number)?).ok()?,
@@ -153,12 +153,12 @@ macro_rules! numbers {
 numbers!(u8 u16 u32 u64 usize);
 
 /// An enum whose variants a scenario file writes by name. The [`words!`] macro implements this trait.
-pub trait EnumKind: Worded {
+pub trait EnumKind: EnumNames {
     /// The kind of value that accepts exactly the names of the variants.
-    const KIND: Kind = Kind::Word(Self::WORDS);
+    const KIND: Kind = Kind::Keyword(Self::WORDS);
 }
 
-impl EnumKind for AskingProgram {}
+impl EnumKind for CallerKind {}
 impl EnumKind for NodeType {}
 
 /// Gives the variants of an enum their names in scenario files: `words! { Mode { "lazy" => Lazy } }`.
@@ -176,7 +176,7 @@ pub use __words as words;
 pub use winstorm_base::enum_names;
 
 impl<T: EnumKind> Setting for T {
-    const WRITTEN: Written = Written::Only(T::KIND);
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(T::KIND);
     fn read(node: &Item) -> Option<T> {
         T::WORDS.iter().position(|word| Some(*word) == node.text()).map(|place| T::VALUES[place])
     }
@@ -205,7 +205,7 @@ impl ListItem for u8 {
 }
 
 impl<T: ListItem> Setting for Vec<T> {
-    const WRITTEN: Written = Written::Only(T::LIST);
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(T::LIST);
     fn read(node: &Item) -> Option<Vec<T>> {
         node.items().iter().map(T::read_item).collect()
     }
@@ -260,13 +260,13 @@ pub fn set_parameters<P: Clone + PartialEq>(
     parameters: &Parameters<P>,
     profile: &mut P,
     table: &Table,
-) -> Vec<Changed> {
+) -> Vec<ParameterOverride> {
     let mut changed = Vec::new();
     for Entry { key, node, .. } in &table.entries {
         let before = profile.clone();
         if parameters.set(profile, key, node) && *profile != before {
             let value = node.text().map_or_else(|| write_value(node), str::to_string);
-            changed.push(Changed { key: key.clone(), value });
+            changed.push(ParameterOverride { key: key.clone(), value });
         }
     }
     changed

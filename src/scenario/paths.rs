@@ -1,6 +1,6 @@
 //! Sets and removes values in a document by dotted path, such as `link.wan.delay`.
 
-use super::diagnose::Mistake;
+use super::diagnose::Diagnostic;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
 use super::language::SCENARIO;
@@ -14,8 +14,8 @@ type PathSegment = (String, Span);
 /// # Errors
 ///
 /// Returns a diagnostic at `span` if `text` has no `=`.
-pub fn sides(text: &str, span: Span) -> Result<(&str, &str), Mistake> {
-    let mistake = Mistake::new(span, "an override needs a path and a value");
+pub fn split_assignment(text: &str, span: Span) -> Result<(&str, &str), Diagnostic> {
+    let mistake = Diagnostic::new(span, "an override needs a path and a value");
     text.split_once('=').ok_or(mistake.hint("write path=value, such as link.wan.loss=1/100"))
 }
 
@@ -30,30 +30,30 @@ pub fn put(
     path: &str,
     span: Span,
     node: Item,
-) -> Result<(), Mistake> {
+) -> Result<(), Diagnostic> {
     set(vocabulary, root, &path_at(path, span), node)
 }
 
 /// Removes the value at `path`. A removed list entry leaves a placeholder, so that the other
-/// entries keep their numbers until [`sweep_out`] is called.
+/// entries keep their numbers until [`remove_gaps`] is called.
 ///
 /// # Errors
 ///
 /// Fails if there is no value at `path`.
-pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Mistake> {
+pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
     let segments = path_at(path, span);
     take_from(root, &segments)
 }
 
 /// Removes the placeholders that [`take`] left in lists.
-pub fn sweep_out(root: &mut Table) {
+pub fn remove_gaps(root: &mut Table) {
     fn inside(node: &mut Item) {
         match &mut node.value {
             Toml::List(items) => {
                 items.retain(|item| !matches!(item.value, Toml::Other(GAP)));
                 items.iter_mut().for_each(inside);
             }
-            Toml::Table(table) => sweep_out(table),
+            Toml::Table(table) => remove_gaps(table),
             _ => {}
         }
     }
@@ -63,13 +63,13 @@ pub fn sweep_out(root: &mut Table) {
 /// The placeholder for a removed list entry.
 const GAP: &str = "a gap";
 
-fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Mistake> {
+fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
     let Some(i) = table.entries.iter().position(|e| &e.key == key) else {
-        return Err(not_in(
+        return Err(with_known_keys(
             table,
             key,
-            Mistake::new(*span, format!("there is no `{key}` to remove")),
+            Diagnostic::new(*span, format!("there is no `{key}` to remove")),
         ));
     };
     if rest.is_empty() {
@@ -88,7 +88,7 @@ fn take_from(table: &mut Table, path: &[PathSegment]) -> Result<(), Mistake> {
 fn through_lists<'n, 'p>(
     node: &'n mut Item,
     path: &'p [PathSegment],
-) -> Result<(&'n mut Item, &'p [PathSegment]), Mistake> {
+) -> Result<(&'n mut Item, &'p [PathSegment]), Diagnostic> {
     match (node, path) {
         (Item { value: Toml::List(items), .. }, [(key, span), rest @ ..]) => {
             let i = entry_of(items, key, *span)?;
@@ -101,14 +101,14 @@ fn through_lists<'n, 'p>(
 fn table_above<'n>(
     node: &'n mut Item,
     (key, span): &PathSegment,
-) -> Result<&'n mut Table, Mistake> {
+) -> Result<&'n mut Table, Diagnostic> {
     let message = format!("`{key}` lies below {}, not below a table", node.type_name());
-    let Toml::Table(table) = &mut node.value else { return Err(Mistake::new(*span, message)) };
+    let Toml::Table(table) = &mut node.value else { return Err(Diagnostic::new(*span, message)) };
     Ok(table)
 }
 
-fn not_in(table: &Table, key: &str, mistake: Mistake) -> Mistake {
-    mistake.among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
+fn with_known_keys(table: &Table, key: &str, mistake: Diagnostic) -> Diagnostic {
+    mistake.suggest_among(key, "there is", &Vec::from_iter(table.entries.iter().map(|e| &e.key)))
 }
 
 fn path_at(path: &str, span: Span) -> Vec<PathSegment> {
@@ -164,7 +164,7 @@ pub fn set(
     root: &mut Table,
     path: &[PathSegment],
     node: Item,
-) -> Result<(), Mistake> {
+) -> Result<(), Diagnostic> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
     // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| SCENARIO.find(vocabulary, key));
@@ -179,13 +179,13 @@ fn set_in(
     path: &[PathSegment],
     node: Item,
     strict: usize,
-) -> Result<(), Mistake> {
+) -> Result<(), Diagnostic> {
     let Some(((key, span), rest)) = path.split_first() else { return Ok(()) };
     // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
     let first = strict == 2 && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
-        let mistake = Mistake::new(*span, format!("the scenario has no `{key}` to change"));
-        return Err(not_in(table, key, mistake));
+        let mistake = Diagnostic::new(*span, format!("the scenario has no `{key}` to change"));
+        return Err(with_known_keys(table, key, mistake));
     }
     let (target, left) =
         through_lists(table.or_insert(key, *span, Toml::Table(Table::default())), rest)?;
@@ -201,7 +201,7 @@ fn set_in(
 }
 
 /// Returns the index of the list entry that `key` selects, by number (from 1) or by label.
-fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Mistake> {
+fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
     let labelled = |n: &Item| {
@@ -210,7 +210,7 @@ fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Mistake> {
     };
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));
     found.ok_or_else(|| {
-        Mistake::new(span, format!("no entry `{key}` in this list"))
+        Diagnostic::new(span, format!("no entry `{key}` in this list"))
             .note(format!("entries have numbers from 1 to {count}, or the label the file gives"))
     })
 }

@@ -5,7 +5,7 @@
 //! the same file always produces the same plan.
 
 use super::expectation::ExpectPlan;
-use super::facts::LooksUp;
+use super::facts::PerformsLookups;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
 use super::step::StepPlan;
@@ -26,7 +26,7 @@ pub struct Plan {
     /// The scenario's title.
     pub title: String,
     /// The comment at the top of the file, without `#`, line by line.
-    pub story: Vec<String>,
+    pub opening_comment: Vec<String>,
     /// The source text of the file; empty for a combination of a sweep.
     pub text: String,
     /// The simulated duration of a run.
@@ -57,7 +57,7 @@ pub struct Plan {
     /// The expectations, which determine the verdict.
     pub expects: Vec<Arc<ExpectPlan>>,
     /// A digest of the source of all workloads, faults, steps and probes, and of all files read.
-    pub said: u64,
+    pub source_digest: u64,
     /// The time of the change whose impact is to be analyzed, if any.
     pub impact_since: Option<SimTime>,
     /// Limitations that readers of the impact analysis need to know about.
@@ -77,15 +77,15 @@ pub struct Plan {
 impl Plan {
     /// Returns `true` if any workload, step or probe performs lookups.
     pub fn has_lookups(&self) -> bool {
-        self.facts::<LooksUp>().next().is_some()
+        self.facts::<PerformsLookups>().next().is_some()
     }
 
     /// Returns the facts of type `T` declared by workloads, steps and probes, in that order. Each
     /// comes with the time of its step, or zero for workloads and probes.
     pub fn facts<T: Any>(&self) -> impl Iterator<Item = (SimTime, &T)> {
-        let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.what.facts));
-        let steps = self.steps.iter().map(|step| (step.at, &step.what.facts));
-        let probes = self.probes.iter().map(|probe| (SimTime::ZERO, &probe.what.facts));
+        let workloads = self.workloads.iter().map(|w| (SimTime::ZERO, &w.workload.facts));
+        let steps = self.steps.iter().map(|step| (step.at, &step.action.facts));
+        let probes = self.probes.iter().map(|probe| (SimTime::ZERO, &probe.probe.facts));
         workloads
             .chain(steps)
             .chain(probes)

@@ -7,21 +7,24 @@ use crate::grammar::{KeywordKind, Vocabulary};
 use crate::metrics::catalogue::Catalogue;
 use crate::plan::Plan;
 use crate::setup::Setup;
-use crate::word::{Of, Protocol, Word};
+use crate::word::{Keyword, KeywordSelector, Plugin};
 use std::sync::Arc;
 
 /// An ordered list of plugins, with the scenario keys and metrics that they define. Cloning is cheap.
 #[derive(Clone)]
 pub struct Plugins {
-    list: Arc<[&'static Protocol]>,
+    list: Arc<[&'static Plugin]>,
     vocabulary: Arc<Vocabulary>,
     catalogue: Catalogue,
 }
 
 impl Plugins {
     /// Creates a list of the given plugins, in that order.
-    pub fn new(list: &[&'static Protocol]) -> Plugins {
-        fn keys<T>(list: &[&'static Protocol], of: Of<T>) -> Vec<&'static crate::grammar::Key> {
+    pub fn new(list: &[&'static Plugin]) -> Plugins {
+        fn keys<T>(
+            list: &[&'static Plugin],
+            of: KeywordSelector<T>,
+        ) -> Vec<&'static crate::grammar::Key> {
             list.iter().flat_map(|plugin| of(plugin)).map(|keyword| &keyword.key).collect()
         }
         let vocabulary = Vocabulary {
@@ -35,32 +38,35 @@ impl Plugins {
                 (KeywordKind::RouterService, keys(list, |plugin| plugin.routers)),
             ],
             contributed: list.iter().filter_map(|it| it.setup).flat_map(Setup::keys).collect(),
-            synonyms: list.iter().map(|plugin| plugin.other_words).collect(),
+            synonyms: list.iter().map(|plugin| plugin.aliases).collect(),
         };
-        let observed = || list.iter().map(|plugin| &plugin.watching);
+        let observed = || list.iter().map(|plugin| &plugin.instrumentation);
         let catalogue = Catalogue::new(
-            observed().flat_map(|it| it.measures),
+            observed().flat_map(|it| it.metrics),
             observed().flat_map(|it| it.ranks),
             observed().flat_map(|it| it.charts),
             observed().flat_map(|it| (it.events)()),
-            observed().filter_map(|it| Some(it.rules?.group)),
+            observed().filter_map(|it| Some(it.builtin_invariants?.group)),
         );
         Plugins { list: list.into(), vocabulary: Arc::new(vocabulary), catalogue }
     }
 
     /// Returns this list with `plugin` appended.
-    pub fn with(&self, plugin: &'static Protocol) -> Plugins {
+    pub fn with(&self, plugin: &'static Plugin) -> Plugins {
         Plugins::new(&[&self.list[..], &[plugin]].concat())
     }
 
     /// Iterates over the plugins in order. The iterator does not borrow the list.
-    pub fn iter(&self) -> impl Iterator<Item = &'static Protocol> + use<> {
+    pub fn iter(&self) -> impl Iterator<Item = &'static Plugin> + use<> {
         let list = self.list.clone();
         (0..list.len()).map(move |index| list[index])
     }
 
     /// Iterates over the keywords of one kind, such as `|plugin| plugin.faults`, of all plugins.
-    pub fn keywords<T>(&self, of: Of<T>) -> impl Iterator<Item = &'static Word<T>> + use<T> {
+    pub fn keywords<T>(
+        &self,
+        of: KeywordSelector<T>,
+    ) -> impl Iterator<Item = &'static Keyword<T>> + use<T> {
         self.iter().flat_map(of)
     }
 

@@ -6,7 +6,7 @@ use super::grammar::{Key, Kind, Spec};
 use super::language::{
     EACH_OF, EXPECT, FAULT, HOST, PROBE, ROUTER, STEP, WORKLOAD, add_tables, tables_of,
 };
-use super::word::Of;
+use super::word::KeywordSelector;
 use crate::metrics::definition::slug;
 use crate::plugins::Plugins;
 
@@ -20,20 +20,26 @@ const HEAD: &str = "# Reference\n\n\
 /// Returns the scenario reference as Markdown.
 pub fn reference(plugins: &Plugins) -> String {
     let mut page = ReferencePage { plugins, text: HEAD.to_string(), inner: Vec::new() };
-    page.part("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
-    page.part("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| p.steps);
+    page.write_section("Faults: what breaks, each in a `[[fault]]`", &FAULT, |p| p.faults);
+    page.write_section("Steps: what operators and users do, each in a `[[step]]`", &STEP, |p| {
+        p.steps
+    });
     let workloads = "Workloads: what clients do, each in a `[workload.NAME.WORD]`";
-    page.part(workloads, &WORKLOAD, |p| p.workloads);
-    page.part("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| p.conditions);
-    page.part("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| p.probes);
-    page.part("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| p.hosts);
-    page.part("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| p.routers);
+    page.write_section(workloads, &WORKLOAD, |p| p.workloads);
+    page.write_section("Conditions: what must hold, each in an `[[expect]]`", &EXPECT, |p| {
+        p.conditions
+    });
+    page.write_section("Probes: more lines in charts, each in a `[[probe]]`", &PROBE, |p| p.probes);
+    page.write_section("Hosts: what runs on a machine, in its `[host.NAME]`", &HOST, |p| p.hosts);
+    page.write_section("Routers: what runs on a router, in its `[router.NAME]`", &ROUTER, |p| {
+        p.routers
+    });
     let mut text = page.with_inner_tables();
     text += "\n## Measures\n\nEvery run has them; `measure` makes conditions of them.\n\n\
              | measure | unit | what it says |\n|---|---|---|\n";
     for measure in plugins.catalogue().metrics() {
         let unit = if measure.unit == "1" { "" } else { measure.unit };
-        text += &format!("| `{}` | {unit} | {} |\n", measure.shown(), measure.what);
+        text += &format!("| `{}` | {unit} | {} |\n", measure.display_pattern(), measure.what);
     }
     text
 }
@@ -49,7 +55,7 @@ struct ReferencePage<'a> {
 impl ReferencePage<'_> {
     /// Writes the section for one kind of keyword: first the keys common to all of them, then each
     /// keyword.
-    fn part<T>(&mut self, title: &str, entry: &Spec, of: Of<T>) {
+    fn write_section<T>(&mut self, title: &str, entry: &Spec, of: KeywordSelector<T>) {
         let (name, what) = title.split_once(": ").unwrap_or((title, ""));
         self.text +=
             &format!("\n## {name}\n\n{}{}. Beside it:\n\n", what[..1].to_uppercase(), &what[1..]);
@@ -58,21 +64,21 @@ impl ReferencePage<'_> {
         entry
             .all_keys(self.plugins.vocabulary())
             .filter(|key| !is_word(key))
-            .for_each(|key| self.line(key));
+            .for_each(|key| self.write_key(key));
         for word in plugins.keywords(of) {
             let Key { name, kind, doc, .. } = &word.key;
-            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.story);
+            self.text += &format!("\n### {name}\n\n{doc}\n\nIn real life: {}\n", word.help);
             if !matches!(kind, Kind::Table(_)) {
                 self.text += &format!("\nIt takes {}.\n", describe(kind));
             }
             for table in tables_of(kind) {
                 self.text += &format!("\nKeys of {}:\n\n", table.what);
-                table.all_keys(self.plugins.vocabulary()).for_each(|key| self.line(key));
+                table.all_keys(self.plugins.vocabulary()).for_each(|key| self.write_key(key));
             }
         }
     }
 
-    fn line(&mut self, key: &Key) {
+    fn write_key(&mut self, key: &Key) {
         let must = if key.required { " (must be there)" } else { "" };
         let mut within = Vec::new();
         // Skip `each_of`, whose entries take the keys already listed in this section.
@@ -81,7 +87,7 @@ impl ReferencePage<'_> {
             add_tables(self.plugins.vocabulary(), &key.kind, &mut self.inner);
         }
         let more = match (&key.kind, within.first()) {
-            (Kind::Word(words), _) => format!(" One of: {}.", words.join(", ")),
+            (Kind::Keyword(words), _) => format!(" One of: {}.", words.join(", ")),
             (_, Some(table)) => format!(" See [{}](#keys-of-{}).", table.what, slug(table.what)),
             _ => String::new(),
         };
@@ -93,7 +99,7 @@ impl ReferencePage<'_> {
         self.text += "\n## Tables within these\n";
         for table in self.inner.clone() {
             self.text += &format!("\n### Keys of {}\n\n", table.what);
-            table.all_keys(self.plugins.vocabulary()).for_each(|key| self.line(key));
+            table.all_keys(self.plugins.vocabulary()).for_each(|key| self.write_key(key));
         }
         self.text
     }

@@ -28,7 +28,7 @@ impl RegistryFile {
 
 /// The part of a scenario that specifies some registry values.
 #[derive(Copy, Clone)]
-pub enum SaidIn<'a> {
+pub enum RegistryOrigin<'a> {
     /// The registry files of a host.
     Host(HostRef),
     /// A step, with the scenario value that specifies the write, and the `.reg` file if it uses
@@ -37,11 +37,11 @@ pub enum SaidIn<'a> {
 }
 
 /// Registry values specified by a scenario.
-pub struct Values<'a> {
+pub struct RegistryValues<'a> {
     /// A registry that contains only these values.
     pub registry: Registry,
     /// The part of the scenario that specifies the values.
-    pub origin: SaidIn<'a>,
+    pub origin: RegistryOrigin<'a>,
 }
 
 /// Parses a registry key path that is a constant in the source code.
@@ -63,4 +63,4 @@ pub fn service_key(service: &str) -> KeyPath {
 }
 
 /// The hint shown when a service rejects a value that a step writes.
-pub const STAYS: &str = "the service stays with what it had";
+pub const KEEPS_OLD_VALUE: &str = "the service stays with what it had";

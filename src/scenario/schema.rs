@@ -112,7 +112,7 @@ impl SchemaTables<'_> {
             Kind::Number(low, high) => {
                 json!({ "type": "integer", "minimum": low, "maximum": high })
             }
-            Kind::Word(words) => json!({ "enum": words }),
+            Kind::Keyword(words) => json!({ "enum": words }),
             Kind::Amount | Kind::Limit => json!({
                 "anyOf": [{ "type": "integer", "minimum": 0 }, { "type": "string", "minLength": 1 }],
                 "title": describe(kind),

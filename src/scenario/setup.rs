@@ -2,18 +2,18 @@
 //! and keys, parts of the plan, host selectors, `explain` output, and installation into a world.
 //!
 //! A service that is configured by one host key, and that nothing else refers to, needs none of
-//! this: it is an [`Installed`](super::Installed).
+//! this: it is an [`InstalledService`](super::InstalledService).
 
 use super::document::{Span, Table};
 use super::fault::FaultPlan;
-use super::grammar::Brought;
-use super::lower::Build;
+use super::grammar::ContributedKeys;
+use super::lower::PlanBuilder;
 use super::plan::Plan;
-use super::registry_file::Values;
+use super::registry_file::RegistryValues;
 use super::target::HostTarget;
 use super::types::{GroupRef, HostRef};
 use super::world_plan::WorldPlan;
-use crate::metrics::definition::Needs;
+use crate::metrics::definition::MetricRequirement;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_sim::World;
@@ -27,54 +27,64 @@ use winstorm_wire::NameError;
 #[allow(unused_variables)]
 pub trait Setup: Sync {
     /// Returns the keys that this protocol adds to the tables of the scenario language.
-    fn keys(&self) -> &'static [Brought] {
+    fn keys(&self) -> &'static [ContributedKeys] {
         &[]
     }
 
     /// Returns the kind of entity defined by the top-level table `table`, or `None` if the table is
     /// not this protocol's. Used to recognize errors that follow from an error in that table.
-    fn sort_of(&self, table: &str) -> Option<Sort> {
+    fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
         None
     }
 
     /// Returns whether each host of the entry `host` is configured individually, as a host that
     /// names partners is.
-    fn sets_apart(&self, host: &Table) -> bool {
+    fn configures_individually(&self, host: &Table) -> bool {
         false
     }
 
     /// Called when `host` is created from `entry`, in which `{n}` stands for `number`. Later hosts
     /// do not exist yet.
-    fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {}
+    fn read_host(&self, build: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {}
 
     /// Reads the part of the file that this protocol handles in `pass`.
-    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {}
+    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {}
 
     /// Returns whether anything in `plan` may use this protocol.
-    fn is_in(&self, plan: &Plan) -> bool {
+    fn is_used_by(&self, plan: &Plan) -> bool {
         true
     }
 
     /// Returns the host selectors that this protocol defines, as diagnostics list them, such as
     /// `domain NAME`.
-    fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
+    fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         &[]
     }
 
     /// Resolves one of this protocol's host selectors to its hosts.
-    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+    fn select(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<Vec<HostRef>> {
         None
     }
 
     /// Parses a dynamic target, such as the current owner of a resource. Such a target always
     /// appears alone, never in a list.
-    fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+    fn target(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<HostTarget> {
         None
     }
 
     /// Returns whether the selectors in `text` may refer to any entity of the kind `sort`,
     /// regardless of its name.
-    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         false
     }
 
@@ -85,7 +95,7 @@ pub trait Setup: Sync {
     }
 
     /// Reports the `hosts` that cannot take part in the workload that names them at `span`.
-    fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {}
+    fn check_workload_hosts(&self, build: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {}
 
     /// Returns this protocol's services whose registry settings have no effect on `host`, each with
     /// the reason.
@@ -94,22 +104,38 @@ pub trait Setup: Sync {
     }
 
     /// Reports registry values written by a step that have no effect, or a surprising one.
-    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {}
+    fn check_edit(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        hosts: &[HostRef],
+        written: &RegistryValues<'_>,
+    ) {
+    }
 
     /// Returns the possible values of the uppercase placeholder `word` in this protocol's metric
     /// names. `within` is the value of the preceding placeholder.
-    fn measured(&self, plan: &WorldPlan, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(
+        &self,
+        plan: &WorldPlan,
+        word: &str,
+        within: Option<&str>,
+    ) -> Option<Vec<String>> {
         None
     }
 
     /// Returns what the plan lacks to record a metric whose name refers to `faults`, or `None` if
     /// nothing is missing.
-    fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
+    fn missing_for_metric(
+        &self,
+        plan: &Plan,
+        needs: MetricRequirement,
+        faults: &[&FaultPlan],
+    ) -> Option<&'static str> {
         None
     }
 
     /// Adds this protocol's sections to the output of `explain`.
-    fn explain(&self, plan: &Plan, said: &mut Explained) {}
+    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {}
 
     /// Installs this protocol's services, after the services that obtain an address and before all
     /// others.
@@ -118,18 +144,18 @@ pub trait Setup: Sync {
     ///
     /// Returns an error if the plan contains an invalid name, which the loader has already ruled
     /// out.
-    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         Ok(())
     }
 
     /// Sets up entities that span several hosts, once every host has its services, adapters and
     /// registry.
-    fn join(&self, raw: &mut RawWorld<'_>) {}
+    fn join(&self, raw: &mut WorldBuilder<'_>) {}
 }
 
 /// The result of offering a keyword to a plugin: `None` if the keyword belongs to another plugin,
 /// `Some(None)` if it belongs to this one but has an error, which has been reported.
-pub type IfOwn<T> = Option<Option<T>>;
+pub type KeywordMatch<T> = Option<Option<T>>;
 
 /// A service's registry key, and the reason why the settings under it have no effect.
 pub type IdleService = (&'static str, &'static str);
@@ -138,30 +164,30 @@ pub type IdleService = (&'static str, &'static str);
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ReadPass {
     /// The network is known, but no hosts exist yet. Addresses can be reserved in this pass.
-    Ground,
+    BeforeHosts,
     /// Hosts have their addresses, registries and programs. Entities that span several hosts are
     /// read in this pass.
-    Joined,
+    AfterHosts,
     /// Every entity has its name. Settings, which may refer to any entity, are read in this pass.
     Settings,
 }
 
 /// The kinds of entity in a scenario, ordered so that each depends only on earlier kinds.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Sort {
+pub enum EntityKind {
     Subnet,
     Router,
     Link,
     /// An entity that hosts belong to.
-    Ground,
+    HostContainer,
     Host,
     /// An entity composed of several hosts.
-    Joined,
+    HostComposite,
     /// A named part of a host or of an entity composed of hosts.
     Part,
     Workload,
     /// A fault or step.
-    Happening,
+    Action,
     Expectation,
 }
 
@@ -170,20 +196,20 @@ pub type Cells = Vec<String>;
 
 /// The contributions of the protocols to the output of `explain`.
 #[derive(Default)]
-pub struct Explained {
+pub struct ExplainSections {
     /// Whether the encoding of some name depends on the code page.
     pub needs_code_page: bool,
     /// Sections before the hosts, each with its title. Individually configured hosts are described
     /// here.
     pub before_hosts: Vec<(&'static str, Vec<Cells>)>,
     /// Lines about the remaining hosts, by host group.
-    pub of_hosts: BTreeMap<GroupRef, Vec<String>>,
+    pub host_lines: BTreeMap<GroupRef, Vec<String>>,
     /// Sections after the hosts, each with its title.
-    pub behind_hosts: Vec<(&'static str, Vec<Cells>)>,
+    pub after_hosts: Vec<(&'static str, Vec<Cells>)>,
 }
 
 /// A world under construction: the network and all hosts exist, and the hosts are powered off.
-pub struct RawWorld<'a> {
+pub struct WorldBuilder<'a> {
     /// The plan that the world is built from.
     pub plan: &'a WorldPlan,
     /// The world being built.

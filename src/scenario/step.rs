@@ -3,7 +3,7 @@
 //! The individual steps are defined with the built-in actions and in the protocols.
 
 use super::facts::Facts;
-use super::stage::Stage;
+use super::stage::ActionContext;
 use super::types::{BundleRef, HostRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub struct StepPlan {
     /// The time at which the step is executed.
     pub at: SimTime,
     /// The action to execute.
-    pub what: Step,
+    pub action: Step,
     /// The reason why no expectation depends on this step, if the file declares it as background.
     pub background: Option<String>,
     /// The file entry that this step shares with other steps, if any.
@@ -30,13 +30,13 @@ pub struct StepPlan {
 impl StepPlan {
     /// Executes this step, whose index is `step`. Returns its description, followed by its
     /// immediate outcome.
-    pub fn make(&self, step: StepRef, stage: &mut Stage<'_>) -> String {
-        self.in_words() + &stage.make(step, &self.what.act)
+    pub fn execute(&self, step: StepRef, stage: &mut ActionContext<'_>) -> String {
+        self.describe() + &stage.execute_step(step, &self.action.act)
     }
 
     /// Returns the description that `explain` prints, preceded by the label if the file gives one.
-    pub fn in_words(&self) -> String {
-        let says = &self.what.says;
+    pub fn describe(&self) -> String {
+        let says = &self.action.description;
         if self.is_named { format!("{}: {says}", self.label) } else { says.clone() }
     }
 }
@@ -44,24 +44,24 @@ impl StepPlan {
 /// An action of an operator or user.
 pub struct Step {
     /// The description shown to users.
-    pub says: String,
+    pub description: String,
     /// The hosts that perform the action themselves. The step has no effect if none of them is ever
     /// on.
-    pub by: Vec<HostRef>,
+    pub performed_by: Vec<HostRef>,
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
-    act: Box<dyn Fn(&mut Stage<'_>) + Send + Sync>,
-    takes_away: Option<Box<dyn Fn(&World) -> Gone + Send + Sync>>,
+    act: Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>,
+    effect_check: Option<Box<dyn Fn(&World) -> EffectCheck + Send + Sync>>,
 }
 
 /// A predicate that returns whether whatever a step removes is gone.
-pub type Gone = Arc<dyn Fn(&World) -> bool + Send + Sync>;
+pub type EffectCheck = Arc<dyn Fn(&World) -> bool + Send + Sync>;
 
 impl Step {
     /// Creates a step that runs `act`.
-    pub fn new(says: String, act: impl Fn(&mut Stage<'_>) + Send + Sync + 'static) -> Step {
+    pub fn new(says: String, act: impl Fn(&mut ActionContext<'_>) + Send + Sync + 'static) -> Step {
         let (by, facts) = (Vec::new(), Facts::default());
-        Step { says, by, facts, act: Box::new(act), takes_away: None }
+        Step { description: says, performed_by: by, facts, act: Box::new(act), effect_check: None }
     }
 
     /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the
@@ -70,33 +70,36 @@ impl Step {
         hosts: &[HostRef],
         says: String,
         why_not: impl Fn(HostRef, &World) -> Option<&'static str> + Send + Sync + 'static,
-        act: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
+        act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
     ) -> Step {
         let all = hosts.to_vec();
         let step = Step::new(says, move |stage| {
-            stage.remark_idle(&all, &why_not);
+            stage.note_no_effect(&all, &why_not);
             all.iter().for_each(|&host| act(host, stage));
         });
-        Step { by: hosts.to_vec(), ..step }
+        Step { performed_by: hosts.to_vec(), ..step }
     }
 
     /// Attaches `fact` to the step's metadata.
-    pub fn tells(mut self, fact: impl Any + Send + Sync) -> Step {
+    pub fn with_fact(mut self, fact: impl Any + Send + Sync) -> Step {
         self.facts.add(fact);
         self
     }
 
     /// Marks the step as removing something, which takes time. `gone` returns whether the removal
     /// is complete.
-    pub fn takes_away(self, gone: impl Fn(&World) -> bool + Send + Sync + 'static) -> Step {
-        let gone: Gone = Arc::new(gone);
-        self.changes(move |_| gone.clone())
+    pub fn with_removal_check(self, gone: impl Fn(&World) -> bool + Send + Sync + 'static) -> Step {
+        let gone: EffectCheck = Arc::new(gone);
+        self.with_change_check(move |_| gone.clone())
     }
 
     /// Marks the step as removing something, with a completion check that `from` builds from the
     /// state of the world just before the step.
-    pub fn changes(self, from: impl Fn(&World) -> Gone + Send + Sync + 'static) -> Step {
-        Step { takes_away: Some(Box::new(from)), ..self }
+    pub fn with_change_check(
+        self,
+        from: impl Fn(&World) -> EffectCheck + Send + Sync + 'static,
+    ) -> Step {
+        Step { effect_check: Some(Box::new(from)), ..self }
     }
 
     /// Returns a check for whether the step has taken effect, given the `world` just before it.
@@ -105,7 +108,7 @@ impl Step {
     /// A goal that follows such a step must not be satisfied by the state before it. After a step
     /// that adds something (online, boot, register), a goal is evaluated from the start, because
     /// the time taken is what the goal measures.
-    pub fn awaited(&self, world: &World) -> Option<Gone> {
-        self.takes_away.as_ref().map(|from| from(world))
+    pub fn completion_check(&self, world: &World) -> Option<EffectCheck> {
+        self.effect_check.as_ref().map(|from| from(world))
     }
 }

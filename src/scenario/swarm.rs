@@ -5,7 +5,7 @@
 //! the end.
 
 use super::types::HostRef;
-use winstorm_base::{Odds, SimDuration, SimTime, Streams};
+use winstorm_base::{Odds, RngFactory, SimDuration, SimTime};
 
 /// The swarm settings, which select a subset of a scenario's faults for each seed.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct FaultFamily {
 #[derive(Debug)]
 pub struct FaultBudget {
     /// The description shown to users.
-    pub says: String,
+    pub description: String,
     /// The hosts that the budget covers, sorted. `None` counts faults regardless of their target.
     pub hosts: Option<Vec<HostRef>>,
     /// The maximum number affected at the same time, or `None` for no limit.
@@ -46,9 +46,9 @@ pub struct FaultBudget {
 impl SwarmPlan {
     /// Returns the names of the families enabled in a run. Each family draws from its own random
     /// number stream.
-    pub fn families_of(&self, streams: Streams) -> Vec<&str> {
+    pub fn families_of(&self, streams: RngFactory) -> Vec<&str> {
         let is_on =
-            |it: &&FaultFamily| streams.stream(&format!("swarm/{}", it.name)).chance(it.odds);
+            |it: &&FaultFamily| streams.stream(&format!("swarm/{}", it.name)).bernoulli(it.odds);
         self.families.iter().filter(is_on).map(|family| family.name.as_str()).collect()
     }
 }

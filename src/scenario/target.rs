@@ -3,21 +3,21 @@
 
 use super::types::HostRef;
 use std::sync::Arc;
-use winstorm_base::Stream;
+use winstorm_base::RngStream;
 use winstorm_sim::{Host, World};
 
 /// Help text for a key that takes cluster nodes, by name or by their current role.
-pub const NODES: &str =
+pub const NODES_HELP: &str =
     "Which nodes: names, quorum-owner, owner-of GROUP, both-nodes, all but owner-of GROUP.";
 
 /// Help text for a key that takes cluster nodes in a condition. No node is evaluated between a
 /// failover and the group's return.
-pub const JUDGED_NODES: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
+pub const CONDITION_NODES_HELP: &str = "Which nodes: names, quorum-owner, owner-of GROUP (while the group is online there), \
      both-nodes, all but owner-of GROUP.";
 
 /// How hosts are selected from a set.
 #[derive(Clone, PartialEq)]
-pub enum Choose {
+pub enum Selection {
     /// All hosts.
     All,
     /// A single host, chosen at random.
@@ -27,24 +27,24 @@ pub enum Choose {
     /// The given number of hosts, chosen at random, or all if there are fewer.
     Count(u32),
     /// The hosts that satisfy a predicate at the time of the action.
-    Whoever(Arc<Whoever>),
+    Dynamic(Arc<DynamicTarget>),
 }
 
 /// Hosts identified by their current role, such as the owner of a group.
-pub struct Whoever {
+pub struct DynamicTarget {
     /// The description of the role, as shown to users.
-    pub says: String,
+    pub description: String,
     /// Returns whether a host currently has the role.
-    pub is_meant: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
+    pub matches: Box<dyn Fn(HostRef, &World) -> bool + Send + Sync>,
     /// Returns whether any host currently has the role, which is `false` during a handover. Used to
     /// evaluate conditions.
     pub is_settled: Box<dyn Fn(&World) -> bool + Send + Sync>,
 }
 
 /// Targets over the same hosts are equal if their descriptions are.
-impl PartialEq for Whoever {
-    fn eq(&self, other: &Whoever) -> bool {
-        self.says == other.says
+impl PartialEq for DynamicTarget {
+    fn eq(&self, other: &DynamicTarget) -> bool {
+        self.description == other.description
     }
 }
 
@@ -54,20 +54,20 @@ pub struct HostTarget {
     /// The candidate hosts.
     pub hosts: Vec<HostRef>,
     /// How to select from the candidates.
-    pub choose: Choose,
+    pub selection: Selection,
 }
 
 impl HostTarget {
     /// Draws the hosts that do not depend on the state of the world. Returns none for a dynamic
     /// target.
-    pub fn draw(&self, stream: &mut Stream) -> Vec<HostRef> {
-        let count = match self.choose {
-            Choose::All => return self.hosts.clone(),
-            Choose::One => 1,
-            Choose::Half => self.hosts.len().div_ceil(2),
-            Choose::Count(n) => self.hosts.len().min(n as usize),
+    pub fn draw(&self, stream: &mut RngStream) -> Vec<HostRef> {
+        let count = match self.selection {
+            Selection::All => return self.hosts.clone(),
+            Selection::One => 1,
+            Selection::Half => self.hosts.len().div_ceil(2),
+            Selection::Count(n) => self.hosts.len().min(n as usize),
             // No host has a role yet.
-            Choose::Whoever(_) => 0,
+            Selection::Dynamic(_) => 0,
         };
         let mut hosts = self.hosts.clone();
         stream.shuffle(&mut hosts);
@@ -77,12 +77,12 @@ impl HostTarget {
     }
 
     /// Returns the hosts currently targeted, given the hosts `drawn` earlier.
-    pub fn now(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
-        match &self.choose {
-            Choose::All => self.hosts.clone(),
-            Choose::One | Choose::Half | Choose::Count(_) => drawn.to_vec(),
-            Choose::Whoever(who) => {
-                self.hosts.iter().copied().filter(|&host| (who.is_meant)(host, world)).collect()
+    pub fn resolve(&self, drawn: &[HostRef], world: &World) -> Vec<HostRef> {
+        match &self.selection {
+            Selection::All => self.hosts.clone(),
+            Selection::One | Selection::Half | Selection::Count(_) => drawn.to_vec(),
+            Selection::Dynamic(who) => {
+                self.hosts.iter().copied().filter(|&host| (who.matches)(host, world)).collect()
             }
         }
     }
@@ -92,9 +92,10 @@ impl HostTarget {
     ///
     /// The owner of a group is the node that has it online. There is no owner during a failover,
     /// and a node that has taken the group but not yet restored its keys is not evaluated.
-    pub fn each_now(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
-        let is_there = !matches!(&self.choose, Choose::Whoever(who) if !(who.is_settled)(world));
-        let hosts = self.now(&self.hosts, world);
+    pub fn holds_for_all(&self, world: &World, holds: impl Fn(&Host) -> bool) -> Option<bool> {
+        let is_there =
+            !matches!(&self.selection, Selection::Dynamic(who) if !(who.is_settled)(world));
+        let hosts = self.resolve(&self.hosts, world);
         let holds = || !hosts.is_empty() && hosts.iter().all(|host| holds(world.host(host.id())));
         is_there.then(holds)
     }

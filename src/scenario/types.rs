@@ -45,7 +45,7 @@ pub struct Span {
 
 /// A profile parameter that the file sets to a value other than the version's default.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Changed {
+pub struct ParameterOverride {
     /// The parameter's key, such as `renewal_interval`.
     pub key: String,
     /// The value as written in the file.
@@ -108,7 +108,7 @@ impl HostRef {
     ///
     /// Most such lists are contiguous, in which case no search is needed.
     #[inline]
-    pub fn place_in(self, hosts: &[HostRef]) -> Option<usize> {
+    pub fn index_in(self, hosts: &[HostRef]) -> Option<usize> {
         let place = self.0.checked_sub(hosts.first()?.0)? as usize;
         if hosts.get(place) == Some(&self) { Some(place) } else { hosts.binary_search(&self).ok() }
     }

@@ -7,10 +7,10 @@
 use super::limits::{Amount, LimitValue};
 use super::types::DurationRange;
 use std::net::Ipv4Addr;
-use winstorm_base::parse::{Parsed, decimal, split_unit, unfit};
+use winstorm_base::parse::{Parsed, decimal, parse_error, split_unit};
 use winstorm_base::{Odds, Prefix, SimDuration, SimTime};
 
-pub use winstorm_base::parse::{Unfit, duration};
+pub use winstorm_base::parse::{ParseError, duration};
 
 /// Returns whether `text` is a Knowledge Base article number (Q and five or six digits) or an
 /// accepted substitute: a section or note of a specification (`RAIW-3.1.4.3`), or a release that
@@ -34,8 +34,8 @@ const INTERVAL_MIN: SimDuration = SimDuration::from_millis(1);
 /// Returns an error if `text` is not a duration of at least 1 ms.
 pub fn interval(text: &str) -> Parsed<SimDuration> {
     match duration(text)? {
-        d if d.is_zero() => unfit("it must be longer than 0"),
-        d if d < INTERVAL_MIN => unfit("it must be 1ms at least"),
+        d if d.is_zero() => parse_error("it must be longer than 0"),
+        d if d < INTERVAL_MIN => parse_error("it must be 1ms at least"),
         d => Ok(d),
     }
 }
@@ -49,8 +49,8 @@ pub fn range(text: &str) -> Parsed<DurationRange> {
     let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (duration(low)?, duration(high)?);
     if low > high {
-        let meant = Some(format!("{}..{}", high.exactly(), low.exactly()));
-        return Err(Unfit { why: "the range runs backwards".to_string(), meant });
+        let meant = Some(format!("{}..{}", high.to_exact_string(), low.to_exact_string()));
+        return Err(ParseError { why: "the range runs backwards".to_string(), meant });
     }
     Ok(DurationRange { low, high })
 }
@@ -88,14 +88,16 @@ pub fn signed_range(text: &str) -> Parsed<(i64, i64)> {
 pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
     pair(text, "the range runs backwards", |text| {
         let text = text.trim();
-        let Some(number) = text.strip_suffix("ppm") else { return unfit("the unit is `ppm`") };
+        let Some(number) = text.strip_suffix("ppm") else {
+            return parse_error("the unit is `ppm`");
+        };
         let (sign, digits) = sign(number);
         match decimal(digits.trim()) {
             Some((mantissa, scale)) if mantissa / scale <= 100_000 => {
                 Ok(sign * (mantissa * 1000 / scale) as i64)
             }
-            Some(_) => unfit("a clock is off by 100000ppm at most"),
-            None => unfit(format!("`{digits}` is no number")),
+            Some(_) => parse_error("a clock is off by 100000ppm at most"),
+            None => parse_error(format!("`{digits}` is no number")),
         }
     })
 }
@@ -105,7 +107,7 @@ pub fn drift_range(text: &str) -> Parsed<(i64, i64)> {
 fn pair<T: Ord>(text: &str, backwards: &str, one: impl Fn(&str) -> Parsed<T>) -> Parsed<(T, T)> {
     let (low, high) = text.split_once("..").unwrap_or((text, text));
     let (low, high) = (one(low)?, one(high)?);
-    if low > high { unfit(backwards) } else { Ok((low, high)) }
+    if low > high { parse_error(backwards) } else { Ok((low, high)) }
 }
 
 /// Parses a time such as `09:00`, `09:00:30` or `2d 09:00`, or a duration since the start of the
@@ -124,7 +126,7 @@ pub fn time(text: &str) -> Parsed<SimTime> {
         Some((days, clock)) => match days.trim().strip_suffix('d').map(|n| n.trim().parse::<u64>())
         {
             Some(Ok(n)) if n < 36_525 => (SimDuration::from_days(n), clock),
-            _ => return unfit(format!("`{days}` is no number of days such as `2d`")),
+            _ => return parse_error(format!("`{days}` is no number of days such as `2d`")),
         },
     };
     Ok(SimTime::ZERO + days + time_of_day(clock)?)
@@ -150,8 +152,8 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
         let part = parts.next().unwrap_or("0");
         match decimal(part) {
             Some((n, 1)) if n < limit => Ok(n),
-            Some((n, 1)) => unfit(format!("there is no {name} {n}")),
-            _ => unfit(format!("`{part}` is no {name}")),
+            Some((n, 1)) => parse_error(format!("there is no {name} {n}")),
+            _ => parse_error(format!("`{part}` is no {name}")),
         }
     };
     let (hours, minutes) = (field("hour", 24)?, field("minute", 60)?);
@@ -161,7 +163,7 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
             let ns = n * 1_000_000_000 / scale;
             Ok(SimDuration(((hours * 60 + minutes) * 60_000_000_000 + ns) as u64))
         }
-        _ => unfit(format!("`{seconds}` is no second")),
+        _ => parse_error(format!("`{seconds}` is no second")),
     }
 }
 
@@ -175,7 +177,7 @@ pub fn odds(text: &str) -> Parsed<Odds> {
     let text = text.trim();
     if let Some(number) = text.strip_suffix('%') {
         let Some((mantissa, scale)) = decimal(number.trim()) else {
-            return unfit(format!("`{number}` is no number"));
+            return parse_error(format!("`{number}` is no number"));
         };
         return ratio(mantissa, scale * 100, "more than 100%");
     }
@@ -185,18 +187,21 @@ pub fn odds(text: &str) -> Parsed<Odds> {
             let text = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
             format!("{}%", text.trim_end_matches('0').trim_end_matches('.'))
         });
-        return Err(Unfit { why: "a bare number says neither ratio nor percentage".into(), meant });
+        return Err(ParseError {
+            why: "a bare number says neither ratio nor percentage".into(),
+            meant,
+        });
     };
     match (up.trim().parse::<u32>(), down.trim().parse::<u32>()) {
-        (Ok(_), Ok(0)) => unfit("nothing is divided by 0"),
+        (Ok(_), Ok(0)) => parse_error("nothing is divided by 0"),
         (Ok(up), Ok(down)) => ratio(up.into(), down.into(), "more often than always"),
-        _ => unfit(format!("`{text}` is no ratio")),
+        _ => parse_error(format!("`{text}` is no ratio")),
     }
 }
 
 fn ratio(up: u128, down: u128, too_much: &str) -> Parsed<Odds> {
     if up > down {
-        return unfit(too_much);
+        return parse_error(too_much);
     }
     let (mut a, mut b) = (up, down);
     while b > 0 {
@@ -204,7 +209,7 @@ fn ratio(up: u128, down: u128, too_much: &str) -> Parsed<Odds> {
     }
     match (u32::try_from(up / a), u32::try_from(down / a)) {
         (Ok(numerator), Ok(denominator)) => Ok(Odds { numerator, denominator }),
-        _ => unfit("too many digits"),
+        _ => parse_error("too many digits"),
     }
 }
 
@@ -257,13 +262,13 @@ pub fn bandwidth(text: &str) -> Parsed<u64> {
     let Some(&(_, scale, _)) = BANDWIDTHS.iter().find(|(name, ..)| *name == unit) else {
         let right = BANDWIDTHS.iter().find(|(.., wrong)| wrong.contains(&&*unit.to_lowercase()));
         let meant = right.map(|(right, ..)| format!("{number}{right}"));
-        return Err(Unfit { why: format!("`{unit}` is no unit of bandwidth"), meant });
+        return Err(ParseError { why: format!("`{unit}` is no unit of bandwidth"), meant });
     };
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
-        Some(0) => unfit("a line must carry something"),
+        Some(0) => parse_error("a line must carry something"),
         Some(bits) if bits <= 1_000_000_000_000 => Ok(bits as u64),
-        Some(_) => unfit("faster than 1000 Gbit/s"),
-        None => unfit(format!("`{number}` is no number")),
+        Some(_) => parse_error("faster than 1000 Gbit/s"),
+        None => parse_error(format!("`{number}` is no number")),
     }
 }
 
@@ -278,12 +283,12 @@ pub fn size(text: &str) -> Parsed<u64> {
         let upper = unit.to_uppercase();
         let right = SIZES.iter().find(|(name, _)| *name == upper || name[..1] == upper);
         let meant = right.map(|(right, _)| format!("{number}{right}"));
-        return Err(Unfit { why: format!("`{unit}` is no unit of size"), meant });
+        return Err(ParseError { why: format!("`{unit}` is no unit of size"), meant });
     };
     match decimal(number).map(|(m, s)| m * u128::from(scale) / s) {
         Some(bytes) if bytes <= 1 << 50 => Ok(bytes as u64),
-        Some(_) => unfit("larger than any disk"),
-        None => unfit(format!("`{number}` is no number")),
+        Some(_) => parse_error("larger than any disk"),
+        None => parse_error(format!("`{number}` is no number")),
     }
 }
 
@@ -316,7 +321,7 @@ pub fn quantity(text: &str) -> Option<(f64, f64, &'static str)> {
 ///
 /// Returns an error if `text` is not a dotted-decimal address.
 pub fn address(text: &str) -> Parsed<Ipv4Addr> {
-    text.trim().parse().or_else(|_| unfit(format!("`{text}` is no IPv4 address")))
+    text.trim().parse().or_else(|_| parse_error(format!("`{text}` is no IPv4 address")))
 }
 
 /// Parses a range such as `10.1.0.20..10.1.0.29` into its first and last address. A single address
@@ -334,17 +339,17 @@ pub fn address_range(text: &str) -> Option<(Ipv4Addr, Ipv4Addr)> {
 /// host bits are set.
 pub fn cidr(text: &str) -> Parsed<Prefix> {
     let Some((network, prefix)) = text.trim().split_once('/') else {
-        return Err(Unfit {
+        return Err(ParseError {
             why: "the length of the network prefix is missing".to_string(),
             meant: address(text).ok().map(|a| format!("{a}/24")),
         });
     };
     let network = address(network)?;
     let prefix = prefix.parse().ok().and_then(|bits| Prefix::new(network, bits));
-    let Some(prefix) = prefix else { return unfit("the prefix is a number from 8 to 30") };
+    let Some(prefix) = prefix else { return parse_error("the prefix is a number from 8 to 30") };
     if prefix.network() != network {
         let meant = Some(prefix.to_string());
-        return Err(Unfit { why: "bits are set beyond the prefix".to_string(), meant });
+        return Err(ParseError { why: "bits are set beyond the prefix".to_string(), meant });
     }
     Ok(prefix)
 }
@@ -359,10 +364,10 @@ pub fn calendar(text: &str) -> Parsed<u64> {
     let (date, clock) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "00:00"));
     let fields: Vec<i64> = date.split('-').filter_map(|f| f.parse().ok()).collect();
     let &[year, month, day] = fields.as_slice() else {
-        return unfit(format!("`{date}` is no date such as 1998-03-02"));
+        return parse_error(format!("`{date}` is no date such as 1998-03-02"));
     };
     if !(1980..=2100).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return unfit("a date from 1980 to 2100 is wanted");
+        return parse_error("a date from 1980 to 2100 is wanted");
     }
     let leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
     let days = match month {
@@ -371,7 +376,7 @@ pub fn calendar(text: &str) -> Parsed<u64> {
         _ => 31,
     };
     if day > days {
-        return unfit(format!("{year}-{month:02} has {days} days"));
+        return parse_error(format!("{year}-{month:02} has {days} days"));
     }
     // Convert the civil date to days, with years starting in March.
     let (y, m) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
@@ -379,7 +384,7 @@ pub fn calendar(text: &str) -> Parsed<u64> {
     // All times in the file count from this instant and are read as times of day, so it must be
     // midnight.
     if time_of_day(clock)?.secs() != 0 {
-        return Err(Unfit {
+        return Err(ParseError {
             why: "the first day begins at 00:00".to_string(),
             meant: Some(date.to_string()),
         });
@@ -397,10 +402,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_said_exactly_is_read_as_it_was() {
+    fn exactly_formatted_duration_round_trips() {
         let said = [0, 1, 1_050, 250_000_001, 4_500_000_000, 90_061_000_000_250].map(SimDuration);
         let texts = ["0s", "1ns", "1.05us", "250.000001ms", "4.5s", "1d 1h 1min 1.00000025s"];
-        assert_eq!(said.map(SimDuration::exactly), texts);
+        assert_eq!(said.map(SimDuration::to_exact_string), texts);
         for (text, time) in texts.into_iter().zip(said) {
             assert_eq!([duration(text), duration(&text.replace(' ', ""))], [Ok(time), Ok(time)]);
         }

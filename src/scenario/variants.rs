@@ -3,12 +3,12 @@
 //! failure.
 
 use super::check::check_table;
-use super::diagnose::{Mistake, Mistakes};
+use super::diagnose::{Diagnostic, Diagnostics};
 use super::document::{Item, Span, Table, override_value};
 use super::followers::plan_of;
 use super::language::SCENARIO;
 use super::lower::ReadFile;
-use super::paths::{put, sides};
+use super::paths::{put, split_assignment};
 use super::vary::{Variant, apply, axes, base, combinations, combined, small};
 use crate::plugins::Plugins;
 use std::cell::OnceCell;
@@ -20,7 +20,7 @@ const VALUES_MAX: usize = 1000;
 const COMBINATIONS_MAX: usize = 1000;
 /// The host count above which loading a scenario takes seconds. The variants of such a scenario are
 /// checked at its small size, if it has one; a variant is loaded in full when it is run.
-const HOSTS_MANY: usize = 100_000;
+const LARGE_HOST_COUNT: usize = 100_000;
 
 /// Checks the `vary` table of a file with `hosts` hosts. `out` already contains the diagnostics of
 /// the file itself.
@@ -29,7 +29,7 @@ pub fn check_vary(
     root: &Table,
     hosts: usize,
     start: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) {
     let axes = axes(plugins.vocabulary(), root, &mut out.emptied());
@@ -37,18 +37,18 @@ pub fn check_vary(
         return;
     }
     let small =
-        small(plugins.vocabulary(), root, &mut out.emptied()).filter(|_| hosts > HOSTS_MANY);
+        small(plugins.vocabulary(), root, &mut out.emptied()).filter(|_| hosts > LARGE_HOST_COUNT);
     let base = base(
         &small
             .and_then(|small| apply(plugins.vocabulary(), root, &small).ok())
             .unwrap_or_else(|| root.clone()),
     );
-    let check = Check::of(plugins, &base, start, out, read_file);
+    let check = VariantChecker::new(plugins, &base, start, out, read_file);
     let before = out.len();
     let mut all = axes.iter().flat_map(|axis| &axis.variants);
-    all.by_ref().take(VALUES_MAX).for_each(|variant| check.variant(&base, variant, out));
+    all.by_ref().take(VALUES_MAX).for_each(|variant| check.check_variant(&base, variant, out));
     if let Some(beyond) = all.next() {
-        out.add(Mistake::new(beyond.span, format!("a sweep takes {VALUES_MAX} values at most")));
+        out.add(Diagnostic::new(beyond.span, format!("a sweep takes {VALUES_MAX} values at most")));
     }
     if out.len() > before || axes.len() < 2 {
         return;
@@ -70,8 +70,8 @@ pub fn check_vary(
         let span = axis.variants[*last].span;
         match combined(plugins.vocabulary(), &base, &axes, &choice) {
             Ok(changed) => {
-                for mistake in check.new_mistakes(&changed) {
-                    out.add(Mistake { span, ..mistake }.note(with.clone()));
+                for mistake in check.new_diagnostics(&changed) {
+                    out.add(Diagnostic { span, ..mistake }.note(with.clone()));
                 }
             }
             Err(mistake) => out.add(mistake.note(with)),
@@ -84,11 +84,11 @@ pub fn check_small(
     plugins: &Plugins,
     root: &Table,
     start: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) {
     let Some(variant) = small(plugins.vocabulary(), root, out) else { return };
-    Check::of(plugins, root, start, out, read_file).variant(root, &variant, out);
+    VariantChecker::new(plugins, root, start, out, read_file).check_variant(root, &variant, out);
 }
 
 /// Checks a scenario that reproduces a documented failure on one side and not on the other. `out`
@@ -102,7 +102,7 @@ pub fn check_kb(
     plugins: &Plugins,
     root: &Table,
     start: Span,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) {
     for key in ["cure", "harm"] {
@@ -113,9 +113,10 @@ pub fn check_kb(
         }
         let mut changed = base(root);
         changed.entries.retain(|entry| entry.key != "kb");
-        let (check, before) = (Check::of(plugins, &changed, start, out, read_file), out.len());
+        let (check, before) =
+            (VariantChecker::new(plugins, &changed, start, out, read_file), out.len());
         for (text, span) in list.items().iter().filter_map(|item| Some((item.text()?, item.span))) {
-            let done = sides(text, span).and_then(|(path, value)| {
+            let done = split_assignment(text, span).and_then(|(path, value)| {
                 put(
                     plugins.vocabulary(),
                     &mut changed,
@@ -126,64 +127,64 @@ pub fn check_kb(
             });
             done.unwrap_or_else(|mistake| out.add(mistake));
         }
-        let found = if out.len() == before { check.new_mistakes(&changed) } else { Vec::new() };
-        found.into_iter().for_each(|mistake| out.add(Mistake { span: list.span, ..mistake }));
+        let found = if out.len() == before { check.new_diagnostics(&changed) } else { Vec::new() };
+        found.into_iter().for_each(|mistake| out.add(Diagnostic { span: list.span, ..mistake }));
     }
 }
 
 /// The state needed to check a modified document.
-struct Check<'a> {
+struct VariantChecker<'a> {
     plugins: &'a Plugins,
     start: Span,
     root: Table,
-    none: Mistakes,
+    empty_diagnostics: Diagnostics,
     /// The diagnostics of the unmodified file, computed once a variant has any.
-    known: OnceCell<Mistakes>,
+    known: OnceCell<Diagnostics>,
     read_file: &'a ReadFile<'a>,
 }
 
-impl<'a> Check<'a> {
-    fn of(
+impl<'a> VariantChecker<'a> {
+    fn new(
         plugins: &'a Plugins,
         root: &Table,
         start: Span,
-        out: &Mistakes,
+        out: &Diagnostics,
         read_file: &'a ReadFile<'a>,
-    ) -> Check<'a> {
-        Check {
+    ) -> VariantChecker<'a> {
+        VariantChecker {
             plugins,
             start,
             root: root.clone(),
-            none: out.emptied(),
+            empty_diagnostics: out.emptied(),
             known: OnceCell::new(),
             read_file,
         }
     }
 
     /// Reports the errors of a single variant. An invalid path is reported once for all its values.
-    fn variant(&self, root: &Table, variant: &Variant, out: &mut Mistakes) {
+    fn check_variant(&self, root: &Table, variant: &Variant, out: &mut Diagnostics) {
         match apply(self.plugins.vocabulary(), root, variant)
-            .map(|changed| self.new_mistakes(&changed))
+            .map(|changed| self.new_diagnostics(&changed))
         {
-            Ok(all) => all.into_iter().for_each(|mistake| out.add(variant.place(mistake))),
+            Ok(all) => all.into_iter().for_each(|mistake| out.add(variant.locate(mistake))),
             Err(mistake) => out.add(mistake),
         }
     }
 
-    fn mistakes(&self, root: &Table) -> Mistakes {
-        let mut found = self.none.emptied();
+    fn diagnostics(&self, root: &Table) -> Diagnostics {
+        let mut found = self.empty_diagnostics.emptied();
         check_table(self.plugins.vocabulary(), root, &SCENARIO, self.start, &mut found);
         plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
         found
     }
 
     /// Returns the diagnostics of `root` that the unmodified file does not have.
-    fn new_mistakes(&self, root: &Table) -> Vec<Mistake> {
-        let found = self.mistakes(root);
+    fn new_diagnostics(&self, root: &Table) -> Vec<Diagnostic> {
+        let found = self.diagnostics(root);
         if found.is_empty() {
             return Vec::new();
         }
-        let known = self.known.get_or_init(|| self.mistakes(&self.root)).sorted();
+        let known = self.known.get_or_init(|| self.diagnostics(&self.root)).sorted();
         found.sorted().into_iter().filter(|m| !known.contains(m)).cloned().collect()
     }
 }

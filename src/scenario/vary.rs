@@ -6,10 +6,10 @@
 //! value and every combination must yield a scenario as valid as the file itself: the value is
 //! substituted and the whole file is checked again. Any new error is reported at that value.
 
-use super::diagnose::{Mistake, Mistakes, nearest};
+use super::diagnose::{Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
 use super::language::SCENARIO;
-use super::paths::{put, sweep_out, take};
+use super::paths::{put, remove_gaps, take};
 use super::types::{VaryPlan, VaryValue};
 use crate::grammar::Vocabulary;
 use crate::metrics::definition::slug;
@@ -62,11 +62,11 @@ impl Axis {
 }
 
 /// Reads the `vary` table and reports structural errors to `out`.
-pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Axis> {
+pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Vec<Axis> {
     let Some(node) = root.get("vary") else { return Vec::new() };
     let Some(table) = node.table() else {
         let message = "`vary` is a table of paths with lists of values, and of named alternatives";
-        out.add(Mistake::new(node.span, message));
+        out.add(Diagnostic::new(node.span, message));
         return Vec::new();
     };
     let mut axes = Vec::new();
@@ -75,7 +75,7 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Ax
         let variants: Vec<Variant> = match &entry.node.value {
             Toml::List(items) => {
                 if items.is_empty() {
-                    out.add(Mistake::new(entry.node.span, "the list of values is empty"));
+                    out.add(Diagnostic::new(entry.node.span, "the list of values is empty"));
                 }
                 let all = items.iter().enumerate();
                 all.map(|(i, node)| one_value(name, span, i, node)).collect()
@@ -88,7 +88,10 @@ pub fn axes(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Vec<Ax
             }
             Toml::Table(alternatives) => {
                 if alternatives.entries.is_empty() {
-                    out.add(Mistake::new(entry.node.span, format!("`{name}` has no alternatives")));
+                    out.add(Diagnostic::new(
+                        entry.node.span,
+                        format!("`{name}` has no alternatives"),
+                    ));
                 }
                 let all = alternatives.entries.iter();
                 all.filter_map(|e| alternative(vocabulary, name, &e.key, e.key_span, &e.node, out))
@@ -149,7 +152,7 @@ fn alternative(
     name: &str,
     span: Span,
     node: &Item,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
 ) -> Option<Variant> {
     if name.trim() != name || name.is_empty() || name.contains([',', '=', '"', '.']) {
         let message = format!("`{name}` is no name for an alternative");
@@ -170,7 +173,7 @@ fn alternative(
             for item in entry.node.items() {
                 match item.text() {
                     Some(path) => variant.removed.push((path.to_string(), item.span)),
-                    None => out.add(Mistake::new(item.span, "`remove` is a list of paths")),
+                    None => out.add(Diagnostic::new(item.span, "`remove` is a list of paths")),
                 }
             }
             continue;
@@ -189,7 +192,7 @@ fn alternative(
 impl Variant {
     /// Relocates or annotates a diagnostic caused by this variant, so that it points where a reader
     /// would look.
-    pub fn place(&self, mistake: Mistake) -> Mistake {
+    pub fn locate(&self, mistake: Diagnostic) -> Diagnostic {
         let own = |(_, path, node): &(String, Span, Item)| {
             // An unknown key at the end of a path is reported once, not once per value.
             let within = node.span.start..node.span.end;
@@ -202,7 +205,7 @@ impl Variant {
         if self.pick.starts_with("vary.") {
             return mistake.note(format!("so it is with the alternative `{}`", self.name));
         }
-        Mistake { span: self.span, ..mistake }
+        Diagnostic { span: self.span, ..mistake }
     }
 }
 
@@ -211,7 +214,11 @@ impl Variant {
 /// # Errors
 ///
 /// Returns a diagnostic that points at the path if a path is invalid.
-pub fn apply(vocabulary: &Vocabulary, root: &Table, variant: &Variant) -> Result<Table, Mistake> {
+pub fn apply(
+    vocabulary: &Vocabulary,
+    root: &Table,
+    variant: &Variant,
+) -> Result<Table, Diagnostic> {
     let mut changed = root.clone();
     for (path, span) in &variant.removed {
         take(&mut changed, path, *span)?;
@@ -219,21 +226,21 @@ pub fn apply(vocabulary: &Vocabulary, root: &Table, variant: &Variant) -> Result
     for (path, span, node) in &variant.set {
         put(vocabulary, &mut changed, path, *span, node.clone())?;
     }
-    sweep_out(&mut changed);
+    remove_gaps(&mut changed);
     Ok(changed)
 }
 
 /// Reads the scenario's `small` table, if any, and reports structural errors to `out`.
-pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Mistakes) -> Option<Variant> {
+pub fn small(vocabulary: &Vocabulary, root: &Table, out: &mut Diagnostics) -> Option<Variant> {
     let entry = root.entries.iter().find(|entry| entry.key == SMALL)?;
     let variant = alternative(vocabulary, SMALL, SMALL, entry.key_span, &entry.node, out)?;
     Some(Variant { pick: SMALL_PICK.to_string(), ..variant })
 }
 
 /// Applies `--small`: reduces the document to the small size that it defines.
-fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Mistake> {
-    let Some(variant) = small(vocabulary, root, &mut Mistakes::default()) else {
-        let mistake = Mistake::new(span, "the scenario names no small size of itself");
+fn choose_small(vocabulary: &Vocabulary, root: &mut Table, span: Span) -> Result<(), Diagnostic> {
+    let Some(variant) = small(vocabulary, root, &mut Diagnostics::default()) else {
+        let mistake = Diagnostic::new(span, "the scenario names no small size of itself");
         return Err(mistake.hint("give it a table [small] of paths and values"));
     };
     *root = apply(vocabulary, root, &variant)?;
@@ -249,7 +256,7 @@ pub fn choose(
     path: &str,
     value: &str,
     span: Span,
-) -> Option<Result<(), Mistake>> {
+) -> Option<Result<(), Diagnostic>> {
     if path == SMALL {
         return Some(choose_small(vocabulary, root, span));
     }
@@ -258,12 +265,12 @@ pub fn choose(
     let Some(alternatives) = known.and_then(|table| table.get(axis)) else {
         let designs = known?.entries.iter().filter(|entry| entry.node.table().is_some());
         let near = nearest(axis, designs.map(|entry| entry.key.as_str()))?;
-        let mistake = Mistake::new(span, format!("nothing varies as `{axis}`"));
+        let mistake = Diagnostic::new(span, format!("nothing varies as `{axis}`"));
         return Some(Err(mistake.suggest(Some(near))));
     };
     alternatives.table()?;
     // Structural errors are reported when the file itself is checked.
-    let mut ignored = Mistakes::default();
+    let mut ignored = Diagnostics::default();
     let found = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == axis)?;
     let Some(variant) = found.variants.iter().find(|v| v.name == value) else {
         return Some(Err(no_alternative(&found, value, span)));
@@ -274,10 +281,10 @@ pub fn choose(
     }))
 }
 
-fn no_alternative(axis: &Axis, value: &str, span: Span) -> Mistake {
+fn no_alternative(axis: &Axis, value: &str, span: Span) -> Diagnostic {
     let names: Vec<&str> = axis.variants.iter().map(|v| v.name.as_str()).collect();
     let message = format!("`{}` has no alternative `{value}`", axis.name);
-    Mistake::new(span, message).among(value, "there is", &names)
+    Diagnostic::new(span, message).suggest_among(value, "there is", &names)
 }
 
 /// Applies `--vary path=v1,v2`, which replaces the file's values, or `--vary NAME=a,b`, which
@@ -292,8 +299,8 @@ pub fn apply_vary(
     name: &str,
     span: Span,
     values: Vec<Item>,
-) -> Result<(), Mistake> {
-    let mut ignored = Mistakes::default();
+) -> Result<(), Diagnostic> {
+    let mut ignored = Diagnostics::default();
     let known = axes(vocabulary, root, &mut ignored).into_iter().find(|a| a.name == name);
     let mut table = root.inner("vary").clone();
     if let (Some(axis), Some(all)) = (known, table.get(name).and_then(Item::table)) {
@@ -331,7 +338,7 @@ fn keep_axes(root: &mut Table, stays: impl Fn(&Entry) -> bool) {
 
 /// Reports paths that `--set` and `--vary` specify more than once, where the later option would
 /// silently win. The source indices of `varied` follow those of `overrides`.
-pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes) {
+pub fn check_options(overrides: &[String], varied: &[String], out: &mut Diagnostics) {
     let path = |text: &str| {
         let path = text.split_once('=')?.0.trim();
         Some(path.strip_prefix("vary.").unwrap_or(path).to_string())
@@ -345,7 +352,7 @@ pub fn check_options(overrides: &[String], varied: &[String], out: &mut Mistakes
                 true => format!("`{name}` is set twice"),
                 false => format!("this replaces `{lost}`, which is set before it"),
             };
-            out.add(Mistake::new(span(n, text), message).hint("leave out one --set"));
+            out.add(Diagnostic::new(span(n, text), message).hint("leave out one --set"));
         }
     }
     for (n, text) in varied.iter().enumerate() {
@@ -393,7 +400,7 @@ pub fn combined(
     base: &Table,
     axes: &[Axis],
     choice: &[usize],
-) -> Result<Table, Mistake> {
+) -> Result<Table, Diagnostic> {
     let mut variants = axes.iter().zip(choice).map(|(axis, &index)| &axis.variants[index]);
     variants.try_fold(base.clone(), |changed, variant| apply(vocabulary, &changed, variant))
 }

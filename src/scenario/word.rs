@@ -6,70 +6,72 @@
 use super::condition::Condition;
 use super::document::{Entry, Table};
 use super::fault::Fault;
-use super::glance::Glance;
-use super::grammar::{Key, OtherWords};
-use super::installed::Installed;
-use super::lower::Build;
+use super::glance::HostView;
+use super::grammar::{Key, Synonyms};
+use super::installed::InstalledService;
+use super::lower::PlanBuilder;
 use super::plan::Plan;
-use super::rule::RuleBook;
+use super::rule::InvariantSet;
 use super::setup::Setup;
 use super::step::Step;
-use super::witness::{Narrator, Witness};
+use super::witness::{EventFormatter, Oracle};
 use super::workload::{Probe, Workload};
 use crate::metrics::catalogue::InvariantGroup;
-use crate::metrics::definition::Definition;
-use crate::metrics::{Caption, Heading, LaneMarker, PacketWords, Rank, StateTables, Watcher};
+use crate::metrics::definition::MetricDefinition;
+use crate::metrics::{
+    Caption, Collector, Heading, LaneMarker, PacketDescription, Rank, StateTables,
+};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{LogEntry, What};
+use winstorm_sim::{HostEventKind, LogEntry};
 
 /// A scenario keyword, and the function that lowers it to a `T` in the plan.
-pub struct Word<T: 'static> {
+pub struct Keyword<T: 'static> {
     /// The key, with the type and meaning of its value.
     pub key: Key,
     /// Help text on what the keyword corresponds to in real networks, for administrators and
     /// teachers.
-    pub story: &'static str,
+    pub help: &'static str,
     /// Lowers an entry to its value in the plan, or reports an error and returns `None`.
-    pub read: Read<T>,
+    pub read: KeywordReader<T>,
 }
 
 /// Everything that a protocol registers with the simulator.
-pub struct Protocol {
+pub struct Plugin {
     /// Keywords for faults that can be injected.
-    pub faults: &'static [Word<Fault>],
+    pub faults: &'static [Keyword<Fault>],
     /// Keywords for actions of operators and users.
-    pub steps: &'static [Word<Step>],
+    pub steps: &'static [Keyword<Step>],
     /// Keywords for client workloads.
-    pub workloads: &'static [Word<Workload>],
+    pub workloads: &'static [Keyword<Workload>],
     /// Keywords for measurements beyond the standard metrics.
-    pub probes: &'static [Word<Probe>],
+    pub probes: &'static [Keyword<Probe>],
     /// Keywords for conditions that expectations can require.
-    pub conditions: &'static [Word<Condition>],
+    pub conditions: &'static [Keyword<Condition>],
     /// Keys of host entries that install a service.
-    pub hosts: &'static [Word<Installed>],
+    pub hosts: &'static [Keyword<InstalledService>],
     /// Keys of router entries that install a service.
-    pub routers: &'static [Word<Installed>],
+    pub routers: &'static [Keyword<InstalledService>],
     /// Returns whether the host of an entry obtains its address at run time, in which case the plan
     /// assigns none.
-    pub brings_address: fn(&Table) -> bool,
+    pub obtains_address: fn(&Table) -> bool,
     /// Returns the address ranges (first, last) that the host of an entry assigns to others. The
     /// plan assigns these addresses to no host.
-    pub gives_out: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
+    pub address_pools: fn(&Table) -> Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The names that other tools use for this plugin's keys.
-    pub other_words: OtherWords,
+    pub aliases: Synonyms,
     /// Hooks for any setup that keywords cannot express.
     pub setup: Option<&'static dyn Setup>,
     /// Checks of the finished plan, for problems that no single keyword can detect.
-    pub checks: &'static [fn(&mut Build<'_>)],
+    pub checks: &'static [fn(&mut PlanBuilder<'_>)],
     /// The oracles, collectors and formatters that observe a run.
-    pub watching: Watching,
+    pub instrumentation: Instrumentation,
 }
 
-impl Protocol {
+impl Plugin {
     /// A plugin that registers nothing, for use with struct update syntax.
-    pub const NOTHING: Protocol = Protocol {
+    pub const EMPTY: Plugin = Plugin {
         faults: &[],
         steps: &[],
         workloads: &[],
@@ -77,23 +79,23 @@ impl Protocol {
         conditions: &[],
         hosts: &[],
         routers: &[],
-        brings_address: |_| false,
-        gives_out: |_| Vec::new(),
-        other_words: &[],
+        obtains_address: |_| false,
+        address_pools: |_| Vec::new(),
+        aliases: &[],
         setup: None,
         checks: &[],
-        watching: Watching::NOTHING,
+        instrumentation: Instrumentation::EMPTY,
     };
 }
 
 /// The means by which a plugin observes and reports on a run.
-pub struct Watching {
+pub struct Instrumentation {
     /// Creates the oracle, or returns `None` if the plan needs none.
-    pub witness: fn(&Arc<Plan>) -> Option<Box<dyn Witness>>,
+    pub oracle: fn(&Arc<Plan>) -> Option<Box<dyn Oracle>>,
     /// Creates the metric collector, or returns `None` if the plan has nothing to measure.
-    pub watcher: fn(&Arc<Plan>) -> Option<Box<dyn Watcher>>,
+    pub collector: fn(&Arc<Plan>) -> Option<Box<dyn Collector>>,
     /// The definitions of the plugin's metrics, grouped by heading.
-    pub measures: &'static [(Heading, &'static [&'static Definition])],
+    pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
     /// The importance of the metrics, by name prefix.
     pub ranks: &'static [(&'static str, Rank)],
     /// The captions of the plugin's charts.
@@ -101,40 +103,40 @@ pub struct Watching {
     /// Returns the entries that the plugin's state machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
     /// The invariants that the oracle checks in every run.
-    pub rules: Option<Ruling>,
+    pub builtin_invariants: Option<BuiltinInvariants>,
     /// The invariants that are checked only if the scenario requests them.
-    pub rule_books: &'static [RuleBook],
+    pub invariant_sets: &'static [InvariantSet],
     /// Creates the formatter for the plugin's events, which is used while tracing.
-    pub narrator: fn(&Arc<Plan>) -> Option<Box<dyn Narrator>>,
+    pub formatter: fn(&Arc<Plan>) -> Option<Box<dyn EventFormatter>>,
     /// Describes a packet, or returns `None` if it belongs to another protocol.
-    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketWords>,
+    pub packet: fn(&Plan, &PacketHeader, &[u8]) -> Option<PacketDescription>,
     /// Adds a host's current protocol state to the state tables.
-    pub state: fn(&Glance<'_>, &mut StateTables),
+    pub state: fn(&HostView<'_>, &mut StateTables),
     /// Updates the timeline lanes of a report page for a host event.
-    pub lane: fn(&What<'_>, &Glance<'_>, &mut dyn LaneMarker),
+    pub lane: fn(&HostEventKind<'_>, &HostView<'_>, &mut dyn LaneMarker),
 }
 
 /// Invariants that are checked in addition to a file's expectations. A violation fails the run.
 #[derive(Copy, Clone)]
-pub struct Ruling {
+pub struct BuiltinInvariants {
     /// The names of the invariants and the metric that counts their violations.
     pub group: InvariantGroup,
     /// Returns whether a plan contains anything that these invariants apply to.
     pub apply_to: fn(&Plan) -> bool,
 }
 
-impl Watching {
+impl Instrumentation {
     /// Instrumentation that observes nothing, for use with struct update syntax.
-    pub const NOTHING: Watching = Watching {
-        witness: |_| None,
-        watcher: |_| None,
-        measures: &[],
+    pub const EMPTY: Instrumentation = Instrumentation {
+        oracle: |_| None,
+        collector: |_| None,
+        metrics: &[],
         ranks: &[],
         charts: &[],
         events: Vec::new,
-        rules: None,
-        rule_books: &[],
-        narrator: |_| None,
+        builtin_invariants: None,
+        invariant_sets: &[],
+        formatter: |_| None,
         packet: |_, _, _| None,
         state: |_, _| (),
         lane: |_, _, _| (),
@@ -142,26 +144,30 @@ impl Watching {
 }
 
 /// The function that lowers a keyword's entry.
-pub enum Read<T> {
+pub enum KeywordReader<T> {
     /// Reads the entry, whatever the type of its value.
     Entry(ReadFrom<Entry, T>),
     /// Reads the entry's table. A value of any other type has already been reported.
     Table(ReadFrom<Table, T>),
 }
 
-type ReadFrom<V, T> = fn(&mut Build<'_>, &V) -> Option<T>;
+type ReadFrom<V, T> = fn(&mut PlanBuilder<'_>, &V) -> Option<T>;
 
 /// A function that selects one kind of keyword from a plugin.
-pub type Of<T> = fn(&'static Protocol) -> &'static [Word<T>];
+pub type KeywordSelector<T> = fn(&'static Plugin) -> &'static [Keyword<T>];
 
 /// Creates a keyword whose reader accepts a value of any type.
-pub const fn word<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Word<T> {
-    Word { key, story, read: Read::Entry(read) }
+pub const fn keyword<T>(key: Key, story: &'static str, read: ReadFrom<Entry, T>) -> Keyword<T> {
+    Keyword { key, help: story, read: KeywordReader::Entry(read) }
 }
 
 /// Creates a keyword whose value is a table.
-pub const fn table_word<T>(key: Key, story: &'static str, read: ReadFrom<Table, T>) -> Word<T> {
-    Word { key, story, read: Read::Table(read) }
+pub const fn table_keyword<T>(
+    key: Key,
+    story: &'static str,
+    read: ReadFrom<Table, T>,
+) -> Keyword<T> {
+    Keyword { key, help: story, read: KeywordReader::Table(read) }
 }
 
 /// Implements `Debug` by printing the description, for types that contain closures.
@@ -169,9 +175,9 @@ macro_rules! shown_by_words {
     ($($type:ty)*) => {$(
         impl std::fmt::Debug for $type {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.write_str(&self.says)
+                f.write_str(&self.description)
             }
         }
     )*};
 }
-shown_by_words!(Fault Step Workload Probe Condition Installed);
+shown_by_words!(Fault Step Workload Probe Condition InstalledService);

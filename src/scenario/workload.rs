@@ -2,11 +2,11 @@
 //! the standard metrics.
 
 use super::facts::Facts;
-use super::stage::Stage;
+use super::stage::ActionContext;
 use super::types::HostRef;
 use super::world_plan::WorldPlan;
 use std::any::Any;
-use winstorm_base::{SimDuration, SimTime, Stream};
+use winstorm_base::{RngStream, SimDuration, SimTime};
 use winstorm_sim::World;
 use winstorm_wire::NetbiosName;
 
@@ -16,7 +16,7 @@ pub struct WorkloadPlan {
     /// The name of the workload in the scenario.
     pub name: String,
     /// The activity that the clients perform.
-    pub what: Workload,
+    pub workload: Workload,
     /// The reason why no expectation depends on this workload, if the file declares it as
     /// background.
     pub background: Option<String>,
@@ -25,25 +25,26 @@ pub struct WorkloadPlan {
 /// A recurring activity of client hosts.
 pub struct Workload {
     /// The description shown to users.
-    pub says: String,
+    pub description: String,
     /// The hosts that run the workload.
     pub hosts: Vec<HostRef>,
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
     /// Draws the time at which a host starts.
-    pub first: Box<dyn Fn(&mut Stream) -> SimTime + Send + Sync>,
+    pub first: Box<dyn Fn(&mut RngStream) -> SimTime + Send + Sync>,
     /// The action that a host performs in each iteration. If `None`, the host is only booted, once.
     pub work: Option<Work>,
 }
 
 /// Performs one iteration of a workload on a host, and returns when the next one is due.
-pub type Work = Box<dyn Fn(HostRef, &mut Stage<'_>, &mut Stream) -> Next + Send + Sync>;
+pub type Work =
+    Box<dyn Fn(HostRef, &mut ActionContext<'_>, &mut RngStream) -> NextWork + Send + Sync>;
 
 /// The schedule that follows an iteration of a workload on one host.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
-pub struct Next {
+pub struct NextWork {
     /// The time at which the host returns from an outage that has just begun, if any.
-    pub back: Option<SimTime>,
+    pub returns_at: Option<SimTime>,
     /// The delay until the next iteration, or `None` if the host has finished.
     pub after: Option<SimDuration>,
 }
@@ -54,14 +55,14 @@ impl Workload {
     pub fn new(
         says: String,
         hosts: Vec<HostRef>,
-        first: impl Fn(&mut Stream) -> SimTime + Send + Sync + 'static,
+        first: impl Fn(&mut RngStream) -> SimTime + Send + Sync + 'static,
         work: Option<Work>,
     ) -> Workload {
-        Workload { says, hosts, facts: Facts::default(), first: Box::new(first), work }
+        Workload { description: says, hosts, facts: Facts::default(), first: Box::new(first), work }
     }
 
     /// Attaches `fact` to the workload's metadata.
-    pub fn tells(mut self, fact: impl Any + Send + Sync) -> Workload {
+    pub fn with_fact(mut self, fact: impl Any + Send + Sync) -> Workload {
         self.facts.add(fact);
         self
     }
@@ -75,13 +76,13 @@ pub struct ProbePlan {
     /// The sampling interval.
     pub every: SimDuration,
     /// The quantity to sample.
-    pub what: Probe,
+    pub probe: Probe,
 }
 
 /// A quantity that is sampled periodically during a run.
 pub struct Probe {
     /// The description shown to users.
-    pub says: String,
+    pub description: String,
     /// The unit of the sampled values.
     pub unit: &'static str,
     /// The names of the chart series. If empty, there is a single series named after the probe.
@@ -89,23 +90,23 @@ pub struct Probe {
     /// Typed metadata that other parts of the plan can query.
     pub facts: Facts,
     /// The source of the sampled values.
-    pub from: Source,
+    pub source: ProbeSource,
 }
 
 /// The source of a probe's values.
-pub enum Source {
+pub enum ProbeSource {
     /// A function that inspects the world and returns one value per series, or NaN where no value
     /// is available.
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
     /// The success of the lookups that these hosts made since the previous sample.
     Successes(Vec<HostRef>),
     /// The latency of a lookup that this host makes for each sample, bypassing its cache.
-    Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut Stage<'_>) + Send + Sync>),
+    Lookup(HostRef, NetbiosName, Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>),
 }
 
 impl Probe {
     /// Creates a probe with a single series.
-    pub fn new(says: String, unit: &'static str, from: Source) -> Probe {
-        Probe { says, unit, lines: Vec::new(), facts: Facts::default(), from }
+    pub fn new(says: String, unit: &'static str, from: ProbeSource) -> Probe {
+        Probe { description: says, unit, lines: Vec::new(), facts: Facts::default(), source: from }
     }
 }

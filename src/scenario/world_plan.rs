@@ -136,7 +136,7 @@ pub enum HostProfile {
 impl HostProfile {
     /// Returns why this system cannot run `service`, a component of Microsoft's server editions, or
     /// `None` if it can.
-    pub fn lacks(self, service: &str) -> Option<String> {
+    pub fn why_unsupported(self, service: &str) -> Option<String> {
         use HostProfile::*;
         match self {
             Nt35 { .. } | Nt351 { .. } | Nt40 { .. } | W2k | W2k3 => None,
@@ -187,7 +187,7 @@ pub struct GroupPlan {
     pub boot_takes: DurationRange,
     /// Whether the group is a single, individually configured host, which the protocol that
     /// requires this describes in `explain`.
-    pub is_apart: bool,
+    pub is_individual: bool,
     /// Whether the hosts belong to the set `clients`. A protocol sets this for the users of its
     /// servers.
     pub are_clients: bool,
@@ -341,7 +341,7 @@ impl HostPlan {
     }
 
     /// Returns whether any of the host's adapters has `address`.
-    pub fn has(&self, address: Ipv4Addr) -> bool {
+    pub fn has_address(&self, address: Ipv4Addr) -> bool {
         self.adapters().any(|(_, own)| own == address)
     }
 }

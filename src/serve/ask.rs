@@ -18,7 +18,7 @@ use std::net::{Ipv4Addr, SocketAddrV4, UdpSocket};
 use std::time::{Duration, Instant};
 use thiserror::Error;
 use winstorm_base::SimDuration;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_wire::name_service::{
     DecodeError, NamePacket, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Opcode,
     Rcode, compose,
@@ -37,7 +37,7 @@ pub const DATAGRAMS_MAX: usize = 10_000;
 
 /// The addresses, timeout and retry count for a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Asking {
+pub struct ClientOptions {
     /// The address of the name server or node.
     pub server: SocketAddrV4,
     /// The local address and port. With an unspecified address or port 0, the operating system
@@ -119,13 +119,13 @@ pub struct Status {
 
 /// An error from a request to a server. The message tells the user how to proceed.
 #[derive(Debug, Error)]
-pub enum AskError {
+pub enum ClientError {
     /// The local address or port cannot be used.
     #[error("{0}")]
     Local(String),
     /// The data to be pulled does not exist.
     #[error("{0}")]
-    NotThere(String),
+    NotFound(String),
     /// No response arrived, or the response was invalid or could not be stored.
     #[error("{0}")]
     Failed(String),
@@ -146,21 +146,21 @@ fn advice_on_binding(from: SocketAddrV4, kind: ErrorKind) -> &'static str {
 ///
 /// # Errors
 ///
-/// Returns [`AskError::Local`] if the local address cannot be bound, and [`AskError::Failed`] if
+/// Returns [`ClientError::Local`] if the local address cannot be bound, and [`ClientError::Failed`] if
 /// sending fails or no valid response arrives. A negative response is a [`Reply`], not an error.
-pub fn ask(
-    asking: &Asking,
+pub fn send_request(
+    asking: &ClientOptions,
     request: &Request,
     name: &NetbiosName,
     scope: &ScopeId,
-) -> Result<Reply, AskError> {
-    let Asking { server, from, timeout, tries } = *asking;
+) -> Result<Reply, ClientError> {
+    let ClientOptions { server, from, timeout, tries } = *asking;
     let socket = UdpSocket::bind(from).map_err(|error| {
         let advice = advice_on_binding(from, error.kind());
-        AskError::Local(format!("cannot send from {from}: {error}; {advice}"))
+        ClientError::Local(format!("cannot send from {from}: {error}; {advice}"))
     })?;
     let failed = |error: io::Error| {
-        AskError::Failed(match (error.kind(), server.ip(), server.port()) {
+        ClientError::Failed(match (error.kind(), server.ip(), server.port()) {
             // The host is reachable, but the service is not running.
             (ErrorKind::ConnectionRefused, ip, port) => format!(
                 "nobody listens on UDP port {port} of {ip}: is the server running, and on this address? \
@@ -176,8 +176,8 @@ pub fn ask(
         std::net::IpAddr::V6(_) => Ipv4Addr::UNSPECIFIED,
     };
     let id = RandomState::new().hash_one(server) as u16;
-    let talk = Talk { id, request, name, scope, socket, local, start: Instant::now() };
-    let (bytes, mut so_far) = (talk.compose(), Meanwhile::default());
+    let talk = Transaction { id, request, name, scope, socket, local, start: Instant::now() };
+    let (bytes, mut so_far) = (talk.compose(), TransactionProgress::default());
     while so_far.tries < tries.max(1) {
         so_far.tries += 1;
         talk.socket.send(&bytes).map_err(failed)?;
@@ -185,12 +185,12 @@ pub fn ask(
             return Ok(reply);
         }
     }
-    let requests = so_many(so_far.tries.into(), "request");
-    Err(AskError::Failed(format!("no answer from {server} to {requests}: {}", so_far.advice())))
+    let requests = pluralize(so_far.tries.into(), "request");
+    Err(ClientError::Failed(format!("no answer from {server} to {requests}: {}", so_far.advice())))
 }
 
 /// The state of one request.
-struct Talk<'a> {
+struct Transaction<'a> {
     id: u16,
     request: &'a Request,
     name: &'a NetbiosName,
@@ -202,7 +202,7 @@ struct Talk<'a> {
 
 /// The number of transmissions so far, and what has arrived other than the response.
 #[derive(Default)]
-struct Meanwhile {
+struct TransactionProgress {
     tries: u32,
     datagrams: usize,
     /// The wait requested by each WACK, in seconds.
@@ -211,7 +211,7 @@ struct Meanwhile {
     malformed: Option<DecodeError>,
 }
 
-impl Meanwhile {
+impl TransactionProgress {
     fn advice(&self) -> String {
         match (self.wacks.len(), self.malformed, self.datagrams) {
             (1.., ..) => "it asked to wait (WACK) and then fell silent".into(),
@@ -224,10 +224,10 @@ impl Meanwhile {
     }
 }
 
-impl Talk<'_> {
+impl Transaction<'_> {
     /// Encodes the request.
     fn compose(&self) -> Vec<u8> {
-        let Talk { id, request, name, scope, local, .. } = *self;
+        let Transaction { id, request, name, scope, local, .. } = *self;
         let mut bytes = Vec::new();
         let claim = |address, nb_flags, ttl| compose::Claim {
             id,
@@ -260,11 +260,15 @@ impl Talk<'_> {
 
     /// Waits up to `timeout` for the response, or longer if a WACK requests it. Returns `None` if
     /// no response arrives.
-    fn wait(&self, timeout: SimDuration, so_far: &mut Meanwhile) -> io::Result<Option<Reply>> {
+    fn wait(
+        &self,
+        timeout: SimDuration,
+        so_far: &mut TransactionProgress,
+    ) -> io::Result<Option<Reply>> {
         let mut end = Instant::now() + duration(timeout);
         let mut buffer = [0; 65_536];
         while so_far.datagrams < DATAGRAMS_MAX
-            && let Some(left) = left_until(end)
+            && let Some(left) = time_remaining(end)
         {
             self.socket.set_read_timeout(Some(left))?;
             let len = match self.socket.recv(&mut buffer) {
@@ -278,7 +282,7 @@ impl Talk<'_> {
             so_far.datagrams += 1;
             match NamePacket::decode(&buffer[..len]) {
                 Err(flaw) => so_far.malformed = Some(flaw),
-                Ok(packet) if !self.is_meant(&packet) => {}
+                Ok(packet) if !self.matches_request(&packet) => {}
                 Ok(packet) if packet.opcode() == Opcode::Wack => {
                     if let Some(wack) = packet.answer.filter(|_| so_far.wacks.len() < WACKS_MAX) {
                         so_far.wacks.push(wack.ttl);
@@ -296,7 +300,7 @@ impl Talk<'_> {
         Ok(None)
     }
 
-    fn is_meant(&self, packet: &NamePacket<'_>) -> bool {
+    fn matches_request(&self, packet: &NamePacket<'_>) -> bool {
         // A negative response may omit the name, but a name that is present must match.
         let bare = packet.name().is_none() && packet.trailing.is_empty();
         let about = bare || packet.is_about(self.name, self.scope);
@@ -305,7 +309,7 @@ impl Talk<'_> {
 
     /// Converts `packet` to a reply, or returns `None` if it is not a valid response to this kind
     /// of request.
-    fn reply(&self, packet: &NamePacket<'_>, so_far: &Meanwhile) -> Option<Reply> {
+    fn reply(&self, packet: &NamePacket<'_>, so_far: &TransactionProgress) -> Option<Reply> {
         let (opcode, record) = (packet.opcode(), packet.answer.as_ref());
         // A refresh is answered like a registration, although some servers echo the request's
         // opcode.
@@ -350,7 +354,7 @@ impl Talk<'_> {
 }
 
 /// Returns the RFC 1002 name of a response code and its meaning (4.2.6, 4.2.11, 4.2.14).
-pub fn rcode_words(rcode: Rcode) -> (&'static str, &'static str) {
+pub fn rcode_text(rcode: Rcode) -> (&'static str, &'static str) {
     match rcode {
         Rcode::Ok => ("OK", "the answer is yes"),
         Rcode::FormatError => ("FMT_ERR", "the server found the request malformed"),
@@ -379,6 +383,6 @@ pub(super) fn duration(length: SimDuration) -> Duration {
 }
 
 /// Returns the time remaining until `end`, or `None` if it has passed.
-pub(super) fn left_until(end: Instant) -> Option<Duration> {
+pub(super) fn time_remaining(end: Instant) -> Option<Duration> {
     end.checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
 }

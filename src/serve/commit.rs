@@ -8,8 +8,8 @@
 //! continue. The commit after which the checkpoint began is reported, because it determines the
 //! final bytes of the database file.
 
-use super::restore::sync_names;
-use super::store_file::{StoreFile, backup_part};
+use super::restore::sync_parent_dir;
+use super::store_file::{StoreFile, backup_temp_path};
 use mio::Waker;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -31,23 +31,23 @@ const OPERATIONS_MAX: usize = 2_000_000;
 
 /// A request to the database thread.
 #[derive(Debug)]
-enum Order {
+enum StoreCommand {
     Commit(CommitBatch),
     /// Copies the committed state to the given file.
     Backup(PathBuf),
 }
 
 /// The result of a backup: the number of records written, or an error message.
-pub(super) type BackedUp = Result<usize, String>;
+pub(super) type BackupResult = Result<usize, String>;
 
 /// A handle to the database thread and the batches in flight.
 #[derive(Debug)]
 pub(super) struct Committer {
-    work: SyncSender<Order>,
+    work: SyncSender<StoreCommand>,
     done: Receiver<(CommitBatch, CommitOutcome)>,
-    backed_up: Receiver<BackedUp>,
+    backup_results: Receiver<BackupResult>,
     /// The number of requested backups whose results have not been collected.
-    backups: usize,
+    pending_backups: usize,
     thread: JoinHandle<Result<(), StoreError>>,
     /// The batch that accumulates changes for the next commit.
     gathering: CommitBatch,
@@ -59,12 +59,12 @@ pub(super) struct Committer {
 #[derive(Debug)]
 struct StoreThread {
     store: WinsStore,
-    moving: Option<Receiver<(StoreCheckpoint, Result<(), StoreError>)>>,
+    running_checkpoint: Option<Receiver<(StoreCheckpoint, Result<(), StoreError>)>>,
     /// Operations committed since the checkpoint began.
     operations: usize,
     /// The most recently started backup. The next backup waits for it, because both use the same
     /// temporary file.
-    copying: Option<JoinHandle<()>>,
+    backup_thread: Option<JoinHandle<()>>,
 }
 
 impl Committer {
@@ -80,11 +80,12 @@ impl Committer {
         // the final one.
         let (told, backed_up) = channel();
         let thread = Builder::new().name("store".into()).spawn(move || {
-            let mut writer = StoreThread { store, moving: None, operations: 0, copying: None };
+            let mut writer =
+                StoreThread { store, running_checkpoint: None, operations: 0, backup_thread: None };
             while let Ok(order) = orders.recv() {
                 match order {
-                    Order::Backup(path) => writer.backup(path, told.clone(), waker.clone()),
-                    Order::Commit(mut group) => {
+                    StoreCommand::Backup(path) => writer.backup(path, told.clone(), waker.clone()),
+                    StoreCommand::Commit(mut group) => {
                         let outcome = writer.commit(&group);
                         group.clear();
                         if report.send((group, outcome)).is_err() {
@@ -98,7 +99,15 @@ impl Committer {
             writer.close()
         })?;
         let (gathering, spare) = (CommitBatch::default(), Some(CommitBatch::default()));
-        Ok(Committer { work, done, backed_up, backups: 0, thread, gathering, spare })
+        Ok(Committer {
+            work,
+            done,
+            backup_results: backed_up,
+            pending_backups: 0,
+            thread,
+            gathering,
+            spare,
+        })
     }
 
     /// Adds a change to the next commit.
@@ -114,28 +123,29 @@ impl Committer {
         let group = std::mem::replace(&mut self.gathering, next);
         // The channel is never full, because the caller waits for the result before starting
         // another commit.
-        let _ = self.work.try_send(Order::Commit(group));
+        let _ = self.work.try_send(StoreCommand::Commit(group));
     }
 
     /// Requests a backup of everything committed so far. Returns `false` if a backup cannot be
     /// started now.
     pub(super) fn back_up(&mut self, path: PathBuf) -> bool {
-        let begun = self.work.try_send(Order::Backup(path)).is_ok();
-        self.backups += usize::from(begun);
+        let begun = self.work.try_send(StoreCommand::Backup(path)).is_ok();
+        self.pending_backups += usize::from(begun);
         begun
     }
 
     /// Returns the result of the next finished backup, if any. If `wait` is set and a backup is
     /// pending, blocks until it finishes.
-    pub(super) fn backed_up(&mut self, wait: bool) -> Option<BackedUp> {
-        let made = receive(&self.backed_up, wait && self.backups > 0).and_then(Result::ok);
-        self.backups -= usize::from(made.is_some());
+    pub(super) fn take_backup_result(&mut self, wait: bool) -> Option<BackupResult> {
+        let made =
+            receive(&self.backup_results, wait && self.pending_backups > 0).and_then(Result::ok);
+        self.pending_backups -= usize::from(made.is_some());
         made
     }
 
     /// Returns the outcome of the commit in progress, or `None` if it has not finished. Blocks if
     /// `wait` is set.
-    pub(super) fn finished(&mut self, wait: bool) -> Option<CommitOutcome> {
+    pub(super) fn take_commit_outcome(&mut self, wait: bool) -> Option<CommitOutcome> {
         Some(receive(&self.done, wait)?.and_then(|(group, outcome)| {
             self.spare = Some(group);
             outcome
@@ -151,7 +161,7 @@ impl Committer {
     /// lost.
     pub(super) fn close(self) -> Result<(), StoreError> {
         drop(self.work);
-        self.thread.join().unwrap_or_else(|_| Err(gone()))
+        self.thread.join().unwrap_or_else(|_| Err(thread_ended_error()))
     }
 }
 
@@ -160,8 +170,8 @@ impl StoreThread {
         self.store.apply_all(group);
         self.store.commit()?;
         self.operations += group.items.len();
-        self.settle(self.operations > OPERATIONS_MAX)?;
-        if self.moving.is_some() || !self.store.checkpoint_due() {
+        self.finish_checkpoint(self.operations > OPERATIONS_MAX)?;
+        if self.running_checkpoint.is_some() || !self.store.checkpoint_due() {
             return Ok(false);
         }
         let Some(checkpoint) = self.store.begin_checkpoint() else { return Ok(false) };
@@ -172,16 +182,16 @@ impl StoreThread {
         };
         let started = Builder::new().name("checkpoint".into()).spawn(run);
         started.map_err(|error| StoreError::Io(error.to_string()))?;
-        self.moving = Some(moving);
+        self.running_checkpoint = Some(moving);
         self.operations = 0;
         Ok(true)
     }
 
     /// Starts a backup on a separate thread.
-    fn backup(&mut self, path: PathBuf, told: Sender<BackedUp>, waker: Arc<Waker>) {
+    fn backup(&mut self, path: PathBuf, told: Sender<BackupResult>, waker: Arc<Waker>) {
         let tell = told.clone();
         let begun = self.store.begin_backup().map_err(|error| error.to_string());
-        let earlier = self.copying.take();
+        let earlier = self.backup_thread.take();
         let started = begun.and_then(|backup| {
             let write = move || {
                 let _ = earlier.map(JoinHandle::join);
@@ -191,52 +201,52 @@ impl StoreThread {
             Builder::new().name("backup".into()).spawn(write).map_err(|error| error.to_string())
         });
         match started {
-            Ok(copying) => self.copying = Some(copying),
+            Ok(copying) => self.backup_thread = Some(copying),
             Err(why) => drop(told.send(Err(why))),
         }
     }
 
     /// Completes the running checkpoint if it has finished. Blocks until then if `wait` is set.
-    fn settle(&mut self, wait: bool) -> Result<(), StoreError> {
-        let Some(moving) = &self.moving else { return Ok(()) };
+    fn finish_checkpoint(&mut self, wait: bool) -> Result<(), StoreError> {
+        let Some(moving) = &self.running_checkpoint else { return Ok(()) };
         let Some(received) = receive(moving, wait) else { return Ok(()) };
         let (checkpoint, outcome) = received?;
-        self.moving = None;
+        self.running_checkpoint = None;
         outcome?;
         self.store.end_checkpoint(checkpoint);
         Ok(())
     }
 
     fn close(mut self) -> Result<(), StoreError> {
-        self.settle(true)?;
+        self.finish_checkpoint(true)?;
         self.store.close()
     }
 }
 
 /// Checks that a backup can be written to `path`. The first backup may not be due for a day, and a
 /// failure would go unnoticed until the backup is needed.
-pub(super) fn try_backup_place(path: &Path) -> io::Result<()> {
+pub(super) fn check_backup_path(path: &Path) -> io::Result<()> {
     if path.is_dir() {
         return Err(io::ErrorKind::IsADirectory.into());
     }
-    let beside = backup_part(path);
+    let beside = backup_temp_path(path);
     StoreFile::replace(&beside)?;
     std::fs::remove_file(beside)
 }
 
 /// Writes a backup to a temporary file next to `path`, then renames it to `path`.
-fn write_backup(backup: Backup, path: &Path) -> BackedUp {
-    let beside = backup_part(path);
+fn write_backup(backup: Backup, path: &Path) -> BackupResult {
+    let beside = backup_temp_path(path);
     let written = StoreFile::replace(&beside)
         .map_err(|error| error.to_string())
         .and_then(|file| backup.write(file).map_err(|error| error.to_string()))?;
     std::fs::rename(&beside, path)
-        .and_then(|()| sync_names(path))
+        .and_then(|()| sync_parent_dir(path))
         .map_err(|error| error.to_string())?;
     Ok(written)
 }
 
-fn gone() -> StoreError {
+fn thread_ended_error() -> StoreError {
     StoreError::Io("the thread that writes it has ended".into())
 }
 
@@ -245,7 +255,7 @@ fn gone() -> StoreError {
 fn receive<T>(from: &Receiver<T>, wait: bool) -> Option<Result<T, StoreError>> {
     match if wait { from.recv().map_err(Into::into) } else { from.try_recv() } {
         Err(TryRecvError::Empty) => None,
-        told => Some(told.map_err(|_| gone())),
+        told => Some(told.map_err(|_| thread_ended_error())),
     }
 }
 
@@ -277,11 +287,11 @@ mod tests {
         let copy = folder.path().join("copy");
         assert!(committer.back_up(copy.clone()) && committer.back_up(copy.clone()));
         assert_eq!(
-            [committer.backed_up(true), committer.backed_up(true)],
+            [committer.take_backup_result(true), committer.take_backup_result(true)],
             [Some(Ok(0)), Some(Ok(0))]
         );
-        assert_eq!(committer.backed_up(true), None, "nothing more to wait for");
-        assert!(!backup_part(&copy).exists());
+        assert_eq!(committer.take_backup_result(true), None, "nothing more to wait for");
+        assert!(!backup_temp_path(&copy).exists());
         let copied = WinsStore::open(open("copy")).expect("a whole database");
         assert_eq!(copied.load().expect("records").maxima.len(), 500);
         committer.close().expect("room");

@@ -1,10 +1,10 @@
 //! Pulls another server's database into a local database file.
 
-use super::ask::AskError;
+use super::ask::ClientError;
 use super::clock::time_of_day;
-use super::partner::{Pulling, pull};
-use super::restore::sync_names;
-use super::store_file::{StoreFile, beside};
+use super::partner::{PullOptions, pull};
+use super::restore::sync_parent_dir;
+use super::store_file::{StoreFile, append_to_path};
 use redb::StorageBackend;
 use std::fmt::Display;
 use std::fs;
@@ -40,30 +40,31 @@ pub struct DatabaseCopy {
 ///
 /// Returns an error if the pull fails, `accept` rejects the copy, or the file cannot be written.
 pub fn copy_database(
-    pulling: Pulling,
+    pulling: PullOptions,
     path: &Path,
     profile: &WinsProfile,
-    accept: impl FnOnce(&DatabaseCopy) -> Result<(), AskError>,
-) -> Result<DatabaseCopy, AskError> {
-    let part = beside(path, ".pulling");
-    let file = StoreFile::open(&part)
-        .map_err(|error| AskError::Failed(format!("cannot create {}: {error}", path.display())))?;
+    accept: impl FnOnce(&DatabaseCopy) -> Result<(), ClientError>,
+) -> Result<DatabaseCopy, ClientError> {
+    let part = append_to_path(path, ".pulling");
+    let file = StoreFile::open(&part).map_err(|error| {
+        ClientError::Failed(format!("cannot create {}: {error}", path.display()))
+    })?;
     let copied = fill(pulling, file.clone(), path, profile).and_then(|copy| {
         accept(&copy)?;
-        let moved = fs::rename(&part, path).and_then(|()| sync_names(path));
-        moved.map(|()| copy).map_err(|error| unwritable(path, error))
+        let moved = fs::rename(&part, path).and_then(|()| sync_parent_dir(path));
+        moved.map(|()| copy).map_err(|error| write_error(path, error))
     });
     copied.inspect_err(|_| drop(fs::remove_file(&part)))
 }
 
 fn fill(
-    pulling: Pulling,
+    pulling: PullOptions,
     file: StoreFile,
     path: &Path,
     profile: &WinsProfile,
-) -> Result<DatabaseCopy, AskError> {
-    file.set_len(0).map_err(|error| unwritable(path, error))?;
-    let mut store = WinsStore::open(file).map_err(|error| unwritable(path, error))?;
+) -> Result<DatabaseCopy, ClientError> {
+    file.set_len(0).map_err(|error| write_error(path, error))?;
+    let mut store = WinsStore::open(file).map_err(|error| write_error(path, error))?;
     let (wall, mut records, mut statics) = (time_of_day(), 0, 0);
     let map = pull(pulling, &mut |owner, pulled: Vec<ReplicaRecord>| {
         for record in pulled.iter().filter_map(|it| from_wire(it, Owner(owner), profile, wall)) {
@@ -71,7 +72,7 @@ fn fill(
             records += 1;
             statics += u64::from(record.is_static());
             if store.pending() >= COMMIT_EVERY {
-                store.commit().map_err(|error| unwritable(path, error).to_string())?;
+                store.commit().map_err(|error| write_error(path, error).to_string())?;
             }
         }
         Ok(())
@@ -89,12 +90,12 @@ fn fill(
         store.apply(&StoreOp::OwnerMaximum { owner, version }, &Outbox::default());
     }
     reserve_above(&mut store, VersionId(own.map_or(0, |it| it.version_max)));
-    store.close().map_err(|error| unwritable(path, error))?;
+    store.close().map_err(|error| write_error(path, error))?;
     Ok(DatabaseCopy { map, records, statics })
 }
 
-fn unwritable(path: &Path, error: impl Display) -> AskError {
-    AskError::Failed(format!("cannot write {}: {error}", path.display()))
+fn write_error(path: &Path, error: impl Display) -> ClientError {
+    ClientError::Failed(format!("cannot write {}: {error}", path.display()))
 }
 
 pub(super) fn put(store: &mut WinsStore, record: &NameRecord) {

@@ -4,7 +4,7 @@ use winstorm_netbios::wins::{Observation, RequestKind};
 
 /// Outcome counts for one kind of request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Requests {
+pub struct RequestCounts {
     /// Requests that received a positive response.
     pub ok: u64,
     /// Requests that received a negative response.
@@ -16,10 +16,10 @@ pub struct Requests {
 /// All counters, cumulative since startup.
 #[derive(Clone, Debug, Default)]
 pub struct LiveCounters {
-    pub registrations: Requests,
-    pub refreshes: Requests,
-    pub releases: Requests,
-    pub queries: Requests,
+    pub registrations: RequestCounts,
+    pub refreshes: RequestCounts,
+    pub releases: RequestCounts,
+    pub queries: RequestCounts,
     /// Requests for the host's own names that the host answered.
     pub host_answers: u64,
     /// Attempts to register the host's own names that were rejected.
@@ -51,7 +51,7 @@ pub struct LiveCounters {
     /// Outgoing connections opened.
     pub opened: u64,
     /// Incoming connections rejected.
-    pub turned_away: u64,
+    pub rejected: u64,
     /// Connections closed because the peer stalled.
     pub stalled: u64,
     /// Completed database commits.
@@ -64,9 +64,11 @@ impl LiveCounters {
     /// Updates the counters for one observation of the server.
     pub fn observe(&mut self, observation: &Observation) {
         match *observation {
-            Observation::Answered { request, positive: true, .. } => self.of(request).ok += 1,
-            Observation::Answered { request, .. } => self.of(request).failed += 1,
-            Observation::Dropped { request, .. } => self.of(request).dropped += 1,
+            Observation::Answered { request, positive: true, .. } => {
+                self.counts_for(request).ok += 1
+            }
+            Observation::Answered { request, .. } => self.counts_for(request).failed += 1,
+            Observation::Dropped { request, .. } => self.counts_for(request).dropped += 1,
             Observation::BurstAnswered { .. } => self.burst += 1,
             Observation::ChallengeBegan { .. } => self.challenges += 1,
             Observation::ChallengeEnded { held, .. } => self.challenges_held += u64::from(held),
@@ -79,7 +81,7 @@ impl LiveCounters {
         }
     }
 
-    fn of(&mut self, request: RequestKind) -> &mut Requests {
+    fn counts_for(&mut self, request: RequestKind) -> &mut RequestCounts {
         match request {
             RequestKind::Registration => &mut self.registrations,
             RequestKind::Refresh => &mut self.refreshes,

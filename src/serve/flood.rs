@@ -15,7 +15,7 @@ const SOURCES_MAX: usize = 4096;
 const WAYS: usize = 4;
 /// Default limit in requests per second per address. A site router that hides a thousand hosts
 /// behind one address stays far below it.
-pub const RATE: u32 = 10_000;
+pub const DEFAULT_RATE: u32 = 10_000;
 
 /// The token bucket of one source address.
 #[derive(Copy, Clone, Debug, Default)]
@@ -27,19 +27,19 @@ struct Bucket {
 
 /// A per-address request rate limiter.
 #[derive(Debug)]
-pub(super) struct FloodGate {
+pub(super) struct RateLimiter {
     rate: u32,
     buckets: Vec<Bucket>,
     loopback_too: bool,
 }
 
-impl FloodGate {
+impl RateLimiter {
     /// Creates a limiter that admits `rate` requests per second from each address, in bursts of up
     /// to twice that number. A rate of zero admits everything. Loopback addresses are limited only
     /// if `loopback_too` is set.
-    pub(super) fn new(rate: u32, loopback_too: bool) -> FloodGate {
+    pub(super) fn new(rate: u32, loopback_too: bool) -> RateLimiter {
         let size = if rate == 0 { 0 } else { SOURCES_MAX };
-        FloodGate { rate, buckets: vec![Bucket::default(); size], loopback_too }
+        RateLimiter { rate, buckets: vec![Bucket::default(); size], loopback_too }
     }
 
     /// Returns `true` if a request from `from` may be processed now, and consumes a token.
@@ -83,26 +83,26 @@ mod tests {
     use super::*;
     use winstorm_base::SimDuration;
 
-    fn admitted(gate: &mut FloodGate, from: [u8; 4], at: SimTime, count: u32) -> u32 {
+    fn admitted(gate: &mut RateLimiter, from: [u8; 4], at: SimTime, count: u32) -> u32 {
         (0..count).filter(|_| gate.admits(from.into(), at)).count() as u32
     }
 
     #[test]
     fn an_address_gets_its_rate_and_others_do_not_notice() {
-        let mut gate = FloodGate::new(100, false);
+        let mut gate = RateLimiter::new(100, false);
         let start = SimTime(1_000_000_000);
         assert_eq!(admitted(&mut gate, [10, 0, 0, 1], start, 1000), 200);
         assert_eq!(admitted(&mut gate, [10, 0, 0, 2], start, 150), 150);
         let later = start + SimDuration::from_millis(500);
         assert_eq!(admitted(&mut gate, [10, 0, 0, 1], later, 1000), 50);
         assert_eq!(admitted(&mut gate, [127, 0, 0, 1], start, 1000), 1000);
-        let mut strict = FloodGate::new(100, true);
+        let mut strict = RateLimiter::new(100, true);
         assert_eq!(admitted(&mut strict, [127, 0, 0, 1], start, 1000), 200);
     }
 
     #[test]
     fn small_steps_of_time_earn_as_much_as_large_ones() {
-        let mut gate = FloodGate::new(100, false);
+        let mut gate = RateLimiter::new(100, false);
         admitted(&mut gate, [10, 0, 0, 1], SimTime(1), 200);
         let through: u32 = (1..=1000)
             .map(|n| admitted(&mut gate, [10, 0, 0, 1], SimTime(1 + n * 1_000_000), 5))
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn many_addresses_cost_no_memory() {
-        let mut gate = FloodGate::new(10, false);
+        let mut gate = RateLimiter::new(10, false);
         for n in 0..100_000u32 {
             gate.admits(Ipv4Addr::from_bits(0x0A00_0000 + n), SimTime(u64::from(n)));
         }

@@ -20,7 +20,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
 use winstorm_base::WallTime;
-use winstorm_netbios::nameserver::Turned;
+use winstorm_netbios::nameserver::RecordTransition;
 use winstorm_netbios::wins::{NameRecord, RecordState};
 use winstorm_wire::NetbiosName;
 
@@ -31,9 +31,9 @@ const TIME_MAX: Duration = Duration::from_secs(10);
 /// Maximum time for which a stopping server waits for queued changes.
 const STOP_MAX: Duration = Duration::from_secs(3);
 /// Initial interval for polling whether the program has exited. The interval doubles up to
-/// `LAST_LOOK`.
-const FIRST_LOOK: Duration = Duration::from_micros(500);
-const LAST_LOOK: Duration = Duration::from_millis(20);
+/// `POLL_INTERVAL_MAX`.
+const POLL_INTERVAL_MIN: Duration = Duration::from_micros(500);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 
 /// The arguments of one invocation of the program.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,7 +76,7 @@ impl Hook {
     }
 
     /// Queues a change. Returns `false` if the change was dropped.
-    pub(super) fn tell(&self, change: HookCall) -> bool {
+    pub(super) fn enqueue(&self, change: HookCall) -> bool {
         self.queue.try_send(change).is_ok()
     }
 
@@ -92,7 +92,7 @@ impl HookCall {
     /// the program should not run.
     pub(super) fn stored(
         record: &NameRecord,
-        turned: Option<Turned>,
+        turned: Option<RecordTransition>,
         wall: WallTime,
     ) -> Option<HookCall> {
         let active = RecordState::Active;
@@ -107,7 +107,8 @@ impl HookCall {
             WallTime::NEVER => 0,
             stamp => WallTime(stamp.0.saturating_sub(wall.0)).secs(),
         };
-        let mut arguments = words(operation, name, &record.name, if held { ttl } else { 0 });
+        let mut arguments =
+            base_arguments(operation, name, &record.name, if held { ttl } else { 0 });
         if held {
             arguments.extend(record.members.as_slice().iter().map(|m| m.address.to_string()));
         }
@@ -116,16 +117,19 @@ impl HookCall {
 
     /// Returns the invocation for a deleted record, or `None` if the record was not active or its
     /// name is unsafe.
-    pub(super) fn deleted(name: &NetbiosName, turned: Option<Turned>) -> Option<HookCall> {
+    pub(super) fn deleted(
+        name: &NetbiosName,
+        turned: Option<RecordTransition>,
+    ) -> Option<HookCall> {
         let (before, _) = turned?;
         if before != Some(RecordState::Active) {
             return None;
         }
-        Some(HookCall { arguments: words("delete", safe_name(name)?, name, 0) })
+        Some(HookCall { arguments: base_arguments("delete", safe_name(name)?, name, 0) })
     }
 }
 
-fn words(operation: &str, base: &str, name: &NetbiosName, ttl: u64) -> Vec<String> {
+fn base_arguments(operation: &str, base: &str, name: &NetbiosName, ttl: u64) -> Vec<String> {
     let suffix = format!("{:02x}", name.suffix().0);
     vec![operation.to_string(), base.to_string(), suffix, ttl.to_string()]
 }
@@ -151,7 +155,7 @@ fn run(program: &PathBuf, change: &HookCall) {
 }
 
 fn reap(mut child: Child, program: &Path) {
-    let (mut waited, mut look) = (Duration::ZERO, FIRST_LOOK);
+    let (mut waited, mut look) = (Duration::ZERO, POLL_INTERVAL_MIN);
     while waited < TIME_MAX {
         match child.try_wait() {
             Ok(None) => {}
@@ -163,7 +167,7 @@ fn reap(mut child: Child, program: &Path) {
         }
         sleep(look);
         waited += look;
-        look = (look * 2).min(LAST_LOOK);
+        look = (look * 2).min(POLL_INTERVAL_MAX);
     }
     tracing::warn!("--on-change {}: stopped, it took too long", program.display());
     let _ = child.kill();
@@ -199,22 +203,28 @@ mod tests {
         }
     }
 
-    fn told(state: RecordState, turned: Option<Turned>) -> Option<String> {
+    fn hook_arguments(state: RecordState, turned: Option<RecordTransition>) -> Option<String> {
         let wall = WallTime(30_000_000_000);
         let change = HookCall::stored(&record(b"FILES-1", state), turned, wall);
         change.map(|change| change.arguments.join(" "))
     }
 
     #[test]
-    fn the_program_hears_what_samba_s_would() {
+    fn the_program_receives_the_same_arguments_as_from_samba() {
         use RecordState::{Active, Released, Tombstone};
         let to = |before: Option<RecordState>, after: RecordState| Some((before, Some(after)));
-        assert_eq!(told(Active, to(None, Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
-        assert_eq!(told(Active, to(Some(Released), Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
-        assert_eq!(told(Active, None).unwrap(), "refresh FILES-1 20 60 10.0.0.9");
-        assert_eq!(told(Released, to(Some(Active), Released)).unwrap(), "delete FILES-1 20 0");
-        assert_eq!(told(Tombstone, to(Some(Released), Tombstone)), None);
-        assert_eq!(told(Tombstone, None), None);
+        assert_eq!(hook_arguments(Active, to(None, Active)).unwrap(), "add FILES-1 20 60 10.0.0.9");
+        assert_eq!(
+            hook_arguments(Active, to(Some(Released), Active)).unwrap(),
+            "add FILES-1 20 60 10.0.0.9"
+        );
+        assert_eq!(hook_arguments(Active, None).unwrap(), "refresh FILES-1 20 60 10.0.0.9");
+        assert_eq!(
+            hook_arguments(Released, to(Some(Active), Released)).unwrap(),
+            "delete FILES-1 20 0"
+        );
+        assert_eq!(hook_arguments(Tombstone, to(Some(Released), Tombstone)), None);
+        assert_eq!(hook_arguments(Tombstone, None), None);
         let name = record(b"FILES-1", Active).name;
         let gone = |before| HookCall::deleted(&name, Some((Some(before), None)));
         assert_eq!(gone(Active).unwrap().arguments.join(" "), "delete FILES-1 20 0");

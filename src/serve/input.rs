@@ -8,7 +8,7 @@
 use super::settings::Settings;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Now, SimDuration, Streams};
+use winstorm_base::{Now, RngFactory, SimDuration};
 use winstorm_netbios::nameserver::{Effects, NameHost};
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
 use winstorm_netbios::wins::{
@@ -85,7 +85,7 @@ pub fn served_host(
     config: WinsConfig,
     loaded: LoadedStore,
 ) -> Result<NameHost, NameError> {
-    let streams = Streams::new(settings.seed);
+    let streams = RngFactory::new(settings.seed);
     let mut wins = WinsServer::new(config, streams.stream("serve/wins"));
     wins.load(loaded);
     let identity = Identity::new(&settings.name, &settings.workgroup, Role::Server)?;
@@ -108,12 +108,12 @@ pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl E
         HostInput::Datagram { from, bytes } => {
             // A live server has no CPU queue; the only backlog is responses that wait for the disk.
             let waiting = host.answers_waiting() as u32;
-            if host.arrives(from, bytes, waiting, now, fx).is_some() {
+            if host.on_datagram(from, bytes, waiting, now, fx).is_some() {
                 host.serve(from, bytes, now, fx);
             }
             return;
         }
-        HostInput::Boot => return host.tell_netbt(NbtInput::Boot, now, fx),
+        HostInput::Boot => return host.handle_netbt(NbtInput::Boot, now, fx),
         HostInput::Deadline => return host.on_deadline(now, fx),
         HostInput::Commit => return host.commit(),
         HostInput::Durable { next, .. } => return host.made_durable(next, now, fx),
@@ -129,7 +129,7 @@ pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl E
             WinsInput::Operator(OperatorAction::ImportLmhosts { text: text.to_vec() })
         }
     };
-    host.tell_wins(input, now, fx);
+    host.handle_wins(input, now, fx);
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use super::super::store_file::StoreFile;
 use super::*;
 use std::path::Path;
 use winstorm_base::{Outbox, SimDuration, SimTime, WallTime};
-use winstorm_netbios::nameserver::{Scratch, Turned};
+use winstorm_netbios::nameserver::{RecordTransition, Scratch};
 use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{Observation, StoreOp, WinsOutput, WinsStore};
 use winstorm_wire::name_service::compose::Claim;
@@ -19,7 +19,7 @@ const CLIENT: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 9), 1500)
 
 /// The host's outputs: the datagrams sent and the number of store operations.
 #[derive(Debug, Default)]
-struct Seen {
+struct CapturedEffects {
     sent: Vec<(SocketAddrV4, Vec<u8>)>,
     stored: usize,
     answered: usize,
@@ -27,7 +27,7 @@ struct Seen {
     scratch: Scratch,
 }
 
-impl Effects for Seen {
+impl Effects for CapturedEffects {
     fn scratch(&mut self) -> &mut Scratch {
         &mut self.scratch
     }
@@ -42,7 +42,7 @@ impl Effects for Seen {
     fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
     fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
     fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<Turned>) {
+    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         self.stored += 1;
     }
     fn observe(&mut self, _: &Observation) {}
@@ -54,7 +54,7 @@ impl Effects for Seen {
     }
 }
 
-impl Seen {
+impl CapturedEffects {
     /// Returns the response codes sent to the client, in order, and discards all captured
     /// datagrams.
     fn codes(&mut self) -> Vec<Rcode> {
@@ -65,9 +65,9 @@ impl Seen {
 }
 
 /// A served host with its clock.
-struct Bench {
+struct Fixture {
     host: NameHost,
-    seen: Seen,
+    seen: CapturedEffects,
     time: SimTime,
 }
 
@@ -75,11 +75,11 @@ fn settings(strict: bool) -> Settings {
     Settings { strict, ..Settings::new(OWN, "OURSRV") }
 }
 
-impl Bench {
-    fn start(settings: &Settings) -> Bench {
+impl Fixture {
+    fn start(settings: &Settings) -> Fixture {
         let config = settings.config().expect("good settings");
         let host = served_host(settings, config, LoadedStore::default()).expect("good names");
-        let mut bench = Bench { host, seen: Seen::default(), time: SimTime(1) };
+        let mut bench = Fixture { host, seen: CapturedEffects::default(), time: SimTime(1) };
         bench.input(HostInput::Start);
         bench.commit();
         bench.input(HostInput::Boot);
@@ -123,7 +123,7 @@ fn registration(base: &str) -> Vec<u8> {
 // rule: database/commit
 #[test]
 fn a_strict_answer_waits_for_its_own_commit_and_a_lazy_one_for_none() {
-    let mut bench = Bench::start(&settings(true));
+    let mut bench = Fixture::start(&settings(true));
     bench.register("FIRST");
     bench.input(HostInput::Commit);
     bench.register("SECOND");
@@ -132,14 +132,14 @@ fn a_strict_answer_waits_for_its_own_commit_and_a_lazy_one_for_none() {
     assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 1));
     bench.commit();
     assert_eq!((bench.seen.codes(), bench.host.answers_waiting()), (vec![Rcode::Ok], 0));
-    let mut bench = Bench::start(&settings(false));
+    let mut bench = Fixture::start(&settings(false));
     bench.register("FIRST");
     assert_eq!(bench.seen.codes(), [Rcode::Ok]);
 }
 
 #[test]
 fn the_next_commit_may_begin_before_the_answers_of_the_last_one_leave() {
-    let mut bench = Bench::start(&settings(true));
+    let mut bench = Fixture::start(&settings(true));
     bench.register("FIRST");
     bench.input(HostInput::Commit);
     bench.register("SECOND");
@@ -154,7 +154,7 @@ fn the_next_commit_may_begin_before_the_answers_of_the_last_one_leave() {
 
 #[test]
 fn an_answer_about_what_is_being_written_waits_for_that_commit_only() {
-    let mut bench = Bench::start(&settings(true));
+    let mut bench = Fixture::start(&settings(true));
     bench.register("FIRST");
     bench.input(HostInput::Commit);
     // Repeating the request at the same instant stores nothing new, but the record is not yet
@@ -172,7 +172,7 @@ fn an_answer_about_what_is_being_written_waits_for_that_commit_only() {
 // rule: start/own-names
 #[test]
 fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
-    let mut bench = Bench::start(&settings(true));
+    let mut bench = Fixture::start(&settings(true));
     assert!(bench.seen.sent.is_empty(), "nothing of it reached a socket");
     let own = NetbiosName::new("OURSRV", Suffix::SERVER).expect("a name");
     assert!(bench.host.wins().expect("it runs").core().names.get(&own, &ScopeId::none()).is_some());
@@ -212,7 +212,7 @@ fn the_host_registers_its_names_with_its_own_server_and_refuses_others() {
 
 #[test]
 fn the_hosts_own_names_are_answered_as_any_other_names() {
-    let mut bench = Bench::start(&Settings { workgroup: "OFFICE".into(), ..settings(true) });
+    let mut bench = Fixture::start(&Settings { workgroup: "OFFICE".into(), ..settings(true) });
     let mut ask = |base: &str, suffix: Suffix, recursion: u8| {
         let (name, mut bytes) = (NetbiosName::new(base, suffix).expect("a name"), Vec::new());
         compose::query(5, &name, &ScopeId::none(), false, &mut bytes);
@@ -230,7 +230,7 @@ fn the_hosts_own_names_are_answered_as_any_other_names() {
 
 #[test]
 fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
-    let mut bench = Bench::start(&settings(true));
+    let mut bench = Fixture::start(&settings(true));
     bench.register("OURSRV");
     let (_, refusal) = bench.seen.sent.pop().expect("a refusal");
     let packet = NamePacket::decode(&refusal).expect("a packet");
@@ -248,7 +248,7 @@ fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
 #[test]
 fn a_storm_beyond_the_queue_is_answered_early() {
     let settings = Settings { burst_queue: 50, ..settings(true) };
-    let mut bench = Bench::start(&settings);
+    let mut bench = Fixture::start(&settings);
     for n in 0..60 {
         bench.register(&format!("HOST-{n}"));
     }
@@ -325,7 +325,7 @@ impl Effects for Disk {
     fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
     fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
     fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         let mut one = out.clone();
         one.items = vec![WinsOutput::Store(*op)];
         self.0.push(one);

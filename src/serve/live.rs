@@ -7,14 +7,14 @@
 //! commit is durable.
 
 use super::clock::RealClock;
-use super::commit::{Committer, try_backup_place};
+use super::commit::{Committer, check_backup_path};
 use super::counters::LiveCounters;
-use super::flood::FloodGate;
+use super::flood::RateLimiter;
 use super::hook::Hook;
 use super::input::{HostInput, served_host};
-use super::log::{EventLog, Limited};
+use super::log::{EventLog, LogLimiter};
 use super::opening::{
-    Signalled, finish_recording, is_imported, open_store, read_statics, wait_for,
+    SignalFlags, create_poll, finish_recording, is_imported, open_store, read_statics,
 };
 use super::options::{LiveOptions, ServeError};
 use super::outside::LiveEffects;
@@ -33,7 +33,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_netbios::nameserver::{LAZY_COMMIT_INTERVAL, NameHost, Scratch};
-use winstorm_netbios::wins::{About, VERSION_RESERVE, WinsEvent, WinsServer};
+use winstorm_netbios::wins::{EventSubject, VERSION_RESERVE, WinsEvent, WinsServer};
 
 pub(super) const NAMES: Token = Token(0);
 pub(super) const REPLICATION: Token = Token(1);
@@ -54,7 +54,7 @@ const STREAM_READS: usize = 16;
 /// Interval between checks for stalled streams and due counter reports.
 const HOUSEKEEPING: SimDuration = SimDuration::from_secs(1);
 /// Time that a graceful shutdown allows streams to send their remaining bytes.
-const GOODBYE: Duration = Duration::from_millis(200);
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Runs the server until SIGINT or SIGTERM, then stops gracefully with all changes durable.
 ///
@@ -69,23 +69,23 @@ pub fn serve(options: &LiveOptions) -> Result<(), ServeError> {
     }
     let Settings { listen, partners, .. } = &mut options.settings;
     partners.extend(options.take_over.filter(|old| old != listen && !partners.contains(old)));
-    let mut live = Live::start(&options)?;
+    let mut live = LiveServer::start(&options)?;
     let outcome = live.run();
     live.finish(outcome)
 }
 
 #[derive(Debug)]
-struct Live {
+struct LiveServer {
     host: NameHost,
-    outside: LiveEffects,
+    effects: LiveEffects,
     clock: RealClock,
     poll: Poll,
     listener: TcpListener,
     metrics: Option<MetricsPort>,
-    asked: Signalled,
-    gate: FloodGate,
-    flood_log: Limited,
-    stream_log: Limited,
+    signals: SignalFlags,
+    rate_limiter: RateLimiter,
+    flood_log: LogLimiter,
+    stream_log: LogLimiter,
     options: LiveOptions,
     /// The error that ended the recording early, if any.
     recording_failed: Option<ServeError>,
@@ -106,8 +106,8 @@ struct Live {
 }
 
 /// Startup: everything is validated and opened before the host starts.
-impl Live {
-    fn start(options: &LiveOptions) -> Result<Live, ServeError> {
+impl LiveServer {
+    fn start(options: &LiveOptions) -> Result<LiveServer, ServeError> {
         let settings = &options.settings;
         settings.code_page.make_current();
         let config = settings.config().map_err(ServeError::Settings)?;
@@ -116,7 +116,7 @@ impl Live {
             ServeError::Hook(options.on_change.clone().unwrap_or_default(), error)
         })?;
         if let Some(backup) = &options.backup {
-            try_backup_place(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
+            check_backup_path(backup).map_err(|error| ServeError::Backup(backup.clone(), error))?;
         }
         // Take over only after validation, so that a configuration error cannot first appear once
         // the old server is gone.
@@ -133,8 +133,8 @@ impl Live {
         let version = config.profile.version;
         let host = served_host(settings, config, loaded)
             .map_err(|source| ServeError::Settings(vec![format!("--name {source}")]))?;
-        let machine = |what| move |error| ServeError::Machine(what, error);
-        let (poll, asked) = wait_for(&mut socket, &mut listener)
+        let machine = |what| move |error| ServeError::System(what, error);
+        let (poll, asked) = create_poll(&mut socket, &mut listener)
             .map_err(machine("the machine gives no event queue"))?;
         let registry = poll.registry().try_clone().map_err(machine("no event queue"))?;
         let waker = Waker::new(poll.registry(), DISK).map_err(machine("no event queue"))?;
@@ -157,22 +157,25 @@ impl Live {
             events: EventLog::new(version),
             backup_due: false,
             hook,
-            hook_log: Limited::default(),
-            statics_log: Limited::default(),
+            hook_log: LogLimiter::default(),
+            statics_log: LogLimiter::default(),
             now,
         };
         let limit = options.flood_limit;
-        let mut live = Live {
+        let mut live = LiveServer {
             host,
-            outside,
+            effects: outside,
             clock,
             poll,
             listener,
             metrics,
-            asked,
-            gate: FloodGate::new(limit.unwrap_or(super::flood::RATE), limit.is_some()),
-            flood_log: Limited::default(),
-            stream_log: Limited::default(),
+            signals: asked,
+            rate_limiter: RateLimiter::new(
+                limit.unwrap_or(super::flood::DEFAULT_RATE),
+                limit.is_some(),
+            ),
+            flood_log: LogLimiter::default(),
+            stream_log: LogLimiter::default(),
             options: options.clone(),
             recording_failed: None,
             backup_failed: None,
@@ -185,7 +188,7 @@ impl Live {
             datagram: vec![0; DATAGRAM_BYTES].into(),
             chunk: vec![0; STREAM_BYTES].into(),
         };
-        if live.outside.recorder.is_some() {
+        if live.effects.recorder.is_some() {
             live.host.keep_digest();
         }
         live.begin(settings, statics)?;
@@ -199,7 +202,7 @@ impl Live {
         self.commit_and_wait()?;
         self.input(HostInput::Boot);
         for text in statics {
-            if !is_imported(&text, self.served().core()) {
+            if !is_imported(&text, self.wins_server().core()) {
                 self.input(HostInput::Statics { text: &text });
             }
         }
@@ -207,12 +210,12 @@ impl Live {
         let (name, listen) = (&settings.name, settings.listen);
         let (names, replication) = (settings.name_port, settings.replication_port);
         tracing::info!(
-            records = self.served().core().names.len(),
+            records = self.wins_server().core().names.len(),
             profile = settings.profile,
             commit = if settings.strict { "strict" } else { "lazy" },
             "serving as {name} at {listen}, UDP port {names} and TCP port {replication}"
         );
-        let least = self.served().core().profile.update_count_min;
+        let least = self.wins_server().core().profile.update_count_min;
         if let Some(count) = settings.push_after.0.filter(|&count| count < least) {
             tracing::warn!("--push-after {count} counts as {least}, the least of this version");
         }
@@ -227,7 +230,7 @@ impl Live {
     }
 
     /// Returns the WINS server, which is installed for the whole run.
-    fn served(&self) -> &WinsServer {
+    fn wins_server(&self) -> &WinsServer {
         self.host.wins().expect("it was installed at the start and nothing removes it")
     }
 
@@ -236,7 +239,7 @@ impl Live {
     fn warn_of_statics(&self, settings: &Settings) {
         let partners = settings.partners.iter().filter(|ip| !settings.only_dynamic.contains(ip));
         let partners: Vec<String> = partners.map(ToString::to_string).collect();
-        let names = &self.served().core().names;
+        let names = &self.wins_server().core().names;
         if !partners.is_empty()
             && let Some(name) = names.iter().find(|record| record.is_static()).map(|it| it.name)
         {
@@ -251,28 +254,28 @@ impl Live {
 }
 
 /// The event loop.
-impl Live {
+impl LiveServer {
     fn run(&mut self) -> Result<(), ServeError> {
         let mut events = Events::with_capacity(256);
-        while !self.asked.stop.load(Ordering::Relaxed) {
+        while !self.signals.stop.load(Ordering::Relaxed) {
             let timeout = self.timeout();
             match self.poll.poll(&mut events, timeout) {
                 Ok(()) => {}
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-                Err(error) => return Err(ServeError::Machine("waiting for sockets", error)),
+                Err(error) => return Err(ServeError::System("waiting for sockets", error)),
             }
-            self.tick();
+            self.update_clock();
             for event in &events {
                 match event.token() {
                     NAMES => self.more_datagrams = true,
                     REPLICATION => self.more_connections = true,
                     DISK => {}
-                    SIGNALS => self.asked.waker.clear(),
+                    SIGNALS => self.signals.waker.clear(),
                     METRICS => self.answer_scrapes(),
                     token => {
-                        let Some(slot) = self.outside.streams.slot_of(token) else { continue };
+                        let Some(slot) = self.effects.streams.slot_of(token) else { continue };
                         if event.is_writable() {
-                            self.outside.streams.writable(slot, self.outside.now.time);
+                            self.effects.streams.writable(slot, self.effects.now.time);
                         }
                         if !self.ready.contains(&slot) {
                             self.ready.push(slot);
@@ -280,42 +283,42 @@ impl Live {
                     }
                 }
             }
-            self.turn()?;
+            self.run_iteration()?;
         }
         Ok(())
     }
 
-    fn turn(&mut self) -> Result<(), ServeError> {
-        self.disk(false)?;
-        self.datagrams();
-        self.stream_news();
-        self.connections();
+    fn run_iteration(&mut self) -> Result<(), ServeError> {
+        self.poll_commit(false)?;
+        self.receive_datagrams();
+        self.deliver_stream_events();
+        self.accept_connections();
         self.read_streams();
-        if self.host.next_deadline().is_some_and(|at| at <= self.outside.now.time) {
+        if self.host.next_deadline().is_some_and(|at| at <= self.effects.now.time) {
             self.input(HostInput::Deadline);
         }
-        self.stream_news();
-        if self.outside.now.time >= self.next_housekeeping {
+        self.deliver_stream_events();
+        if self.effects.now.time >= self.next_housekeeping {
             self.housekeeping();
         }
-        self.disk(false)?;
-        self.commit_soon();
+        self.poll_commit(false)?;
+        self.commit_if_due();
         self.back_up(false);
-        if self.asked.counters.swap(false, Ordering::Relaxed) {
+        if self.signals.counters.swap(false, Ordering::Relaxed) {
             self.show_counters();
         }
         Ok(())
     }
 
-    fn tick(&mut self) -> Now {
+    fn update_clock(&mut self) -> Now {
         let now = self.clock.now();
-        self.outside.now = now;
+        self.effects.now = now;
         now
     }
 
     fn input(&mut self, input: HostInput<'_>) {
-        self.tick();
-        self.outside.give(&mut self.host, input);
+        self.update_clock();
+        self.effects.deliver(&mut self.host, input);
     }
 
     /// Returns how long to wait for an event.
@@ -325,16 +328,16 @@ impl Live {
         }
         let deadlines = [self.host.next_deadline(), self.lazy_due].into_iter().flatten();
         let at = deadlines.fold(self.next_housekeeping, SimTime::min);
-        Some(Duration::from_nanos(at.since(self.tick().time).0))
+        Some(Duration::from_nanos(at.since(self.update_clock().time).0))
     }
 
-    fn datagrams(&mut self) {
+    fn receive_datagrams(&mut self) {
         if !self.more_datagrams {
             return;
         }
-        let now = self.tick();
+        let now = self.update_clock();
         for _ in 0..BATCH {
-            let (length, from) = match self.outside.socket.recv_from(&mut self.datagram) {
+            let (length, from) = match self.effects.socket.recv_from(&mut self.datagram) {
                 Ok((length, SocketAddr::V4(from))) => (length, from),
                 Ok(_) => continue,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
@@ -343,24 +346,24 @@ impl Live {
                 }
                 Err(_) => continue,
             };
-            self.outside.counters.received += 1;
-            if !self.gate.admits(*from.ip(), now.time) {
-                self.flooded(from, now.time);
+            self.effects.counters.received += 1;
+            if !self.rate_limiter.admits(*from.ip(), now.time) {
+                self.note_flood_drop(from, now.time);
                 continue;
             }
             let input = HostInput::Datagram { from, bytes: &self.datagram[..length] };
-            self.outside.give(&mut self.host, input);
+            self.effects.deliver(&mut self.host, input);
         }
     }
 
-    fn flooded(&mut self, from: SocketAddrV4, now: SimTime) {
-        self.outside.counters.flood_drops += 1;
-        if let Some(left_out) = self.flood_log.line(now) {
+    fn note_flood_drop(&mut self, from: SocketAddrV4, now: SimTime) {
+        self.effects.counters.flood_drops += 1;
+        if let Some(left_out) = self.flood_log.admit(now) {
             tracing::warn!(peer = %from.ip(), left_out, "too many requests from one address: dropped");
         }
     }
 
-    fn connections(&mut self) {
+    fn accept_connections(&mut self) {
         if !self.more_connections {
             return;
         }
@@ -369,17 +372,17 @@ impl Live {
             let wins = self.host.wins();
             let partners = wins.map_or(&[][..], |wins| wins.replication().partners());
             let is_partner = |peer| partners.iter().any(|partner| partner.address == peer);
-            let now = self.outside.now.time;
-            let accepted = self.outside.streams.accept(&self.listener, is_partner, now);
+            let now = self.effects.now.time;
+            let accepted = self.effects.streams.accept(&self.listener, is_partner, now);
             match accepted {
                 None => return,
                 Some((peer, Ok(stream))) => {
-                    self.outside.counters.accepted += 1;
+                    self.effects.counters.accepted += 1;
                     self.input(HostInput::StreamOpened { stream, peer });
                 }
                 Some((peer, Err(turned))) => {
-                    self.outside.counters.turned_away += 1;
-                    if let Some(left_out) = self.stream_log.line(now) {
+                    self.effects.counters.rejected += 1;
+                    if let Some(left_out) = self.stream_log.admit(now) {
                         tracing::warn!(%peer, left_out, ?turned, "a connection was turned away");
                     }
                 }
@@ -390,39 +393,39 @@ impl Live {
     fn read_streams(&mut self) {
         'streams: for slot in std::mem::take(&mut self.ready) {
             for _ in 0..STREAM_READS {
-                let now = self.tick();
-                let read = self.outside.streams.read(slot, &mut self.chunk, now.time);
+                let now = self.update_clock();
+                let read = self.effects.streams.read(slot, &mut self.chunk, now.time);
                 let Some((stream, length)) = read else { continue 'streams };
                 let input = HostInput::StreamData { stream, bytes: &self.chunk[..length] };
-                self.outside.give(&mut self.host, input);
+                self.effects.deliver(&mut self.host, input);
             }
             self.ready.push(slot);
         }
-        self.stream_news();
+        self.deliver_stream_events();
     }
 
     /// Delivers pending stream events to the host. Handling one event may produce more.
-    fn stream_news(&mut self) {
-        while !self.outside.streams.news.is_empty() {
-            for news in std::mem::take(&mut self.outside.streams.news) {
+    fn deliver_stream_events(&mut self) {
+        while !self.effects.streams.pending_events.is_empty() {
+            for news in std::mem::take(&mut self.effects.streams.pending_events) {
                 self.input(news);
             }
         }
     }
 
     fn housekeeping(&mut self) {
-        let now = self.outside.now.time;
+        let now = self.effects.now.time;
         self.next_housekeeping = now + HOUSEKEEPING;
         // Retry accepting, in case the listener ran out of file descriptors.
         self.more_connections = true;
-        for (peer, why) in self.outside.streams.give_up_on_stalled(now) {
-            self.outside.counters.stalled += 1;
-            if let Some(left_out) = self.stream_log.line(now) {
+        for (peer, why) in self.effects.streams.close_stalled(now) {
+            self.effects.counters.stalled += 1;
+            if let Some(left_out) = self.stream_log.admit(now) {
                 tracing::warn!(%peer, left_out, "a peer {why}: its connection is closed");
             }
         }
-        self.stream_news();
-        self.look_after_recording();
+        self.deliver_stream_events();
+        self.check_recording();
         if let Some(every) = self.options.counters_every
             && now >= self.next_counters
         {
@@ -432,8 +435,8 @@ impl Live {
     }
 
     /// Logs a write failure of the recording once. The recording ends, but the service continues.
-    fn look_after_recording(&mut self) {
-        if let Some(Recorder { path, failed: Some(error), .. }) = &self.outside.recorder
+    fn check_recording(&mut self) {
+        if let Some(Recorder { path, failed: Some(error), .. }) = &self.effects.recorder
             && self.recording_failed.is_none()
         {
             let same = io::Error::new(error.kind(), error.to_string());
@@ -444,15 +447,15 @@ impl Live {
 
     fn answer_scrapes(&mut self) {
         let (Some(port), Some(wins)) = (&mut self.metrics, self.host.wins()) else { return };
-        let LiveEffects { counters, now, .. } = &self.outside;
-        port.turn(self.poll.registry(), || metrics::exposition(counters, wins, now.time));
+        let LiveEffects { counters, now, .. } = &self.effects;
+        port.serve_ready(self.poll.registry(), || metrics::exposition(counters, wins, now.time));
     }
 
     fn show_counters(&self) {
-        let LiveEffects { counters, streams, now, .. } = &self.outside;
+        let LiveEffects { counters, streams, now, .. } = &self.effects;
         log::counters(
             counters,
-            self.served(),
+            self.wins_server(),
             streams.len(),
             self.host.answers_waiting(),
             now.time,
@@ -461,28 +464,28 @@ impl Live {
 }
 
 /// Commits, backups and shutdown.
-impl Live {
+impl LiveServer {
     /// Handles the outcome of the commit in progress, if it has finished. Blocks until then if
     /// `wait` is set.
-    fn disk(&mut self, wait: bool) -> Result<(), ServeError> {
+    fn poll_commit(&mut self, wait: bool) -> Result<(), ServeError> {
         if !self.host.is_committing() {
             return Ok(());
         }
-        match self.outside.committer.finished(wait) {
+        match self.effects.committer.take_commit_outcome(wait) {
             None => Ok(()),
             Some(Ok(checkpoint)) => {
-                self.outside.counters.commits += 1;
+                self.effects.counters.commits += 1;
                 // Let the disk write the next batch while the responses are being sent.
                 let next = self.options.settings.strict && self.host.is_dirty();
                 if next {
-                    self.outside.committer.begin();
+                    self.effects.committer.begin();
                 }
                 self.input(HostInput::Durable { checkpoint, next });
                 Ok(())
             }
             Some(Err(error)) => {
-                let now = self.outside.now.time;
-                self.outside.events.write(WinsEvent::DatabaseError, About::SERVER, now);
+                let now = self.effects.now.time;
+                self.effects.events.write(WinsEvent::DatabaseError, EventSubject::SERVER, now);
                 Err(ServeError::Store(self.options.store.clone(), error))
             }
         }
@@ -490,14 +493,14 @@ impl Live {
 
     /// Starts a commit if one is due: immediately in strict mode or when reserved versions run low,
     /// and otherwise after changes have accumulated for a while.
-    fn commit_soon(&mut self) {
+    fn commit_if_due(&mut self) {
         if !self.host.is_dirty() || self.host.is_committing() {
             return;
         }
-        let short = self.served().core().versions_available() <= VERSION_RESERVE / 2;
-        if !self.options.settings.strict && !short && !self.outside.backup_due {
-            let due = *self.lazy_due.get_or_insert(self.outside.now.time + LAZY_COMMIT_INTERVAL);
-            if self.outside.now.time < due {
+        let short = self.wins_server().core().versions_available() <= VERSION_RESERVE / 2;
+        if !self.options.settings.strict && !short && !self.effects.backup_due {
+            let due = *self.lazy_due.get_or_insert(self.effects.now.time + LAZY_COMMIT_INTERVAL);
+            if self.effects.now.time < due {
                 return;
             }
         }
@@ -509,11 +512,11 @@ impl Live {
     /// backups.
     fn back_up(&mut self, wait: bool) {
         let durable = !self.host.is_dirty() && !self.host.is_committing();
-        let begins = self.outside.backup_due && durable;
+        let begins = self.effects.backup_due && durable;
         if begins && let Some(path) = &self.options.backup {
-            self.outside.backup_due = !self.outside.committer.back_up(path.clone());
+            self.effects.backup_due = !self.effects.committer.back_up(path.clone());
         }
-        while let Some(made) = self.outside.committer.backed_up(wait) {
+        while let Some(made) = self.effects.committer.take_backup_result(wait) {
             let path = self.options.backup.clone().unwrap_or_default();
             let ok = made.is_ok();
             match &made {
@@ -528,13 +531,13 @@ impl Live {
 
     fn commit(&mut self) {
         self.input(HostInput::Commit);
-        self.outside.committer.begin();
+        self.effects.committer.begin();
     }
 
     fn commit_and_wait(&mut self) -> Result<(), ServeError> {
         loop {
             if self.host.is_committing() {
-                self.disk(true)?;
+                self.poll_commit(true)?;
             } else if self.host.is_dirty() {
                 self.commit();
             } else {
@@ -548,27 +551,27 @@ impl Live {
         let outcome = outcome.and_then(|()| {
             tracing::info!("stopping");
             self.input(HostInput::Stop);
-            self.stream_news();
+            self.deliver_stream_events();
             self.commit_and_wait()?;
             self.back_up(true);
             Ok(())
         });
-        self.say_goodbye();
+        self.drain_streams();
         // The final counters were not explicitly requested, so omit them if only warnings are
         // logged.
         if tracing::enabled!(tracing::Level::INFO) {
             self.show_counters();
         }
-        if let Some(hook) = self.outside.hook.take() {
+        if let Some(hook) = self.effects.hook.take() {
             hook.finish();
         }
-        let closed = self.outside.committer.close();
+        let closed = self.effects.committer.close();
         let outcome = outcome
             .and(closed.map_err(|error| ServeError::Store(self.options.store.clone(), error)));
         let recorded = match (self.recording_failed, &outcome) {
             (Some(error), _) => Err(error),
             (None, Ok(())) => {
-                finish_recording(self.outside.recorder, self.host.digest(), &self.options.store)
+                finish_recording(self.effects.recorder, self.host.digest(), &self.options.store)
             }
             (None, Err(_)) => Ok(()),
         };
@@ -581,17 +584,17 @@ impl Live {
     }
 
     /// Lets closed streams send their remaining bytes.
-    fn say_goodbye(&mut self) {
+    fn drain_streams(&mut self) {
         let mut events = Events::with_capacity(64);
         for _ in 0..5 {
-            if self.outside.streams.is_empty() {
+            if self.effects.streams.is_empty() {
                 return;
             }
-            let _ = self.poll.poll(&mut events, Some(GOODBYE / 5));
-            self.tick();
+            let _ = self.poll.poll(&mut events, Some(DRAIN_TIMEOUT / 5));
+            self.update_clock();
             for event in &events {
-                if let Some(slot) = self.outside.streams.slot_of(event.token()) {
-                    self.outside.streams.writable(slot, self.outside.now.time);
+                if let Some(slot) = self.effects.streams.slot_of(event.token()) {
+                    self.effects.streams.writable(slot, self.effects.now.time);
                 }
             }
         }

@@ -9,12 +9,12 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
-use winstorm_base::{SimDuration, SimTime, VisibleWriter, visible, visible_json};
-use winstorm_netbios::wins::{About, WinsEvent, WinsServer, WinsVersion};
+use winstorm_base::{EscapingWriter, SimDuration, SimTime, escape_controls, escape_json_controls};
+use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsServer, WinsVersion};
 
 /// Minimum interval between lines about one kind of event. The next line reports how many were
 /// suppressed.
-const EVERY: SimDuration = SimDuration::from_secs(1);
+const MIN_LOG_INTERVAL: SimDuration = SimDuration::from_secs(1);
 /// Log target of the counters. Counters are explicitly requested, so they are shown at every log
 /// level.
 const COUNTERS: &str = "counters";
@@ -44,12 +44,13 @@ pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
     let _ = match format {
         LogFormat::Text => {
             let lines = lines.with_ansi(false).with_target(false);
-            let lines = lines.with_writer(|| VisibleWriter(std::io::stderr(), visible));
+            let lines = lines.with_writer(|| EscapingWriter(std::io::stderr(), escape_controls));
             registry.with(lines.with_filter(wanted)).try_init()
         }
         LogFormat::Json => {
             let lines = lines.json().flatten_event(true).with_target(false);
-            let lines = lines.with_writer(|| VisibleWriter(std::io::stderr(), visible_json));
+            let lines =
+                lines.with_writer(|| EscapingWriter(std::io::stderr(), escape_json_controls));
             registry.with(lines.with_filter(wanted)).try_init()
         }
     };
@@ -57,21 +58,21 @@ pub fn start(format: LogFormat, quiet: bool, verbose: bool) {
 
 /// Limits logging to one line per second.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct Limited {
+pub(super) struct LogLimiter {
     next: SimTime,
-    left_out: u64,
+    suppressed: u64,
 }
 
-impl Limited {
+impl LogLimiter {
     /// Returns the number of lines suppressed since the last one if a line may be written now, or
     /// `None` if this line must be suppressed.
-    pub(super) fn line(&mut self, now: SimTime) -> Option<u64> {
+    pub(super) fn admit(&mut self, now: SimTime) -> Option<u64> {
         if now < self.next {
-            self.left_out += 1;
+            self.suppressed += 1;
             return None;
         }
-        self.next = now + EVERY;
-        Some(std::mem::take(&mut self.left_out))
+        self.next = now + MIN_LOG_INTERVAL;
+        Some(std::mem::take(&mut self.suppressed))
     }
 }
 
@@ -79,7 +80,7 @@ impl Limited {
 #[derive(Debug)]
 pub(super) struct EventLog {
     version: WinsVersion,
-    limits: BTreeMap<WinsEvent, Limited>,
+    limits: BTreeMap<WinsEvent, LogLimiter>,
 }
 
 impl EventLog {
@@ -88,13 +89,13 @@ impl EventLog {
     }
 
     /// Logs `event` with the event ID that this WINS version uses.
-    pub(super) fn write(&mut self, event: WinsEvent, about: About, now: SimTime) {
+    pub(super) fn write(&mut self, event: WinsEvent, about: EventSubject, now: SimTime) {
         // Skipped LMHOSTS lines were already logged with file, line and reason when the file was
         // read.
         if matches!(event, WinsEvent::LmhostsNameSkipped | WinsEvent::LmhostsAddressSkipped) {
             return;
         }
-        let Some(left_out) = self.limits.entry(event).or_default().line(now) else { return };
+        let Some(left_out) = self.limits.entry(event).or_default().admit(now) else { return };
         let id = event.number(self.version);
         let words = event.words();
         let left_out = (left_out > 0).then_some(left_out);
@@ -145,7 +146,7 @@ pub(super) fn counters(
         burst = c.burst,
         challenges = c.challenges,
         challenges_held = c.challenges_held,
-        challenging = wins.challenges_under_way(),
+        challenging = wins.challenges_in_progress(),
         conflicts = c.conflicts,
         replicas = c.replicas,
         replication_lag_s = lag,
@@ -154,7 +155,7 @@ pub(super) fn counters(
         associations = wins.replication().associations(),
         streams_accepted = c.accepted,
         streams_opened = c.opened,
-        streams_turned_away = c.turned_away,
+        streams_turned_away = c.rejected,
         streams_stalled = c.stalled,
         received = c.received,
         sent = c.sent,
@@ -174,9 +175,9 @@ mod tests {
 
     #[test]
     fn a_flood_of_events_gives_one_line_a_second_with_their_number() {
-        let mut limited = Limited::default();
+        let mut limited = LogLimiter::default();
         let second = |n: u64| SimTime::ZERO + SimDuration::from_millis(n * 10);
-        let lines: Vec<u64> = (0..250).filter_map(|n| limited.line(second(n))).collect();
+        let lines: Vec<u64> = (0..250).filter_map(|n| limited.admit(second(n))).collect();
         assert_eq!(lines, [0, 99, 99]);
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn exposition(c: &LiveCounters, wins: &WinsServer, now: SimTime) -> S
         ("datagrams_malformed_total", "Datagrams that were no name service packets.", c.malformed),
         ("flood_drops_total", "Datagrams beyond the limit of their source.", c.flood_drops),
         ("send_failures_total", "Datagrams that could not be sent.", c.send_failures),
-        ("streams_turned_away_total", "Connections beyond the limits.", c.turned_away),
+        ("streams_turned_away_total", "Connections beyond the limits.", c.rejected),
         ("streams_stalled_total", "Connections closed because the peer stalled.", c.stalled),
         ("commits_total", "Commits of the database.", c.commits),
         ("hooks_lost_total", "Changes that --on-change was not told.", c.hooks_lost),

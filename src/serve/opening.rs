@@ -5,7 +5,7 @@ use super::live::{NAMES, REPLICATION, SIGNALS};
 use super::options::{LiveOptions, ServeError};
 use super::platform::SignalWaker;
 use super::record::Recorder;
-use super::restore::{restore, sync_names};
+use super::restore::{restore, sync_parent_dir};
 use super::store_file::{StoreFile, journal_path};
 use mio::net::{TcpListener, UdpSocket};
 use mio::{Interest, Poll, Registry, Token};
@@ -16,8 +16,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    Core, LmhostsRemark, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
-    imported, lmhosts_remarks, parse_lmhosts,
+    Core, LmhostsWarning, NameKind, RecordState, StaticMapping, StoreError, WinsConfig, WinsStore,
+    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
 };
 use winstorm_wire::ScopeId;
 
@@ -26,16 +26,16 @@ const SKIPS_SHOWN: usize = 20;
 
 /// Flags set by the signal handlers.
 #[derive(Debug)]
-pub(super) struct Signalled {
+pub(super) struct SignalFlags {
     pub(super) stop: Arc<AtomicBool>,
     pub(super) counters: Arc<AtomicBool>,
     pub(super) waker: SignalWaker,
 }
 
-impl Signalled {
+impl SignalFlags {
     /// Installs handlers for SIGINT, SIGTERM and SIGUSR1. A second SIGINT terminates the program
     /// immediately.
-    pub(super) fn new(registry: &Registry, token: Token) -> io::Result<Signalled> {
+    pub(super) fn new(registry: &Registry, token: Token) -> io::Result<SignalFlags> {
         let stop = Arc::new(AtomicBool::new(false));
         let counters = Arc::new(AtomicBool::new(false));
         signal_hook::flag::register_conditional_shutdown(SIGINT, 4, stop.clone())?;
@@ -43,7 +43,7 @@ impl Signalled {
             signal_hook::flag::register(signal, stop.clone())?;
         }
         let waker = SignalWaker::new(registry, token, counters.clone())?;
-        Ok(Signalled { stop, counters, waker })
+        Ok(SignalFlags { stop, counters, waker })
     }
 }
 
@@ -59,7 +59,8 @@ pub(super) fn open_store(
     let journal = StoreFile::open(&beside).map_err(store_error)?;
     // Sync the directory, so that a power cut cannot lose the entry of a file whose contents are
     // durable.
-    sync_names(&options.store).map_err(|error| store_error(StoreError::Io(error.to_string())))?;
+    sync_parent_dir(&options.store)
+        .map_err(|error| store_error(StoreError::Io(error.to_string())))?;
     let record = |path: &PathBuf| {
         Recorder::create(path, &options.settings, config, &file, &journal)
             .map_err(|error| ServeError::Record(path.clone(), error))
@@ -122,15 +123,15 @@ pub(super) fn finish_recording(
 }
 
 /// Creates an event queue with both sockets and the signals registered.
-pub(super) fn wait_for(
+pub(super) fn create_poll(
     names: &mut UdpSocket,
     replication: &mut TcpListener,
-) -> io::Result<(Poll, Signalled)> {
+) -> io::Result<(Poll, SignalFlags)> {
     let poll = Poll::new()?;
     let registry = poll.registry();
     registry.register(names, NAMES, Interest::READABLE)?;
     registry.register(replication, REPLICATION, Interest::READABLE)?;
-    let asked = Signalled::new(registry, SIGNALS)?;
+    let asked = SignalFlags::new(registry, SIGNALS)?;
     Ok((poll, asked))
 }
 
@@ -149,8 +150,8 @@ pub(super) fn read_statics(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, ServeError
         if let Some(more @ 1..) = skips.len().checked_sub(SKIPS_SHOWN) {
             tracing::warn!("--static {}: {more} more lines are left out", file.display());
         }
-        let remarks = lmhosts_remarks(&text);
-        for LmhostsRemark { line, what, .. } in remarks.iter().take(SKIPS_SHOWN) {
+        let remarks = lmhosts_warnings(&text);
+        for LmhostsWarning { line, message: what, .. } in remarks.iter().take(SKIPS_SHOWN) {
             tracing::warn!("--static {}: line {line}: {what}", file.display());
         }
         if let Some(more @ 1..) = remarks.len().checked_sub(SKIPS_SHOWN) {
@@ -178,5 +179,5 @@ pub(super) fn is_imported(text: &[u8], core: &Core) -> bool {
             })
         })
     };
-    imported(&entries).iter().all(is_stored)
+    mappings_from_lmhosts(&entries).iter().all(is_stored)
 }

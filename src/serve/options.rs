@@ -1,7 +1,7 @@
 //! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
-use super::ask::AskError;
-use super::flood::RATE;
+use super::ask::ClientError;
+use super::flood::DEFAULT_RATE;
 use super::log::LogFormat;
 use super::settings::Settings;
 use clap::Args;
@@ -65,7 +65,7 @@ pub struct LiveOptions {
 
 fn flood_help() -> String {
     format!(
-        "Requests a second that one address may send, 0 for no limit [default: {RATE}, and no \
+        "Requests a second that one address may send, 0 for no limit [default: {DEFAULT_RATE}, and no \
          limit for programs on this machine]"
     )
 }
@@ -87,7 +87,7 @@ pub enum ServeError {
     Store(PathBuf, StoreError),
     /// The old server's database cannot be copied.
     #[error("--take-over {0}: there is no copy yet, and the old server must answer for one: {1}")]
-    TakeOver(Ipv4Addr, AskError),
+    TakeOver(Ipv4Addr, ClientError),
     /// The `--on-change` program cannot be used.
     #[error("--on-change {file}: {error}", file = .0.display(), error = .1)]
     Hook(PathBuf, io::Error),
@@ -99,7 +99,7 @@ pub enum ServeError {
     Backup(PathBuf, io::Error),
     /// Any other operating system error, with its context.
     #[error("{0}: {1}")]
-    Machine(&'static str, io::Error),
+    System(&'static str, io::Error),
 }
 
 /// Returns advice to append to the message of `error`.
@@ -117,10 +117,10 @@ fn advice(error: &StoreError) -> &'static str {
 
 impl ServeError {
     /// Returns `true` if the error is caused by the user's input rather than by the system.
-    pub fn is_mistake(&self) -> bool {
+    pub fn is_usage_error(&self) -> bool {
         match self {
             ServeError::Settings(_) | ServeError::Statics(..) => true,
-            ServeError::TakeOver(_, error) => matches!(error, AskError::Local(_)),
+            ServeError::TakeOver(_, error) => matches!(error, ClientError::Local(_)),
             ServeError::Store(_, error) => error.is_foreign(),
             _ => false,
         }

@@ -5,13 +5,13 @@ use super::commit::Committer;
 use super::counters::LiveCounters;
 use super::hook::{Hook, HookCall};
 use super::input::{HostInput, feed};
-use super::log::{EventLog, Limited};
+use super::log::{EventLog, LogLimiter};
 use super::record::Recorder;
 use super::streams::StreamTable;
 use mio::net::UdpSocket;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
-use winstorm_netbios::nameserver::{Effects, NameHost, Scratch, Turned, is_request};
+use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
 use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{
     BackupReason, NameRecord, Observation, StoreOp, StreamId, WinsEvent, WinsOutput,
@@ -37,16 +37,16 @@ pub(super) struct LiveEffects {
     pub(super) backup_due: bool,
     /// The `--on-change` program.
     pub(super) hook: Option<Hook>,
-    pub(super) hook_log: Limited,
+    pub(super) hook_log: LogLimiter,
     /// Limits the log lines about non-partners that were denied static mappings.
-    pub(super) statics_log: Limited,
+    pub(super) statics_log: LogLimiter,
     /// The time of the input being processed.
     pub(super) now: Now,
 }
 
 impl LiveEffects {
     /// Delivers an input to the host and records it, if a recording is active.
-    pub(super) fn give(&mut self, host: &mut NameHost, input: HostInput<'_>) {
+    pub(super) fn deliver(&mut self, host: &mut NameHost, input: HostInput<'_>) {
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {
             recorder.input(&input, self.now, host.digest());
@@ -54,7 +54,12 @@ impl LiveEffects {
     }
 
     /// Queues an invocation of the `--on-change` program if `op` is a relevant change.
-    fn tell_hook(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>) {
+    fn notify_hook(
+        &mut self,
+        op: &StoreOp,
+        out: &Outbox<WinsOutput>,
+        turned: Option<RecordTransition>,
+    ) {
         let change = match *op {
             StoreOp::Put { record } => NameRecord::decode(out.bytes(record))
                 .ok()
@@ -66,10 +71,10 @@ impl LiveEffects {
             _ => None,
         };
         if let (Some(change), Some(hook)) = (change, &self.hook)
-            && !hook.tell(change)
+            && !hook.enqueue(change)
         {
             self.counters.hooks_lost += 1;
-            if let Some(left_out) = self.hook_log.line(self.now.time) {
+            if let Some(left_out) = self.hook_log.admit(self.now.time) {
                 tracing::warn!(left_out, "--on-change is too slow: changes are lost");
             }
         }
@@ -114,10 +119,10 @@ impl Effects for LiveEffects {
         self.streams.close(stream, self.now.time);
     }
 
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>) {
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<RecordTransition>) {
         self.committer.gather(op, out);
         if self.hook.is_some() {
-            self.tell_hook(op, out, turned);
+            self.notify_hook(op, out, turned);
         }
     }
 
@@ -135,7 +140,7 @@ impl Effects for LiveEffects {
             }
             Observation::StaticRefused { error } => tracing::warn!("static mapping: {error}"),
             Observation::StaticsKept { from } => {
-                if let Some(left_out) = self.statics_log.line(self.now.time) {
+                if let Some(left_out) = self.statics_log.admit(self.now.time) {
                     let left_out = (left_out > 0).then_some(left_out);
                     tracing::info!(
                         peer = %from,

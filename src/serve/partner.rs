@@ -7,7 +7,7 @@
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
-use super::ask::{AskError, duration, left_until};
+use super::ask::{ClientError, duration, time_remaining};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::fmt::Display;
 use std::io;
@@ -26,19 +26,19 @@ pub const OWNERS_MAX: usize = 4096;
 /// Default limit on the number of records, which is more than any WINS server is known to hold.
 pub const RECORDS_MAX: u64 = 4_000_000;
 /// Maximum number of unsolicited messages, such as notifications, before the pull is aborted.
-const UNASKED_MAX: u32 = 64;
+const UNSOLICITED_MAX: u32 = 64;
 /// Maximum number of requests for one owner's records. Bounds the pull if a peer sends one record
 /// at a time.
 const ROUNDS_MAX: u32 = 10_000;
 /// Maximum number of bytes per read from the connection.
-const PIECE_LEN: usize = 64 * 1024;
+const READ_CHUNK_LEN: usize = 64 * 1024;
 /// The local association handle, which the peer must include in its messages. Any nonzero value
 /// works, because a handle is specific to its connection.
 const HANDLE: u32 = 0x0077_696E;
 
 /// The addresses and limits of a pull.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Pulling {
+pub struct PullOptions {
     /// The server's address, normally with port 42.
     pub server: SocketAddrV4,
     /// The local address and port. With an unspecified address or port 0, the operating system
@@ -55,13 +55,13 @@ pub struct Pulling {
     pub has_options: bool,
 }
 
-impl Pulling {
+impl PullOptions {
     fn advise(&self, option: &'static str) -> &'static str {
         if self.has_options { option } else { "" }
     }
 }
 
-fn reason_in_words(reason: StopReason) -> String {
+fn describe_stop_reason(reason: StopReason) -> String {
     match reason {
         StopReason::Normal => "reason 0: done".to_string(),
         StopReason::Error => "reason 4: error".to_string(),
@@ -83,33 +83,34 @@ fn advice_on_connecting(kind: ErrorKind) -> &'static str {
 /// An established replication association.
 #[derive(Debug)]
 struct Puller {
-    pulling: Pulling,
+    pulling: PullOptions,
     socket: Socket,
     frames: FrameReader,
     /// The peer's association handle, included in outgoing messages.
     peer_handle: u32,
-    unasked: u32,
+    unsolicited: u32,
     records: u64,
 }
 
 impl Puller {
     /// Connects and opens an association.
-    fn open(pulling: Pulling) -> Result<Puller, AskError> {
+    fn open(pulling: PullOptions) -> Result<Puller, ClientError> {
         let (server, from) = (pulling.server, pulling.from);
         let bind = |error| {
             let advice = pulling.advise("; give --from an address of this machine");
-            AskError::Local(format!("cannot connect from {from}: {error}{advice}"))
+            ClientError::Local(format!("cannot connect from {from}: {error}{advice}"))
         };
         let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP)).map_err(bind)?;
         socket.bind(&SockAddr::from(from)).map_err(bind)?;
         socket.connect_timeout(&SockAddr::from(server), duration(pulling.timeout)).map_err(
             |error| {
                 let advice = advice_on_connecting(error.kind());
-                AskError::Failed(format!("cannot connect to {server}: {error}; {advice}"))
+                ClientError::Failed(format!("cannot connect to {server}: {error}; {advice}"))
             },
         )?;
         let frames = FrameReader::default();
-        let mut puller = Puller { pulling, socket, frames, peer_handle: 0, unasked: 0, records: 0 };
+        let mut puller =
+            Puller { pulling, socket, frames, peer_handle: 0, unsolicited: 0, records: 0 };
         puller.send(&Message::start_request(HANDLE, VERSION_MINOR_W2K))?;
         match puller.receive()? {
             ReplicationBody::StartResponse(start) if start.major == VERSION_MAJOR => {
@@ -118,31 +119,32 @@ impl Puller {
             }
             ReplicationBody::StartResponse(start) => {
                 let (major, minor) = (start.major, start.minor);
-                Err(puller.protocol(format!("it answers with version {major}.{minor}, not 2")))
+                Err(puller
+                    .protocol_error(format!("it answers with version {major}.{minor}, not 2")))
             }
-            _ => Err(puller.protocol("it does not answer the start of an association")),
+            _ => Err(puller.protocol_error("it does not answer the start of an association")),
         }
     }
 
     /// Requests the owner-version map and returns it in the server's order.
-    fn map(&mut self) -> Result<Vec<OwnerRecord>, AskError> {
+    fn pull_map(&mut self) -> Result<Vec<OwnerRecord>, ClientError> {
         self.send(&Message::map_request(self.peer_handle))?;
         let ReplicationBody::MapResponse { owners, .. } = self.receive()? else {
-            return Err(self.protocol("it answers a map request with something else"));
+            return Err(self.protocol_error("it answers a map request with something else"));
         };
         if owners.len() > OWNERS_MAX {
             let (limit, advice) = (OWNERS_MAX as u64, "; that is no database to be trusted");
-            return Err(self.too_many(limit, "owners", advice));
+            return Err(self.limit_error(limit, "owners", advice));
         }
         Ok(owners)
     }
 
     /// Pulls all records of one owner, passing them to `sink` as they arrive.
-    fn records(
+    fn pull_records(
         &mut self,
         owner: &OwnerRecord,
         sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,
-    ) -> Result<(), AskError> {
+    ) -> Result<(), ClientError> {
         let (mut from, upto) = (1, owner.version_max);
         for _ in 0..ROUNDS_MAX {
             if upto == 0 || from > upto {
@@ -151,13 +153,13 @@ impl Puller {
             let wanted = OwnerRecord::new(owner.owner, from, upto);
             self.send(&Message::records_request(self.peer_handle, wanted))?;
             let ReplicationBody::RecordsResponse(records) = self.receive()? else {
-                return Err(self.protocol("it answers a records request with something else"));
+                return Err(self.protocol_error("it answers a records request with something else"));
             };
             let strays = records.iter().filter(|r| !(from..=upto).contains(&r.version)).count();
             if strays > 0 {
                 let owner = owner.owner;
                 let what = format!("{strays} records of {owner} outside versions {from} to {upto}");
-                return Err(self.protocol(what));
+                return Err(self.protocol_error(what));
             }
             // A server may send only part of the requested range, starting with the lowest
             // versions.
@@ -167,14 +169,14 @@ impl Puller {
             self.records += records.len() as u64;
             if self.records > self.pulling.records_max {
                 let advice = self.pulling.advise("; --limit takes more");
-                return Err(self.too_many(self.pulling.records_max, "records", advice));
+                return Err(self.limit_error(self.pulling.records_max, "records", advice));
             }
-            sink(owner.owner, records).map_err(AskError::Failed)?;
+            sink(owner.owner, records).map_err(ClientError::Failed)?;
             let Some(next) = highest.checked_add(1) else { return Ok(()) };
             from = next;
         }
         let what = format!("the records of {} come in more than {ROUNDS_MAX} parts", owner.owner);
-        Err(self.protocol(what))
+        Err(self.protocol_error(what))
     }
 
     /// Ends the association gracefully. It is not an error if the peer has already disconnected.
@@ -182,39 +184,40 @@ impl Puller {
         let _ = self.send(&Message::stop(self.peer_handle, StopReason::Normal));
     }
 
-    fn send(&mut self, message: &Message) -> Result<(), AskError> {
+    fn send(&mut self, message: &Message) -> Result<(), ClientError> {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
         let timeout = Some(duration(self.pulling.timeout));
-        self.socket.set_write_timeout(timeout).map_err(|error| self.broken(error))?;
+        self.socket.set_write_timeout(timeout).map_err(|error| self.connection_error(error))?;
         self.socket.write_all(&bytes).or_else(|error| match error.kind() {
             // The peer has already closed the connection; its last messages are still in the
             // receive buffer.
             ErrorKind::BrokenPipe | ErrorKind::ConnectionReset => Ok(()),
-            _ => Err(self.broken(error)),
+            _ => Err(self.connection_error(error)),
         })
     }
 
     /// Receives the next message for this association, skipping unsolicited ones.
-    fn receive(&mut self) -> Result<ReplicationBody, AskError> {
+    fn receive(&mut self) -> Result<ReplicationBody, ClientError> {
         let end = Instant::now() + duration(self.pulling.timeout);
         loop {
             let server = self.pulling.server;
             let frame = self.frames.next_frame().map_err(|error| {
-                AskError::Failed(format!("{server} does not speak WINS replication: {error}"))
+                ClientError::Failed(format!("{server} does not speak WINS replication: {error}"))
             })?;
             let Some(frame) = frame else {
                 self.read_more(end)?;
                 continue;
             };
             let message = Message::decode(frame)
-                .map_err(|error| self.did(format!("sent a malformed message: {error}")))?;
+                .map_err(|error| self.server_error(format!("sent a malformed message: {error}")))?;
             match message.body {
                 ReplicationBody::Stop(reason) => {
-                    let why = reason_in_words(reason);
-                    return Err(
-                        self.did(format!("ended the association ({why}): {}", self.turned_away()))
-                    );
+                    let why = describe_stop_reason(reason);
+                    return Err(self.server_error(format!(
+                        "ended the association ({why}): {}",
+                        self.rejection_advice()
+                    )));
                 }
                 ReplicationBody::Notification(_)
                 | ReplicationBody::UnknownOpcode { .. }
@@ -222,19 +225,19 @@ impl Puller {
                 body if message.handle == HANDLE => return Ok(body),
                 _ => {}
             }
-            self.unasked += 1;
-            if self.unasked > UNASKED_MAX {
-                return Err(
-                    self.protocol(format!("more than {UNASKED_MAX} messages nobody asked for"))
-                );
+            self.unsolicited += 1;
+            if self.unsolicited > UNSOLICITED_MAX {
+                return Err(self.protocol_error(format!(
+                    "more than {UNSOLICITED_MAX} messages nobody asked for"
+                )));
             }
         }
     }
 
-    fn read_more(&mut self, end: Instant) -> Result<(), AskError> {
+    fn read_more(&mut self, end: Instant) -> Result<(), ClientError> {
         let (timeout, pending) = (self.pulling.timeout, self.frames.pending_len());
-        let mut piece = [0; PIECE_LEN];
-        let read = left_until(end).ok_or(ErrorKind::TimedOut.into()).and_then(|left| {
+        let mut piece = [0; READ_CHUNK_LEN];
+        let read = time_remaining(end).ok_or(ErrorKind::TimedOut.into()).and_then(|left| {
             self.socket.set_read_timeout(Some(left))?;
             self.socket.read(&mut piece)
         });
@@ -245,7 +248,7 @@ impl Puller {
             }
             Err((ErrorKind::Interrupted, _)) => return Ok(()),
             Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 => {
-                format!("closed the connection without an answer: {}", self.turned_away())
+                format!("closed the connection without an answer: {}", self.rejection_advice())
             }
             Ok(0) => format!(
                 "closed the connection in the middle of a message, after {pending} bytes of it"
@@ -254,14 +257,14 @@ impl Puller {
                 "sent no whole message within {timeout} ({pending} bytes of one){}",
                 self.pulling.advise("; see --timeout")
             ),
-            Err((_, error)) => return Err(self.broken(error)),
+            Err((_, error)) => return Err(self.connection_error(error)),
         };
-        Err(self.did(what))
+        Err(self.server_error(what))
     }
 
     /// Returns advice for the case that a server closes the connection or sends a stop instead of
     /// responding.
-    fn turned_away(&self) -> String {
+    fn rejection_advice(&self) -> String {
         let local = self.socket.local_addr().ok().and_then(|it| it.as_socket_ipv4());
         let or = self.pulling.advise(", or use --from");
         let (own, server) = (*local.unwrap_or(self.pulling.from).ip(), self.pulling.server.ip());
@@ -280,22 +283,22 @@ type: 0x2
     }
 
     /// Returns an error that describes what the server did instead of responding.
-    fn did(&self, what: String) -> AskError {
-        AskError::Failed(format!("{} {what}", self.pulling.server))
+    fn server_error(&self, what: String) -> ClientError {
+        ClientError::Failed(format!("{} {what}", self.pulling.server))
     }
 
-    fn broken(&self, error: io::Error) -> AskError {
-        AskError::Failed(format!("the connection to {} broke: {error}", self.pulling.server))
+    fn connection_error(&self, error: io::Error) -> ClientError {
+        ClientError::Failed(format!("the connection to {} broke: {error}", self.pulling.server))
     }
 
     /// Returns the error for a well-formed message that is out of sequence or has impossible
     /// values.
-    fn protocol(&self, what: impl Display) -> AskError {
-        self.did(format!("does not keep to the protocol: {what}"))
+    fn protocol_error(&self, what: impl Display) -> ClientError {
+        self.server_error(format!("does not keep to the protocol: {what}"))
     }
 
-    fn too_many(&self, limit: u64, what: &'static str, advice: &'static str) -> AskError {
-        self.did(format!("has more than {limit} {what}{advice}"))
+    fn limit_error(&self, limit: u64, what: &'static str, advice: &'static str) -> ClientError {
+        self.server_error(format!("has more than {limit} {what}{advice}"))
     }
 }
 
@@ -304,25 +307,25 @@ type: 0x2
 ///
 /// # Errors
 ///
-/// Returns an [`AskError`] if the connection fails, the server violates the protocol or a limit,
+/// Returns an [`ClientError`] if the connection fails, the server violates the protocol or a limit,
 /// the selected owner is not in the map, or `sink` fails. Records passed to `sink` before the error
 /// are not rolled back.
 pub fn pull(
-    pulling: Pulling,
+    pulling: PullOptions,
     sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,
-) -> Result<Vec<OwnerRecord>, AskError> {
+) -> Result<Vec<OwnerRecord>, ClientError> {
     let mut puller = Puller::open(pulling)?;
-    let map = puller.map()?;
+    let map = puller.pull_map()?;
     let wanted = |owner: &&OwnerRecord| pulling.owner.is_none_or(|only| only == owner.owner);
     if let Some(owner) = pulling.owner
         && !map.iter().any(|known| known.owner == owner)
     {
         puller.close();
         let what = format!("nothing of owner {owner}; without --owner its map is shown");
-        return Err(AskError::NotThere(format!("{} has {what}", pulling.server)));
+        return Err(ClientError::NotFound(format!("{} has {what}", pulling.server)));
     }
     for owner in map.iter().filter(wanted) {
-        puller.records(owner, sink)?;
+        puller.pull_records(owner, sink)?;
     }
     puller.close();
     Ok(map)

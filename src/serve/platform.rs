@@ -102,7 +102,10 @@ mod system {
         whole(data.len(), |done| file.seek_write(&data[done..], offset + done as u64))
     }
 
-    fn whole(len: usize, mut step: impl FnMut(usize) -> io::Result<usize>) -> io::Result<()> {
+    fn transfer_all(
+        len: usize,
+        mut step: impl FnMut(usize) -> io::Result<usize>,
+    ) -> io::Result<()> {
         let mut done = 0;
         while done < len {
             match step(done)? {

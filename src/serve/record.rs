@@ -79,7 +79,7 @@ pub struct RecordingHeader {
 
 /// The last entry of a complete recording.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct End {
+pub struct RecordingTrailer {
     /// The number of recorded inputs.
     pub inputs: u64,
     /// Digest of everything the host did.
@@ -98,7 +98,7 @@ pub enum RecordingError {
     Io(#[from] io::Error),
     /// The file is not a recording.
     #[error("this is no recording of `winstorm serve`")]
-    Foreign,
+    NotARecording,
     /// The recording has an unsupported format version.
     #[error("the recording has format {0}, this program reads format {FORMAT}")]
     OtherFormat(u8),
@@ -129,13 +129,13 @@ pub fn config_digest(config: &WinsConfig) -> u64 {
 }
 
 /// Returns `true` if `start` is the beginning of a recording of any format version.
-pub fn recording_begins(start: &[u8]) -> bool {
+pub fn has_recording_magic(start: &[u8]) -> bool {
     start.starts_with(MAGIC)
 }
 
 /// The running state of a recording, kept by both the writer and the reader.
 #[derive(Debug, Default)]
-struct SoFar {
+struct RecordingCursor {
     check: Digest,
     inputs: u64,
     time: SimTime,
@@ -143,7 +143,7 @@ struct SoFar {
     offset: i64,
 }
 
-impl SoFar {
+impl RecordingCursor {
     /// Adds `entry` to the running checksum and returns the new value.
     fn check(&mut self, entry: &[u8]) -> u32 {
         self.check.fold_bytes(entry);
@@ -157,7 +157,7 @@ pub struct Recorder {
     pub(super) path: PathBuf,
     file: File,
     buffer: Vec<u8>,
-    so_far: SoFar,
+    so_far: RecordingCursor,
     /// The error that ended the recording. Later inputs are not written.
     pub(super) failed: Option<io::Error>,
 }
@@ -194,7 +194,13 @@ impl Recorder {
             content.read_all(|bytes| file.write_all(bytes))?;
         }
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
-        Ok(Recorder { path: path.into(), file, buffer, so_far: SoFar::default(), failed: None })
+        Ok(Recorder {
+            path: path.into(),
+            file,
+            buffer,
+            so_far: RecordingCursor::default(),
+            failed: None,
+        })
     }
 
     /// Records an input that the host has processed, with the digest of everything the host has

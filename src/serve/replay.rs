@@ -5,7 +5,9 @@
 //! same commits, so the final file must be identical.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{End, Recording, RecordingEntry, RecordingError, config_digest, kind};
+use super::record::{
+    Recording, RecordingEntry, RecordingError, RecordingTrailer, config_digest, kind,
+};
 use super::store_file::digest_of;
 use super::tap::ReplayTap;
 use redb::StorageBackend;
@@ -14,14 +16,14 @@ use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
 use winstorm_base::{Outbox, SimTime};
-use winstorm_netbios::nameserver::{Effects, Scratch, Turned};
+use winstorm_netbios::nameserver::{Effects, RecordTransition, Scratch};
 use winstorm_netbios::nbt::NbtOutput;
 use winstorm_netbios::wins::{Observation, StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
-use winstorm_wire::Captured;
+use winstorm_wire::SniffedPacket;
 
 /// The result of a replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Replayed {
+pub struct ReplayReport {
     /// The number of inputs replayed.
     pub inputs: u64,
     /// The number of datagrams sent, including responses.
@@ -80,7 +82,7 @@ impl fmt::Display for ReplayDifference {
 ///
 /// Returns a [`RecordingError`] if the recording is damaged or its settings or database are
 /// invalid. A difference in behavior is reported in the verdict and is not an error.
-pub fn replay(recording: Recording) -> Result<Replayed, RecordingError> {
+pub fn replay(recording: Recording) -> Result<ReplayReport, RecordingError> {
     replay_tapped(recording, &mut |_| {})
 }
 
@@ -91,8 +93,8 @@ pub fn replay(recording: Recording) -> Result<Replayed, RecordingError> {
 /// Fails under the same conditions as [`replay`].
 pub fn replay_tapped(
     mut recording: Recording,
-    each: &mut dyn FnMut(&Captured<'_>),
-) -> Result<Replayed, RecordingError> {
+    each: &mut dyn FnMut(&SniffedPacket<'_>),
+) -> Result<ReplayReport, RecordingError> {
     let settings = recording.header.settings.clone();
     settings.code_page.make_current();
     let config = settings.config().map_err(|all| RecordingError::Settings(all.join("; ")))?;
@@ -111,7 +113,7 @@ pub fn replay_tapped(
             RecordingEntry::End(end) => break Ok(end),
             RecordingEntry::CutOff => break Err(ReplayVerdict::CutOff),
             RecordingEntry::Input { number, now, input, digest } => {
-                outside.disk(input)?;
+                outside.replay_store_work(input)?;
                 outside.tap.input(input, now.wall);
                 feed(&mut host, input, now, &mut outside);
                 if host.digest() as u32 != digest {
@@ -128,7 +130,7 @@ pub fn replay_tapped(
     // Closing the database writes its last bytes.
     outside.store.close()?;
     let store = std::mem::take(&mut *file.bytes());
-    let (inputs, time) = recording.reached();
+    let (inputs, time) = recording.progress();
     let (digest, replayed) = (host.digest(), digest_of(&store));
     let verdict = match end {
         Err(early) => early,
@@ -136,12 +138,12 @@ pub fn replay_tapped(
             let what = "everything done until the end".to_string();
             ReplayVerdict::Differs(ReplayDifference { input: end.inputs, time, what })
         }
-        Ok(End { store: recorded, .. }) if recorded != replayed => {
+        Ok(RecordingTrailer { store: recorded, .. }) if recorded != replayed => {
             ReplayVerdict::OtherStore { recorded, replayed }
         }
         Ok(_) => ReplayVerdict::Same,
     };
-    Ok(Replayed { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
+    Ok(ReplayReport { inputs, sent: outside.sent, time, digest, store, verdict, other_config })
 }
 
 /// The effects of a replayed host: responses are counted, and changes accumulate until the recorded
@@ -155,7 +157,7 @@ struct ReplayEffects<'a> {
 
 impl ReplayEffects<'_> {
     /// Repeats the work that the database thread had done before the host received `input`.
-    fn disk(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
+    fn replay_store_work(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
             && let Some(checkpoint) = self.store.begin_checkpoint()
         {
@@ -191,7 +193,7 @@ impl Effects for ReplayEffects<'_> {
     fn stream_close(&mut self, stream: StreamId) {
         self.tap.close(stream);
     }
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         self.store.apply(op, out);
     }
     fn observe(&mut self, _: &Observation) {}

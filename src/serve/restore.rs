@@ -1,7 +1,7 @@
 //! Replaces a damaged database with its backup (Q167806).
 
 use super::platform::sync_folder;
-use super::store_file::{StoreFile, beside, folder_of, journal_path};
+use super::store_file::{StoreFile, append_to_path, folder_of, journal_path};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_netbios::wins;
@@ -28,7 +28,7 @@ pub fn restore(
 ) -> Result<(u64, PathBuf), StoreError> {
     let io = |error: io::Error| StoreError::Io(error.to_string());
     let journal = journal_path(store);
-    let part = beside(store, ".restoring");
+    let part = append_to_path(store, ".restoring");
     let records = wins::restore(
         &StoreFile::read_only(store).map_err(io)?,
         &StoreFile::read_or_empty(&journal).map_err(io)?,
@@ -37,18 +37,18 @@ pub fn restore(
         options,
     );
     let records = records.inspect_err(|_| drop(fs::remove_file(&part)))?;
-    let kept = free_name(store);
+    let kept = unused_damaged_path(store);
     let moved = || {
         // Link the damaged file under a second name first, so that a database exists at every
         // moment. Move its journal last: the new database already contains the journal's changes,
         // and the damaged one is useless without it.
         fs::hard_link(store, &kept)?;
         fs::rename(&part, store)?;
-        sync_names(store)?;
+        sync_parent_dir(store)?;
         if journal.exists() {
             fs::rename(&journal, journal_path(&kept))?;
         }
-        sync_names(store)
+        sync_parent_dir(store)
     };
     moved().map_err(io)?;
     Ok((records, kept))
@@ -56,10 +56,10 @@ pub fn restore(
 
 /// Returns an unused path for a damaged database, so that earlier ones remain available for
 /// inspection.
-fn free_name(store: &Path) -> PathBuf {
+fn unused_damaged_path(store: &Path) -> PathBuf {
     let mut names = (1u32..).map(|number| match number {
-        1 => beside(store, ".damaged"),
-        _ => beside(store, &format!(".damaged-{number}")),
+        1 => append_to_path(store, ".damaged"),
+        _ => append_to_path(store, &format!(".damaged-{number}")),
     });
     let is_free = |path: &PathBuf| !path.exists() && !journal_path(path).exists();
     names.find(is_free).unwrap_or_default()
@@ -70,6 +70,6 @@ fn free_name(store: &Path) -> PathBuf {
 /// # Errors
 ///
 /// Returns an error if the directory cannot be synced.
-pub fn sync_names(file: &Path) -> io::Result<()> {
+pub fn sync_parent_dir(file: &Path) -> io::Result<()> {
     sync_folder(folder_of(file))
 }

@@ -37,7 +37,7 @@ impl MetricsPort {
         registry: &Registry,
         token: Token,
     ) -> Result<Self, ServeError> {
-        let refused = |error| unusable(at, error);
+        let refused = |error| bind_error(at, error);
         let mut listener = TcpListener::bind(at).map_err(refused)?;
         registry.register(&mut listener, token, Interest::READABLE).map_err(refused)?;
         tracing::info!("metrics at http://{}/metrics", listener.local_addr().unwrap_or(at));
@@ -48,7 +48,7 @@ impl MetricsPort {
     ///
     /// A new connection is writable at once, which triggers another call for any connections that
     /// this call leaves in the backlog.
-    pub(super) fn turn(&mut self, registry: &Registry, page: impl Fn() -> String) {
+    pub(super) fn serve_ready(&mut self, registry: &Registry, page: impl Fn() -> String) {
         self.scrapes.retain_mut(|scrape| {
             scrape.advance(&page).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
         });
@@ -67,11 +67,11 @@ impl MetricsPort {
 pub(super) fn try_port(at: SocketAddr, coming: Ipv4Addr) -> Result<(), ServeError> {
     match TcpListener::bind(at) {
         Err(error) if error.kind() == ErrorKind::AddrNotAvailable && at.ip() == coming => Ok(()),
-        tried => tried.map(drop).map_err(|error| unusable(at, error)),
+        tried => tried.map(drop).map_err(|error| bind_error(at, error)),
     }
 }
 
-fn unusable(at: SocketAddr, error: io::Error) -> ServeError {
+fn bind_error(at: SocketAddr, error: io::Error) -> ServeError {
     ServeError::Socket(format!("--metrics {at}: {error}"))
 }
 

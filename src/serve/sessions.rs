@@ -11,14 +11,14 @@ use winstorm_browser::fetch::SessionEvent;
 const READS_MAX: usize = 64;
 
 /// A callback that receives a stream's ID and an event on that stream.
-type SessionEar<'a> = &'a mut dyn FnMut(u32, SessionEvent<'_>);
+type SessionCallback<'a> = &'a mut dyn FnMut(u32, SessionEvent<'_>);
 
 impl StreamTable {
     /// Handles a ready socket: sends pending bytes and reports all received data to `hear`.
-    pub(super) fn attend(&mut self, token: Token, now: SimTime, hear: SessionEar<'_>) {
+    pub(super) fn handle_ready(&mut self, token: Token, now: SimTime, hear: SessionCallback<'_>) {
         let Some(slot) = self.slot_of(token) else { return };
         self.writable(slot, now);
-        self.tell_news(hear);
+        self.emit_events(hear);
         let mut buffer = [0; 1 << 16];
         for _ in 0..READS_MAX {
             let Some((stream, len)) = self.read(slot, &mut buffer, now) else { return };
@@ -28,8 +28,8 @@ impl StreamTable {
     }
 
     /// Reports the streams that have connected or closed to `hear`.
-    pub(super) fn tell_news(&mut self, hear: SessionEar<'_>) {
-        for news in self.news.drain(..) {
+    pub(super) fn emit_events(&mut self, hear: SessionCallback<'_>) {
+        for news in self.pending_events.drain(..) {
             match news {
                 HostInput::StreamConnected { stream } => hear(stream.0, SessionEvent::Connected),
                 HostInput::StreamRefused { stream } | HostInput::StreamClosed { stream } => {

@@ -13,7 +13,7 @@ use winstorm_base::SimDuration;
 use winstorm_base::parse::parse_duration;
 use winstorm_netbios::wins::{
     BackupSettings, CommitMode, PULL_INTERVAL, Partner, PullPartner, PushPartner, StoreOptions,
-    UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_a_host,
+    UPDATE_COUNT, WinsConfig, WinsProfile, WinsVersion, is_host_address,
 };
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{CodePage, NetbiosName, Suffix, name_service};
@@ -115,7 +115,7 @@ impl Settings {
     ///
     /// Returns a message for every invalid setting, in the order of the options.
     pub fn config(&self) -> Result<WinsConfig, Vec<String>> {
-        let mut errors = self.mistakes();
+        let mut errors = self.validation_errors();
         let Some(profile) = self.profile() else {
             let known = "nt35, nt351, nt40 (service pack 6), nt40-sp0 to nt40-sp6, w2k, w2k3";
             errors.push(format!("`{}` is no version: {known}", self.profile));
@@ -142,9 +142,9 @@ impl Settings {
     }
 
     /// Returns the errors in the settings that do not concern the profile.
-    fn mistakes(&self) -> Vec<String> {
+    fn validation_errors(&self) -> Vec<String> {
         let mut errors = Vec::new();
-        if self.listen.is_unspecified() || !is_a_host(self.listen) {
+        if self.listen.is_unspecified() || !is_host_address(self.listen) {
             let why = "it is also the owner of what is registered here";
             errors
                 .push(format!("--listen {}: give one address of this machine; {why}", self.listen));
@@ -157,7 +157,7 @@ impl Settings {
         for (at, &partner) in self.partners.iter().enumerate() {
             if partner == self.listen {
                 errors.push(format!("--partner {partner} is this server itself"));
-            } else if !is_a_host(partner) {
+            } else if !is_host_address(partner) {
                 errors.push(format!("--partner {partner} is no host's address"));
             } else if self.partners[..at].contains(&partner) {
                 errors.push(format!("--partner {partner} is listed twice"));
@@ -180,7 +180,7 @@ impl Settings {
     /// Returns the selected version's profile with the settings applied, or `None` if the version
     /// is unknown.
     fn profile(&self) -> Option<WinsProfile> {
-        let (version, pack) = version_named(&self.profile)?;
+        let (version, pack) = parse_version(&self.profile)?;
         let mut profile = WinsProfile::new(version, pack);
         for (field, given) in [
             (&mut profile.renewal_interval, self.renewal_ns), // RefreshInterval
@@ -216,7 +216,7 @@ impl Settings {
 }
 
 /// Parses a profile name into a WINS version and a service pack.
-pub fn version_named(label: &str) -> Option<(WinsVersion, u8)> {
+pub fn parse_version(label: &str) -> Option<(WinsVersion, u8)> {
     Some(match label {
         "nt35" => (WinsVersion::Nt35, 0),
         "nt351" => (WinsVersion::Nt351, 5),
@@ -290,7 +290,7 @@ mod tests {
         Settings::new(Ipv4Addr::new(10, 0, 0, 5), "WINS-1")
     }
 
-    fn mistakes(settings: &Settings) -> String {
+    fn error_text(settings: &Settings) -> String {
         settings.config().expect_err("mistakes").join("\n")
     }
 
@@ -298,20 +298,20 @@ mod tests {
     fn what_cannot_be_served_is_refused_with_its_reason() {
         assert!(settings().config().is_ok());
         let own = Settings { partners: vec![settings().listen], ..settings() };
-        assert!(mistakes(&own).contains("10.0.0.5 is this server itself"));
+        assert!(error_text(&own).contains("10.0.0.5 is this server itself"));
         let twice = Settings { partners: vec![Ipv4Addr::new(10, 0, 0, 6); 2], ..settings() };
-        assert!(mistakes(&twice).contains("10.0.0.6 is listed twice"));
+        assert!(error_text(&twice).contains("10.0.0.6 is listed twice"));
         let stranger = Settings { only_dynamic: vec![Ipv4Addr::new(10, 0, 0, 7)], ..settings() };
-        assert!(mistakes(&stranger).contains("10.0.0.7 is no partner"));
+        assert!(error_text(&stranger).contains("10.0.0.7 is no partner"));
         let zero = Settings { renewal_ns: Some(0), pull_interval: SimDuration::ZERO, ..settings() };
-        assert!(mistakes(&zero).contains("renewal_interval is 0s, below its minimum of 40min"));
-        assert!(mistakes(&zero).contains("pull_interval is 0s"));
+        assert!(error_text(&zero).contains("renewal_interval is 0s, below its minimum of 40min"));
+        assert!(error_text(&zero).contains("pull_interval is 0s"));
         let any = Settings { listen: Ipv4Addr::UNSPECIFIED, ..settings() };
-        assert!(mistakes(&any).contains("give one address of this machine"));
+        assert!(error_text(&any).contains("give one address of this machine"));
         let name = Settings { name: "A-NAME-OF-SIXTEEN".into(), ..settings() };
-        assert!(mistakes(&name).contains("at most 15"));
+        assert!(error_text(&name).contains("at most 15"));
         let version = Settings { profile: "nt50".into(), ..settings() };
-        assert!(mistakes(&version).contains("`nt50` is no version"));
+        assert!(error_text(&version).contains("`nt50` is no version"));
     }
 
     #[test]

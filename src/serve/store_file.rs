@@ -22,16 +22,16 @@ pub struct StoreFile {
 
 /// Returns the path of the journal, which is next to the database `store`.
 pub fn journal_path(store: &Path) -> PathBuf {
-    beside(store, ".journal")
+    append_to_path(store, ".journal")
 }
 
 /// Returns the temporary path to which a backup is written before it is renamed.
-pub fn backup_part(backup: &Path) -> PathBuf {
-    beside(backup, ".new")
+pub fn backup_temp_path(backup: &Path) -> PathBuf {
+    append_to_path(backup, ".new")
 }
 
 /// Returns `path` with `end` appended to its file name.
-pub(super) fn beside(path: &Path, end: &str) -> PathBuf {
+pub(super) fn append_to_path(path: &Path, end: &str) -> PathBuf {
     [path.as_os_str(), end.as_ref()].into_iter().collect::<OsString>().into()
 }
 

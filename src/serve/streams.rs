@@ -31,19 +31,19 @@ const STALL_MAX: SimDuration = SimDuration::from_secs(60);
 const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
 /// Maximum idle time of a non-partner's stream. Partners keep their associations open (MS-WINSRA
 /// 3.1.5.1).
-const STRANGER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
+const NON_PARTNER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
 /// Size of the length prefix of a message, in bytes.
 const LENGTH_LEN: usize = 4;
 
 /// The reason why an incoming connection was rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum TurnedAway {
+pub(super) enum RejectReason {
     TooManyOfPeer,
     TooMany,
 }
 
 /// The address of a connecting peer, with the new stream or the reason for rejecting it.
-pub(super) type Accepted = (Ipv4Addr, Result<StreamId, TurnedAway>);
+pub(super) type AcceptOutcome = (Ipv4Addr, Result<StreamId, RejectReason>);
 
 #[derive(Debug)]
 struct PeerStream {
@@ -57,16 +57,16 @@ struct PeerStream {
     out: Vec<u8>,
     /// Offset of the first unsent byte in `out`.
     out_at: usize,
-    inbound: Inbound,
+    inbound: InboundFraming,
     /// The last time that the socket accepted bytes or had none pending.
-    wrote: SimTime,
+    last_write: SimTime,
     /// The last time that bytes arrived.
-    read: SimTime,
+    last_read: SimTime,
 }
 
 /// Tracks how much of the current incoming message is outstanding.
 #[derive(Debug, Default)]
-struct Inbound {
+struct InboundFraming {
     length: [u8; LENGTH_LEN],
     got: usize,
     left: u64,
@@ -83,7 +83,7 @@ pub(super) struct StreamTable {
     by_id: BTreeMap<StreamId, usize>,
     accepted: u32,
     /// Stream events that the host did not cause and that the event loop has not yet delivered.
-    pub(super) news: Vec<HostInput<'static>>,
+    pub(super) pending_events: Vec<HostInput<'static>>,
 }
 
 impl StreamTable {
@@ -94,7 +94,7 @@ impl StreamTable {
             slots: Vec::new(),
             by_id: BTreeMap::new(),
             accepted: 0,
-            news: Vec::new(),
+            pending_events: Vec::new(),
         }
     }
 
@@ -118,7 +118,7 @@ impl StreamTable {
         listener: &TcpListener,
         is_partner: impl FnOnce(Ipv4Addr) -> bool,
         now: SimTime,
-    ) -> Option<Accepted> {
+    ) -> Option<AcceptOutcome> {
         let (socket, from) = loop {
             match listener.accept() {
                 Ok(accepted) => break accepted,
@@ -131,16 +131,16 @@ impl StreamTable {
         let peer = *from.ip();
         let of_peer = |stream: &&PeerStream| stream.peer == peer && !stream.id.is_outgoing();
         if self.by_id.len() >= STREAMS_MAX {
-            return Some((peer, Err(TurnedAway::TooMany)));
+            return Some((peer, Err(RejectReason::TooMany)));
         }
         if self.slots.iter().flatten().filter(of_peer).count() >= STREAMS_PER_PEER_MAX {
-            return Some((peer, Err(TurnedAway::TooManyOfPeer)));
+            return Some((peer, Err(RejectReason::TooManyOfPeer)));
         }
         sockets::prepare(&socket2::SockRef::from(&socket));
         let id = StreamId(self.accepted & (StreamId::OUTGOING.0 - 1));
         self.accepted = self.accepted.wrapping_add(1);
         let added = self.add(id, socket, peer, is_partner(peer), true, now);
-        Some((peer, added.map(|()| id).map_err(|_| TurnedAway::TooMany)))
+        Some((peer, added.map(|()| id).map_err(|_| RejectReason::TooMany)))
     }
 
     /// Starts an outgoing connection. A failure is queued in `news`.
@@ -148,7 +148,7 @@ impl StreamTable {
         let begun = sockets::connect(own, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), true, false, now));
         if begun.is_err() {
-            self.news.push(HostInput::StreamRefused { stream: id });
+            self.pending_events.push(HostInput::StreamRefused { stream: id });
         }
     }
 
@@ -173,9 +173,9 @@ impl StreamTable {
             closing: false,
             out: Vec::new(),
             out_at: 0,
-            inbound: Inbound::default(),
-            wrote: now,
-            read: now,
+            inbound: InboundFraming::default(),
+            last_write: now,
+            last_read: now,
         };
         if slot == self.slots.len() {
             self.slots.push(None);
@@ -197,8 +197,8 @@ impl StreamTable {
                 return;
             }
             stream.connected = true;
-            stream.wrote = now;
-            self.news.push(HostInput::StreamConnected { stream: stream.id });
+            stream.last_write = now;
+            self.pending_events.push(HostInput::StreamConnected { stream: stream.id });
         }
         self.flush(slot, now);
     }
@@ -216,8 +216,8 @@ impl StreamTable {
             match stream.socket.read(buffer) {
                 Ok(0) => self.end(slot),
                 Ok(count) => {
-                    stream.read = now;
-                    stream.inbound.take(&buffer[..count], now);
+                    stream.last_read = now;
+                    stream.inbound.advance(&buffer[..count], now);
                     if !stream.closing {
                         return Some((stream.id, count));
                     }
@@ -234,7 +234,7 @@ impl StreamTable {
         let Some(&slot) = self.by_id.get(&id) else { return };
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if stream.out_at == stream.out.len() {
-            stream.wrote = now;
+            stream.last_write = now;
         }
         stream.out.extend_from_slice(bytes);
         if stream.out.len() - stream.out_at > OUT_BYTES_MAX {
@@ -249,7 +249,7 @@ impl StreamTable {
             match stream.socket.write(&stream.out[stream.out_at..]) {
                 Ok(count) => {
                     stream.out_at += count;
-                    stream.wrote = now;
+                    stream.last_write = now;
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
@@ -282,7 +282,7 @@ impl StreamTable {
         if let Some(stream) = self.remove(slot)
             && !stream.closing
         {
-            self.news.push(match stream.connected {
+            self.pending_events.push(match stream.connected {
                 true => HostInput::StreamClosed { stream: stream.id },
                 false => HostInput::StreamRefused { stream: stream.id },
             });
@@ -300,11 +300,11 @@ impl StreamTable {
     }
 
     /// Closes stalled streams. Returns the peer address and the reason for each.
-    pub(super) fn give_up_on_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
+    pub(super) fn close_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
         let mut given_up = Vec::new();
         for slot in 0..self.slots.len() {
             let Some(stream) = self.slots[slot].as_ref() else { continue };
-            if let Some(why) = stream.stalled(now) {
+            if let Some(why) = stream.stall_reason(now) {
                 given_up.push((stream.peer, why));
                 self.end(slot);
             }
@@ -314,28 +314,29 @@ impl StreamTable {
 }
 
 impl PeerStream {
-    fn stalled(&self, now: SimTime) -> Option<&'static str> {
+    fn stall_reason(&self, now: SimTime) -> Option<&'static str> {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.closing || !self.connected;
-        if waiting && since(self.wrote) > STALL_MAX {
+        if waiting && since(self.last_write) > STALL_MAX {
             return Some("takes nothing of what waits for it");
         }
-        if self.inbound.is_half() {
-            if since(self.read) > STALL_MAX {
+        if self.inbound.is_partial() {
+            if since(self.last_read) > STALL_MAX {
                 return Some("left a message half");
             }
             if since(self.inbound.began) > MESSAGE_MAX {
                 return Some("takes too long over a message");
             }
         }
-        let idle = !self.partner && since(self.read.max(self.wrote)) > STRANGER_IDLE_MAX;
+        let idle =
+            !self.partner && since(self.last_read.max(self.last_write)) > NON_PARTNER_IDLE_MAX;
         idle.then_some("is no partner and has been silent")
     }
 }
 
-impl Inbound {
+impl InboundFraming {
     /// Advances through `bytes`, tracking the message boundaries.
-    fn take(&mut self, mut bytes: &[u8], now: SimTime) {
+    fn advance(&mut self, mut bytes: &[u8], now: SimTime) {
         while !bytes.is_empty() {
             if self.left > 0 {
                 let taken = self.left.min(bytes.len() as u64);
@@ -356,7 +357,7 @@ impl Inbound {
         }
     }
 
-    fn is_half(&self) -> bool {
+    fn is_partial(&self) -> bool {
         self.got > 0 || self.left > 0
     }
 }
@@ -387,22 +388,22 @@ mod tests {
 
     /// Reads until data arrives or the stream ends.
     fn read(table: &mut StreamTable, now: SimTime) {
-        while table.read(0, &mut [0; 64], now).is_none() && table.news.is_empty() {}
+        while table.read(0, &mut [0; 64], now).is_none() && table.pending_events.is_empty() {}
     }
 
     #[test]
-    fn half_a_message_is_not_waited_for() {
+    fn a_stalled_partial_message_closes_the_stream() {
         let (_poll, mut table, mut peer) = accepted(true);
         peer.write_all(&[0, 0, 0, 9, 1]).expect("sent");
         read(&mut table, SimTime(2));
-        assert!(table.give_up_on_stalled(SimTime(2) + STALL_MAX).is_empty());
-        let given_up = table.give_up_on_stalled(SimTime(3) + STALL_MAX);
+        assert!(table.close_stalled(SimTime(2) + STALL_MAX).is_empty());
+        let given_up = table.close_stalled(SimTime(3) + STALL_MAX);
         assert_eq!(given_up, [(PEER, "left a message half")]);
-        assert_eq!(table.news, [HostInput::StreamClosed { stream: StreamId(0) }]);
+        assert_eq!(table.pending_events, [HostInput::StreamClosed { stream: StreamId(0) }]);
     }
 
     #[test]
-    fn a_message_that_drips_in_is_not_waited_for_either() {
+    fn a_message_that_arrives_too_slowly_closes_the_stream() {
         let (_poll, mut table, mut peer) = accepted(true);
         peer.write_all(&[0, 0, 1, 0]).expect("sent");
         let mut now = SimTime(2);
@@ -412,43 +413,43 @@ mod tests {
             peer.write_all(&[7]).expect("sent");
             read(&mut table, now);
         }
-        let given_up = table.give_up_on_stalled(now);
+        let given_up = table.close_stalled(now);
         assert_eq!(given_up, [(PEER, "takes too long over a message")]);
     }
 
     #[test]
-    fn partners_may_be_silent_and_strangers_may_not() {
+    fn only_partners_may_stay_idle() {
         for partner in [true, false] {
             let (_poll, mut table, _peer) = accepted(partner);
-            let given_up = table.give_up_on_stalled(SimTime(2) + STRANGER_IDLE_MAX);
+            let given_up = table.close_stalled(SimTime(2) + NON_PARTNER_IDLE_MAX);
             assert_eq!(given_up.is_empty(), partner);
         }
     }
 
     #[test]
-    fn a_peer_that_takes_nothing_is_given_up() {
+    fn a_peer_that_never_reads_is_disconnected() {
         let (_poll, mut table, _peer) = accepted(true);
         let much = vec![7; 1 << 20];
         for _ in 0..64 {
             table.send(StreamId(0), &much, SimTime(5));
         }
-        assert!(table.give_up_on_stalled(SimTime(5) + STALL_MAX).is_empty());
-        let given_up = table.give_up_on_stalled(SimTime(6) + STALL_MAX);
+        assert!(table.close_stalled(SimTime(5) + STALL_MAX).is_empty());
+        let given_up = table.close_stalled(SimTime(6) + STALL_MAX);
         assert_eq!(given_up, [(PEER, "takes nothing of what waits for it")]);
     }
 
     #[test]
-    fn a_message_is_half_until_its_last_byte_has_come() {
-        let mut inbound = Inbound::default();
+    fn a_message_is_partial_until_its_last_byte_arrives() {
+        let mut inbound = InboundFraming::default();
         let message = [0, 0, 0, 3, 7, 7, 7];
         for cut in 1..message.len() {
-            inbound.take(&message[..cut], SimTime(1));
-            assert!(inbound.is_half(), "{cut} bytes");
-            inbound.take(&message[cut..], SimTime(2));
-            assert!(!inbound.is_half(), "{cut} bytes and the rest");
+            inbound.advance(&message[..cut], SimTime(1));
+            assert!(inbound.is_partial(), "{cut} bytes");
+            inbound.advance(&message[cut..], SimTime(2));
+            assert!(!inbound.is_partial(), "{cut} bytes and the rest");
         }
-        inbound.take(&[0, 0, 0, 1, 9, 0xFF, 0xFF, 0xFF, 0xFF, 1], SimTime(5));
-        assert!(inbound.is_half());
+        inbound.advance(&[0, 0, 0, 1, 9, 0xFF, 0xFF, 0xFF, 0xFF, 1], SimTime(5));
+        assert!(inbound.is_partial());
         assert_eq!(inbound.began, SimTime(5));
     }
 }

@@ -4,11 +4,11 @@
 //! any time. The file is either absent; or a complete copy, which a newer copy may replace; or a
 //! database that a server has claimed, which this module leaves untouched.
 
-use super::ask::{AskError, duration};
+use super::ask::{ClientError, duration};
 use super::clock::time_of_day;
 use super::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use super::options::{LiveOptions, ServeError};
-use super::partner::{Pulling, RECORDS_MAX, pull};
+use super::partner::{PullOptions, RECORDS_MAX, pull};
 use super::settings::Settings;
 use super::store_file::{StoreFile, journal_path};
 use super::{scrape, sockets};
@@ -19,13 +19,13 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 use winstorm_base::SimDuration;
-use winstorm_netbios::wins::replication::{as_own, from_wire};
+use winstorm_netbios::wins::replication::{from_wire, restamp_as_owned};
 use winstorm_netbios::wins::{
     NameRecord, Owner, StoreError, VersionId, WinsProfile, WinsStore, identify,
 };
 
 /// Interval between checks of whether the address has become available.
-const LOOK_INTERVAL: SimDuration = SimDuration::from_secs(1);
+const ADDRESS_POLL_INTERVAL: SimDuration = SimDuration::from_secs(1);
 /// Maximum interval between fresh copies while the old server is still running.
 const COPY_INTERVAL_MAX: SimDuration = SimDuration::from_secs(60);
 /// Timeout for each message from the old server.
@@ -50,10 +50,10 @@ pub(super) fn prepare(
         tracing::warn!("--take-over {old}: nothing is copied, since {store} has been in use");
         return Ok(());
     }
-    try_options(options)?;
+    check_options(options)?;
     let held = Cell::new(statics_in_copy(store, old)?);
     let accept = |copy: &DatabaseCopy| match held.get() {
-        held @ 1.. if copy.statics == 0 => Err(AskError::Failed(format!(
+        held @ 1.. if copy.statics == 0 => Err(ClientError::Failed(format!(
             "it has {held} static records, and now none came: make this machine a partner of {old}, or \
              remove the file if they were deleted there"
         ))),
@@ -61,7 +61,7 @@ pub(super) fn prepare(
     };
     let in_its_place = settings.listen == old;
     let from = if in_its_place { Ipv4Addr::UNSPECIFIED } else { settings.listen };
-    let copy = || match copy_database(pulling(settings, old, from), store, profile, accept) {
+    let copy = || match copy_database(pull_options(settings, old, from), store, profile, accept) {
         Ok(DatabaseCopy { map, records, statics }) => {
             held.set(statics);
             tracing::info!(records, statics, owners = map.len(), "copied the database of {old}");
@@ -82,7 +82,7 @@ pub(super) fn prepare(
 }
 
 /// Checks the metrics port and the recording path while the old server is still serving.
-fn try_options(options: &LiveOptions) -> Result<(), ServeError> {
+fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
     if let Some(at) = options.metrics {
         scrape::try_port(at, options.settings.listen)?;
     }
@@ -123,8 +123,8 @@ fn is_unclaimed(store: &Path) -> bool {
         && (!has_content(store) || identity().is_some_and(|it| it.address.is_none()))
 }
 
-fn pulling(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> Pulling {
-    Pulling {
+fn pull_options(settings: &Settings, server: Ipv4Addr, from: Ipv4Addr) -> PullOptions {
+    PullOptions {
         server: SocketAddrV4::new(server, settings.replication_port),
         from: SocketAddrV4::new(from, 0),
         timeout: COPY_TIMEOUT,
@@ -138,14 +138,14 @@ fn wait_for_address(
     settings: &Settings,
     copy: impl Fn() -> Result<(), ServeError>,
 ) -> Result<(), ServeError> {
-    let looks_per_copy = settings.pull_interval.min(COPY_INTERVAL_MAX).0 / LOOK_INTERVAL.0;
+    let looks_per_copy = settings.pull_interval.min(COPY_INTERVAL_MAX).0 / ADDRESS_POLL_INTERVAL.0;
     while is_held_elsewhere(settings) {
         let listen = settings.listen;
         tracing::info!(
             "waiting for {listen}: stop the old server, then give this machine its address"
         );
         for _ in 0..looks_per_copy {
-            std::thread::sleep(duration(LOOK_INTERVAL));
+            std::thread::sleep(duration(ADDRESS_POLL_INTERVAL));
             if !is_held_elsewhere(settings) {
                 return Ok(());
             }
@@ -183,7 +183,7 @@ fn inherit(options: &LiveOptions, profile: &WinsProfile) -> Result<(), StoreErro
         }
     }
     for record in records.into_values().filter(|it| it.owner == own) {
-        put(&mut store, &as_own(record, profile, wall));
+        put(&mut store, &restamp_as_owned(record, profile, wall));
     }
     reserve_above(&mut store, highest);
     store.close()
@@ -198,10 +198,10 @@ fn known_to_partners(
 ) -> Vec<NameRecord> {
     let (own, wall, mut late) = (settings.listen, time_of_day(), Vec::new());
     for &partner in &settings.partners {
-        let ours = Pulling {
+        let ours = PullOptions {
             owner: Some(own),
             timeout: PARTNER_TIMEOUT,
-            ..pulling(settings, partner, own)
+            ..pull_options(settings, partner, own)
         };
         let pulled = pull(ours, &mut |_, records| {
             let newer = records.iter().filter(|it| it.version > copied.0);

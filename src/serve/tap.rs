@@ -7,13 +7,13 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::WallTime;
 use winstorm_netbios::wins::StreamId;
 use winstorm_netbios::wire::replication;
-use winstorm_wire::{Captured, name_service};
+use winstorm_wire::{SniffedPacket, name_service};
 
 /// First of the port numbers assigned to peers. Recordings do not store the peers' real ports.
 const PEER_PORTS: u16 = 0x8000;
 
 pub(super) struct ReplayTap<'a> {
-    each: &'a mut dyn FnMut(&Captured<'_>),
+    each: &'a mut dyn FnMut(&SniffedPacket<'_>),
     server: Ipv4Addr,
     time: WallTime,
     packets: u64,
@@ -22,7 +22,7 @@ pub(super) struct ReplayTap<'a> {
 }
 
 impl<'a> ReplayTap<'a> {
-    pub fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&Captured<'_>)) -> ReplayTap<'a> {
+    pub fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&SniffedPacket<'_>)) -> ReplayTap<'a> {
         ReplayTap { each, server, time: WallTime(0), packets: 0, streams: BTreeMap::new() }
     }
 
@@ -70,9 +70,9 @@ impl<'a> ReplayTap<'a> {
             SocketAddrV4::new(self.server, tcp.map_or(name_service::PORT, |_| replication::PORT));
         let (from, to) = if is_sent { (own, peer) } else { (peer, own) };
         self.packets += 1;
-        (self.each)(&Captured {
+        (self.each)(&SniffedPacket {
             tcp,
-            ..Captured::datagram(self.packets, self.time, from, to, bytes)
+            ..SniffedPacket::datagram(self.packets, self.time, from, to, bytes)
         });
     }
 }

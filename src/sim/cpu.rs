@@ -36,14 +36,14 @@ pub struct Cpu<T> {
     next_queue: usize,
     busy: Option<T>,
     /// The peak length of each queue, indexed by [`NAME_CHANGES`], [`QUERIES`] and [`REPLICATION`].
-    pub longest: [usize; 3],
+    pub peak_lengths: [usize; 3],
 }
 
-/// Queue of name changes in [`Cpu::longest`].
+/// Queue of name changes in [`Cpu::peak_lengths`].
 pub const NAME_CHANGES: usize = 0;
-/// Queue of queries in [`Cpu::longest`].
+/// Queue of queries in [`Cpu::peak_lengths`].
 pub const QUERIES: usize = 1;
-/// Queue of replication segments in [`Cpu::longest`].
+/// Queue of replication segments in [`Cpu::peak_lengths`].
 pub const REPLICATION: usize = 2;
 
 /// Maximum number of queued replication segments. TCP's window keeps a well-behaved peer below this
@@ -69,7 +69,7 @@ impl CpuConfig {
 impl<T> Cpu<T> {
     /// Creates an idle processor with empty queues.
     pub fn new(config: CpuConfig) -> Cpu<T> {
-        Cpu { config, queues: Default::default(), next_queue: 0, busy: None, longest: [0; 3] }
+        Cpu { config, queues: Default::default(), next_queue: 0, busy: None, peak_lengths: [0; 3] }
     }
 
     /// Queues `item`, whose message is `bytes` long.
@@ -90,7 +90,7 @@ impl<T> Cpu<T> {
             return Err(item);
         }
         self.queues[queue].push_back((self.config.cost(work, bytes), item));
-        self.longest[queue] = self.longest[queue].max(self.queues[queue].len());
+        self.peak_lengths[queue] = self.peak_lengths[queue].max(self.queues[queue].len());
         Ok(())
     }
 
@@ -134,7 +134,7 @@ impl<T> Cpu<T> {
 
     /// Removes and returns every running or queued item that matches the predicate, for example
     /// when a process exits.
-    pub fn take_out(&mut self, falls: impl Fn(&T) -> bool) -> Vec<T> {
+    pub fn remove_matching(&mut self, falls: impl Fn(&T) -> bool) -> Vec<T> {
         let mut fallen = Vec::from_iter(self.busy.take_if(|item| falls(item)));
         for queue in &mut self.queues {
             let (gone, kept) = queue.drain(..).partition(|(_, item)| falls(item));
@@ -185,7 +185,7 @@ mod tests {
         cpu.submit(CpuWork::Query, 68, 1).unwrap();
         cpu.submit(CpuWork::Release, 68, 2).unwrap();
         cpu.start();
-        assert_eq!(cpu.take_out(|_| true), [2, 1]);
+        assert_eq!(cpu.remove_matching(|_| true), [2, 1]);
         assert_eq!(cpu.start(), None);
     }
 }

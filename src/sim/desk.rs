@@ -2,25 +2,25 @@
 //! network. Services have no direct access to the world.
 
 use super::disk::Drive;
-use super::happening::{News, What};
+use super::happening::{HostEventKind, ProtocolEvent};
 use super::hardware::Hardware;
-use super::host::{HostId, Life};
+use super::host::{HostId, HostState};
 use super::kernel::Kernel;
-use super::ports::{Ear, Topic};
-use super::service::{Heard, HostNotice, ServicePlace};
+use super::ports::{Subscription, Topic};
+use super::service::{HostNotice, Received, ServicePlacement};
 use super::system::SystemPart;
-use super::world::{PendingNews, World};
+use super::world::{PendingNotification, World};
 use crate::net::{InterfaceId, PacketHeader, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Scheduler, SimTime, Streams};
+use winstorm_base::{Now, RngFactory, Scheduler, SimTime};
 use winstorm_registry::Registry;
 
 /// A host's attachment to the network: interface, subnet and address.
 pub type Adapter = (InterfaceId, SubnetId, Ipv4Addr);
 
 /// The context through which a service accesses its host and the network during a callback.
-pub struct Desk<'a> {
+pub struct HostContext<'a> {
     pub(super) world: &'a mut World,
     pub(super) sched: &'a mut Kernel,
     pub(super) h: usize,
@@ -29,7 +29,7 @@ pub struct Desk<'a> {
 }
 
 /// Access to the host.
-impl Desk<'_> {
+impl HostContext<'_> {
     /// Returns the simulation time together with the reading of the host's clock.
     #[inline]
     pub fn now(&self) -> Now {
@@ -48,8 +48,8 @@ impl Desk<'_> {
 
     /// Returns the host's power state.
     #[inline]
-    pub fn life(&self) -> Life {
-        self.world.hosts[self.h].life
+    pub fn host_state(&self) -> HostState {
+        self.world.hosts[self.h].state
     }
 
     /// Returns how many times the host has been powered on.
@@ -58,8 +58,8 @@ impl Desk<'_> {
     }
 
     /// Returns the run's factory of random number streams.
-    pub fn streams(&self) -> Streams {
-        self.world.streams
+    pub fn rng_factory(&self) -> RngFactory {
+        self.world.rng_factory
     }
 
     /// Returns the host's registry, disk and programs, or `None` if nothing is installed on the
@@ -74,7 +74,7 @@ impl Desk<'_> {
     }
 
     /// Returns the host's registry for watching or modifying, if it has one. Call
-    /// [`Desk::registry_changed`] after a modification.
+    /// [`HostContext::registry_changed`] after a modification.
     pub fn registry_mut(&mut self) -> Option<&mut Registry> {
         self.world.hosts[self.h].system.as_mut().map(|system| &mut system.hives.registry)
     }
@@ -82,15 +82,15 @@ impl Desk<'_> {
     /// Reports that the service has modified the registry. The other services are notified when the
     /// current callback returns.
     pub fn registry_changed(&mut self) {
-        self.world.note_registry(self.h, self.sched);
-        self.world.pending.push_back((self.h, PendingNews::Registry(self.slot)));
+        self.world.record_registry_change(self.h, self.sched);
+        self.world.pending.push_back((self.h, PendingNotification::Registry(self.slot)));
     }
 
     /// Makes the service responsible for persisting the hive `name`; the system no longer keeps a
     /// file for it.
-    pub fn keep_hive(&mut self, name: &str) {
+    pub fn take_over_hive(&mut self, name: &str) {
         if let Some(system) = &mut self.world.hosts[self.h].system {
-            system.hives.forget(name);
+            system.hives.hand_over_hive(name);
         }
     }
 
@@ -98,7 +98,7 @@ impl Desk<'_> {
     /// can start.
     pub fn has_program(&self, name: &str) -> bool {
         let host = &self.world.hosts[self.h];
-        host.services().any(|service| service.is_called(name))
+        host.services().any(|service| service.has_service_name(name))
             || self.system().is_some_and(|system| system.program(name).is_some())
     }
 
@@ -117,7 +117,11 @@ impl Desk<'_> {
 
     /// Returns the drive that holds a service's file: the shared disk of `place` in a cluster, or
     /// else the file `own` on the local disk. Returns `None` if there is neither.
-    pub fn drive<'a>(&'a self, place: Option<&'a ServicePlace>, own: &'a str) -> Option<Drive<'a>> {
+    pub fn drive<'a>(
+        &'a self,
+        place: Option<&'a ServicePlacement>,
+        own: &'a str,
+    ) -> Option<Drive<'a>> {
         match place {
             Some(place) => Some(Drive::Shared(&place.lease, &place.file)),
             None => self.hardware().map(|hardware| Drive::Own(hardware.disk(), own)),
@@ -130,33 +134,33 @@ impl Desk<'_> {
     }
 
     /// Emits a host event to the metric collectors and the trace.
-    pub fn tell(&mut self, what: What<'static>) {
-        self.world.tell(self.h, what, self.sched);
+    pub fn emit(&mut self, what: HostEventKind<'static>) {
+        self.world.emit(self.h, what, self.sched);
     }
 
     /// Emits a protocol-specific event to the metric collectors and the trace.
-    pub fn tell_news(&mut self, news: impl News) {
-        self.world.happenings.tell(self.sched.now(), HostId(self.h as u32), news);
+    pub fn emit_event(&mut self, news: impl ProtocolEvent) {
+        self.world.events.emit(self.sched.now(), HostId(self.h as u32), news);
     }
 
     /// Stores addresses for an event to refer to, and returns their start and end indices in the
     /// event buffer's address list.
-    pub fn keep_addresses(&mut self, addresses: impl Iterator<Item = Ipv4Addr>) -> (u32, u32) {
-        let first = self.world.happenings.addresses.len() as u32;
-        self.world.happenings.addresses.extend(addresses);
-        (first, self.world.happenings.addresses.len() as u32)
+    pub fn store_addresses(&mut self, addresses: impl Iterator<Item = Ipv4Addr>) -> (u32, u32) {
+        let first = self.world.events.addresses.len() as u32;
+        self.world.events.addresses.extend(addresses);
+        (first, self.world.events.addresses.len() as u32)
     }
 
     /// Queues `notice` for the host's other services, which receive it when the current callback
     /// returns.
     pub fn notify(&mut self, notice: HostNotice) {
-        self.world.pending.push_back((self.h, PendingNews::Notice(self.slot, notice)));
+        self.world.pending.push_back((self.h, PendingNotification::Notice(self.slot, notice)));
     }
 
     /// Reports that the service has completed the graceful stop requested by
     /// [`Service::stop`](super::Service::stop).
     pub fn stopped(&mut self) {
-        self.world.pending.push_back((self.h, PendingNews::Stopped));
+        self.world.pending.push_back((self.h, PendingNotification::Stopped));
     }
 
     /// Cleans up after the service's process has exited: its TCP streams lose their owner and its
@@ -174,7 +178,7 @@ impl Desk<'_> {
 }
 
 /// Access to the network.
-impl Desk<'_> {
+impl HostContext<'_> {
     /// Returns the adapters that the host's services are bound to, starting with the primary
     /// adapter.
     pub fn adapters(&self) -> impl Iterator<Item = Adapter> + '_ {
@@ -190,7 +194,7 @@ impl Desk<'_> {
 
     /// Returns `interface` together with its current subnet and address.
     #[inline]
-    pub fn place_of(&self, interface: InterfaceId) -> Adapter {
+    pub fn adapter_of(&self, interface: InterfaceId) -> Adapter {
         let (subnet, address, _) = self.world.net.interface(interface);
         (interface, subnet, address)
     }
@@ -198,8 +202,8 @@ impl Desk<'_> {
     /// Returns the adapter from which the host sends to `to`: the adapter on that subnet, or else
     /// the first one with a route there.
     #[inline]
-    pub fn way_to(&self, to: Ipv4Addr) -> Adapter {
-        self.world.way_to(self.h, to)
+    pub fn adapter_toward(&self, to: Ipv4Addr) -> Adapter {
+        self.world.adapter_toward(self.h, to)
     }
 
     /// Returns the network mask of `subnet`.
@@ -234,17 +238,17 @@ impl Desk<'_> {
         }
         let new = address.unwrap_or(Ipv4Addr::UNSPECIFIED);
         if std::mem::replace(&mut host.address, new) != new {
-            self.world.pending.push_back((self.h, PendingNews::Address(self.slot)));
+            self.world.pending.push_back((self.h, PendingNotification::Address(self.slot)));
         }
         true
     }
 
     /// Returns `true` if another interface on the host's subnet answers an ARP request for
     /// `address`.
-    pub fn is_answered(&mut self, address: Ipv4Addr) -> bool {
+    pub fn is_arp_answered(&mut self, address: Ipv4Addr) -> bool {
         let own = self.world.hosts[self.h].interface;
         let holder = self.world.net.interface_at(address).filter(|&holder| holder != own);
-        holder.is_some_and(|holder| self.world.hears_arp(holder, own, self.sched.now()))
+        holder.is_some_and(|holder| self.world.answers_arp(holder, own, self.sched.now()))
     }
 
     /// Returns `true` if `address` belongs to a router.
@@ -255,7 +259,7 @@ impl Desk<'_> {
 
     /// Returns the first adapter that received a broadcast, if any. A router may have forwarded the
     /// broadcast from another subnet.
-    pub fn heard_at(&mut self, heard: &Heard<'_>) -> Option<Adapter> {
+    pub fn receiving_adapter(&mut self, heard: &Received<'_>) -> Option<Adapter> {
         let mut place = 0;
         loop {
             let here = self.adapters().nth(place)?;
@@ -267,28 +271,30 @@ impl Desk<'_> {
     }
 
     /// Returns `true` if a broadcast reaches the given interface of the host.
-    pub fn reaches(&mut self, heard: &Heard<'_>, interface: InterfaceId) -> bool {
-        self.world.net.hears(heard.packet, interface, self.sched.now())
+    pub fn reaches(&mut self, heard: &Received<'_>, interface: InterfaceId) -> bool {
+        self.world.net.receives_broadcast(heard.packet, interface, self.sched.now())
     }
 
     /// Returns `true` if a broadcast reaches any adapter that the host's services are bound to.
-    pub fn reaches_host(&mut self, heard: &Heard<'_>) -> bool {
+    pub fn reaches_host(&mut self, heard: &Received<'_>) -> bool {
         let (net, host, now) = (&mut self.world.net, &self.world.hosts[self.h], self.sched.now());
         let more = host.system.iter().flat_map(|system| &system.bound).copied();
-        std::iter::once(host.interface).chain(more).any(|card| net.hears(heard.packet, card, now))
+        std::iter::once(host.interface)
+            .chain(more)
+            .any(|card| net.receives_broadcast(heard.packet, card, now))
     }
 
     /// Turns on or off the delivery of every broadcast to `port` on a subnet, regardless of its
     /// topic and of which service owns the port. See
-    /// [`Service::overheard`](super::Service::overheard).
+    /// [`Service::on_sniffed`](super::Service::on_sniffed).
     ///
     /// Use this sparingly: every such broadcast wakes the service.
-    pub fn overhear(&mut self, on: SubnetId, port: u16, wants: bool) {
-        self.world.ports.overhear((on, port), (self.h, self.slot), wants);
+    pub fn sniff(&mut self, on: SubnetId, port: u16, wants: bool) {
+        self.world.ports.sniff((on, port), (self.h, self.slot), wants);
     }
 
     /// Sets the host's subscription to broadcasts about `topic` on a subnet and port.
-    pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Ear) {
+    pub fn listen(&mut self, on: SubnetId, port: u16, topic: Topic, how: Subscription) {
         self.world.ports.listen(on, (port, topic), self.h as u32, how);
     }
 }

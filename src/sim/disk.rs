@@ -24,7 +24,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
-use winstorm_base::{SimDuration, SimTime, Stream};
+use winstorm_base::{RngStream, SimDuration, SimTime};
 
 mod image;
 mod lease;
@@ -204,7 +204,7 @@ impl Disk {
     /// Fails if the disk has failed or stopped.
     pub fn read_file(&self, name: &str) -> io::Result<Option<Vec<u8>>> {
         let mut state = self.state();
-        state.alive()?;
+        state.check_operational()?;
         let Some(&file) = state.names.get(name) else { return Ok(None) };
         let len = state.files[file].len;
         let mut bytes = vec![0; len as usize];
@@ -220,7 +220,7 @@ impl Disk {
     ///
     /// Fails if the disk is full, has failed or has stopped. The file then keeps its old content.
     pub fn replace_file(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        self.replace(name, FileImage::of(bytes))
+        self.replace(name, FileImage::from_bytes(bytes))
     }
 
     /// Atomically replaces a file with content whose bytes are generated only when they are read.
@@ -229,19 +229,19 @@ impl Disk {
     ///
     /// Fails in the same cases as [`Disk::replace_file`].
     pub fn replace_content(&self, name: &str, content: Arc<dyn LazyContent>) -> io::Result<()> {
-        self.replace(name, FileImage::later(content))
+        self.replace(name, FileImage::lazy(content))
     }
 
     fn replace(&self, name: &str, new: FileImage) -> io::Result<()> {
         let mut state = self.state();
         let (file, len) = (state.file(name), new.len);
-        state.alive()?;
-        state.grow(file, len)?;
+        state.check_operational()?;
+        state.check_space(file, len)?;
         state.take_operation()?;
         let old = std::mem::replace(&mut state.files[file], new.clone());
         let cost = state.write_cost(len as usize) + state.params.sync;
         state.counters.bytes_written += len;
-        state.note(file, DiskChange::Replace { old, new }, cost);
+        state.append_to_journal(file, DiskChange::Replace { old, new }, cost);
         state.sync(file)
     }
 
@@ -257,7 +257,7 @@ impl Disk {
         let file = state.names.get(name).copied();
         let content = file.and_then(|file| state.files[file].content());
         if let Some(content) = &content {
-            state.alive()?;
+            state.check_operational()?;
             state.count_reads(1, content.size() as usize);
         }
         Ok(content)
@@ -277,7 +277,7 @@ impl Disk {
         let new = std::mem::take(&mut state.files[from]);
         let old = std::mem::replace(&mut state.files[to], new);
         let cost = state.write_cost(0);
-        state.note(to, DiskChange::Rename { from, old }, cost);
+        state.append_to_journal(to, DiskChange::Rename { from, old }, cost);
         state.sync(to)
     }
 
@@ -312,10 +312,15 @@ impl Disk {
     /// Applies a fault: pending operations are lost according to `how`, open handles become invalid
     /// and the device queue is emptied. Data that was durable at `now` survives unless the fault is
     /// a wipe.
-    pub fn lose(&self, how: DiskLoss, now: SimTime, chance: &mut Stream) -> DiskLossReport {
+    pub fn apply_loss(
+        &self,
+        how: DiskLoss,
+        now: SimTime,
+        chance: &mut RngStream,
+    ) -> DiskLossReport {
         let mut state = self.state();
         state.settle(now);
-        let report = state.take_back(how, now, chance);
+        let report = state.roll_back(how, now, chance);
         if how == DiskLoss::Wipe {
             state.files.iter_mut().for_each(|image| *image = FileImage::default());
         }
@@ -349,7 +354,7 @@ impl Disk {
     }
 
     /// Allows exactly `operations` more writes and syncs. All later calls fail, as if the host had
-    /// stopped at that point, until [`Disk::lose`] is called.
+    /// stopped at that point, until [`Disk::apply_loss`] is called.
     pub fn stop_after(&self, operations: u64) {
         self.state().operations_left = Some(operations);
     }
@@ -403,7 +408,7 @@ impl DiskState {
     }
 
     /// Fails if the disk has failed or has reached its operation limit.
-    fn alive(&mut self) -> io::Result<()> {
+    fn check_operational(&mut self) -> io::Result<()> {
         if self.failed {
             return self.refuse(io::ErrorKind::Other, "the disk has failed");
         }
@@ -414,7 +419,7 @@ impl DiskState {
     }
 
     fn take_operation(&mut self) -> io::Result<()> {
-        self.alive()?;
+        self.check_operational()?;
         self.operations_left = self.operations_left.map(|left| left - 1);
         Ok(())
     }
@@ -425,7 +430,7 @@ impl DiskState {
     }
 
     /// Fails if there is no space for `file` to grow to `len` bytes.
-    fn grow(&mut self, file: usize, len: u64) -> io::Result<()> {
+    fn check_space(&mut self, file: usize, len: u64) -> io::Result<()> {
         if !self.has_room(len.saturating_sub(self.files[file].len)) {
             return self.refuse(io::ErrorKind::StorageFull, "the disk is full");
         }
@@ -442,7 +447,7 @@ impl DiskState {
         self.read_cost += cost * reads * self.slow_factor;
     }
 
-    fn note(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
+    fn append_to_journal(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
         match change {
             DiskChange::Sync => self.counters.syncs += 1,
             _ => self.counters.writes += 1,
@@ -457,13 +462,13 @@ impl DiskState {
 
     fn write(&mut self, file: usize, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let end = offset + bytes.len() as u64;
-        self.grow(file, end)?;
+        self.check_space(file, end)?;
         self.take_operation()?;
         let image = &mut self.files[file];
         if end > image.len {
             let old = image.len;
             image.set_len(end);
-            self.note(
+            self.append_to_journal(
                 file,
                 DiskChange::SetLen { old, new: end, cut: [].into() },
                 SimDuration::ZERO,
@@ -473,27 +478,27 @@ impl DiskState {
         let old = self.files[file].exchange(offset, &new);
         self.counters.bytes_written += bytes.len() as u64;
         let cost = self.write_cost(bytes.len());
-        self.note(file, DiskChange::Write { offset, old, new }, cost);
+        self.append_to_journal(file, DiskChange::Write { offset, old, new }, cost);
         Ok(())
     }
 
     fn set_len(&mut self, file: usize, new: u64) -> io::Result<()> {
-        self.grow(file, new)?;
+        self.check_space(file, new)?;
         self.take_operation()?;
         let image = &mut self.files[file];
         let old = image.len;
-        let mut cut = vec![0; image.written().saturating_sub(new) as usize].into_boxed_slice();
+        let mut cut = vec![0; image.written_len().saturating_sub(new) as usize].into_boxed_slice();
         image.read(new.min(old), &mut cut);
         image.set_len(new);
         let cost = self.write_cost(0);
-        self.note(file, DiskChange::SetLen { old, new, cut }, cost);
+        self.append_to_journal(file, DiskChange::SetLen { old, new, cut }, cost);
         Ok(())
     }
 
     fn sync(&mut self, file: usize) -> io::Result<()> {
         self.take_operation()?;
         let cost = self.params.sync;
-        self.note(file, DiskChange::Sync, cost);
+        self.append_to_journal(file, DiskChange::Sync, cost);
         Ok(())
     }
 
@@ -515,7 +520,7 @@ impl DiskState {
     }
 
     /// Undoes every pending operation, then redoes those that survive the fault.
-    fn take_back(&mut self, how: DiskLoss, now: SimTime, chance: &mut Stream) -> DiskLossReport {
+    fn roll_back(&mut self, how: DiskLoss, now: SimTime, chance: &mut RngStream) -> DiskLossReport {
         for op in self.journal.iter_mut().rev() {
             op.undo(&mut self.files);
         }
@@ -580,7 +585,7 @@ impl DiskOperation {
         &self,
         fate: WriteFate,
         image: &mut FileImage,
-        chance: &mut Stream,
+        chance: &mut RngStream,
         report: &mut DiskLossReport,
     ) {
         let mut kept_whole = fate == WriteFate::Kept;
@@ -617,13 +622,13 @@ impl DiskFile {
     /// # Errors
     ///
     /// Fails if the handle or its lease is invalid, or if the disk has failed or stopped.
-    pub fn move_pages(&self, read: u64, written: u64) -> io::Result<()> {
-        let mut state = self.reach()?;
+    pub fn charge_page_io(&self, read: u64, written: u64) -> io::Result<()> {
+        let mut state = self.lock_checked()?;
         state.count_reads(read, PAGE_BYTES);
         if written > 0 {
             state.take_operation()?;
             let cost = state.write_cost(PAGE_BYTES) * written;
-            state.note(self.file, DiskChange::Pages, cost);
+            state.append_to_journal(self.file, DiskChange::Pages, cost);
             state.counters.writes += written - 1;
             state.counters.bytes_written += written * PAGE_BYTES as u64;
         }
@@ -631,24 +636,24 @@ impl DiskFile {
     }
 
     /// Locks the disk after checking that the handle, its lease and the disk are usable.
-    fn reach(&self) -> io::Result<MutexGuard<'_, DiskState>> {
+    fn lock_checked(&self) -> io::Result<MutexGuard<'_, DiskState>> {
         let mut state = self.disk.state();
         if self.generation != state.generation {
             return state
                 .refuse(io::ErrorKind::BrokenPipe, "the machine stopped while this was open");
         }
-        state.leased(self.lease)?;
-        state.alive().map(|()| state)
+        state.check_lease(self.lease)?;
+        state.check_operational().map(|()| state)
     }
 }
 
 impl redb::StorageBackend for DiskFile {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.reach()?.files[self.file].len)
+        Ok(self.lock_checked()?.files[self.file].len)
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        let mut state = self.reach()?;
+        let mut state = self.lock_checked()?;
         if offset + out.len() as u64 > state.files[self.file].len {
             return state.refuse(io::ErrorKind::UnexpectedEof, "read beyond the end of the file");
         }
@@ -658,15 +663,15 @@ impl redb::StorageBackend for DiskFile {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.reach()?.set_len(self.file, len)
+        self.lock_checked()?.set_len(self.file, len)
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.reach()?.sync(self.file)
+        self.lock_checked()?.sync(self.file)
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.reach()?.write(self.file, offset, data)
+        self.lock_checked()?.write(self.file, offset, data)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use redb::StorageBackend;
-use winstorm_base::Streams;
+use winstorm_base::RngFactory;
 
 const T: fn(u64) -> SimTime = |millis| SimTime::ZERO + SimDuration::from_millis(millis);
 
@@ -31,7 +31,7 @@ fn a_write_is_durable_when_its_sync_is_done() {
         disk.submit(T(0));
         file.write(0, b"new").unwrap();
         disk.submit(T(50));
-        disk.lose(DiskLoss::PowerCut, T(60), &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, T(60), &mut RngFactory::new(seed).stream("disk"));
         seen.insert(content(&disk, "a"));
         assert!(file.write(0, b"x").is_err(), "the handle is dead");
     }
@@ -61,7 +61,7 @@ fn a_power_cut_drops_keeps_and_tears_but_never_passes_a_barrier() {
     for seed in 0..300 {
         let disk = Disk::new(DiskParams::default());
         abcd(&disk);
-        disk.lose(DiskLoss::PowerCut, T(0), &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, T(0), &mut RngFactory::new(seed).stream("disk"));
         let bytes = content(&disk, "f");
         let [a, b, c, d] = [0, 1, 2, 3].map(|page| survived(&bytes, page));
         for n in [a, b, c, d] {
@@ -82,7 +82,7 @@ fn a_crash_keeps_or_drops_whole_writes() {
     for seed in 0..100 {
         let disk = Disk::new(DiskParams::default());
         abcd(&disk);
-        disk.lose(DiskLoss::Crash, T(0), &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::Crash, T(0), &mut RngFactory::new(seed).stream("disk"));
         let bytes = content(&disk, "f");
         for page in 0..4 {
             match survived(&bytes, page) {
@@ -96,19 +96,19 @@ fn a_crash_keeps_or_drops_whole_writes() {
 }
 
 #[test]
-fn what_the_device_had_not_begun_is_never_kept() {
+fn unstarted_writes_are_never_kept() {
     for seed in 0..50 {
         let disk = Disk::new(DiskParams::default());
         abcd(&disk);
         disk.submit(T(0));
         // 1 ms for the length, 2 ms for page a, 10 ms for the first sync.
-        disk.lose(DiskLoss::PowerCut, T(5), &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, T(5), &mut RngFactory::new(seed).stream("disk"));
         let bytes = content(&disk, "f");
         assert_eq!([1, 2, 3].map(|page| survived(&bytes, page)), [0; 3]);
         let disk = Disk::new(DiskParams::default());
         abcd(&disk);
         let done = disk.submit(T(0)).unwrap();
-        disk.lose(DiskLoss::PowerCut, done, &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, done, &mut RngFactory::new(seed).stream("disk"));
         let bytes = content(&disk, "f");
         assert_eq!([0, 1, 2].map(|page| survived(&bytes, page)), [PAGE_BYTES; 3]);
     }
@@ -130,10 +130,10 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
     file.write(5 * PAGE_BYTES as u64, b"far").unwrap();
     let mut restored = 0;
     for seed in 0..400 {
-        let mut chance = Streams::new(seed).stream("disk");
+        let mut chance = RngFactory::new(seed).stream("disk");
         // Every combination of outcomes for the four operations occurs, including all being
         // dropped.
-        let report = disk.state().take_back_copy(done, &mut chance);
+        let report = disk.state().roll_back_copy(done, &mut chance);
         restored += u32::from(report.0.dropped == 4 && report.1 == before);
         assert!(report.0.dropped != 4 || report.1 == before);
     }
@@ -143,7 +143,11 @@ fn losing_nothing_restores_exactly_the_durable_bytes() {
 impl DiskState {
     /// Simulates a power cut on a copy of the disk, and returns the report and the remaining bytes
     /// of file 0.
-    fn take_back_copy(&mut self, now: SimTime, chance: &mut Stream) -> (DiskLossReport, Vec<u8>) {
+    fn roll_back_copy(
+        &mut self,
+        now: SimTime,
+        chance: &mut RngStream,
+    ) -> (DiskLossReport, Vec<u8>) {
         let journal = self
             .journal
             .iter()
@@ -171,7 +175,7 @@ impl DiskState {
             .collect();
         let files = self.files.clone();
         let kept = std::mem::replace(&mut self.journal, journal);
-        let report = self.take_back(DiskLoss::PowerCut, now, chance);
+        let report = self.roll_back(DiskLoss::PowerCut, now, chance);
         let mut bytes = vec![0; self.files[0].len as usize];
         self.files[0].read(0, &mut bytes);
         self.files = files;
@@ -190,7 +194,7 @@ fn a_replaced_file_is_the_old_one_or_the_new_one() {
         let done = disk.submit(T(0)).unwrap();
         disk.replace_file("cfg", &new).unwrap();
         disk.submit(done);
-        disk.lose(DiskLoss::PowerCut, done, &mut Streams::new(seed).stream("disk"));
+        disk.apply_loss(DiskLoss::PowerCut, done, &mut RngFactory::new(seed).stream("disk"));
         let now = content(&disk, "cfg");
         assert!(now == old || now == new);
         seen.insert(now.len());
@@ -199,7 +203,7 @@ fn a_replaced_file_is_the_old_one_or_the_new_one() {
 }
 
 #[test]
-fn full_failed_and_slow_bite() {
+fn full_failed_and_slow_faults_take_effect() {
     let disk = Disk::new(DiskParams::default());
     let file = disk.open("a");
     file.write(0, b"12345678").unwrap();
@@ -226,23 +230,23 @@ fn full_failed_and_slow_bite() {
 }
 
 #[test]
-fn the_machine_stops_after_exactly_n_operations_and_a_wipe_leaves_nothing() {
+fn the_disk_stops_after_exactly_n_operations_and_a_wipe_leaves_nothing() {
     let disk = Disk::new(DiskParams::default());
     let file = disk.open("a");
     disk.stop_after(2);
     file.set_len(10).unwrap();
     file.write(0, b"x").unwrap();
     assert!(file.sync_data().is_err() && file.write(0, b"y").is_err());
-    disk.lose(DiskLoss::Wipe, T(0), &mut Streams::new(1).stream("disk"));
+    disk.apply_loss(DiskLoss::Wipe, T(0), &mut RngFactory::new(1).stream("disk"));
     assert!(!disk.exists("a"));
     disk.open("a").write(0, b"again").unwrap();
     assert_eq!(content(&disk, "a"), b"again");
 }
 
 /// Lazy file content that counts how often its bytes are generated.
-struct Counted(std::sync::atomic::AtomicUsize);
+struct CountingContent(std::sync::atomic::AtomicUsize);
 
-impl LazyContent for Counted {
+impl LazyContent for CountingContent {
     fn size(&self) -> u64 {
         10_000
     }
@@ -254,9 +258,9 @@ impl LazyContent for Counted {
 }
 
 #[test]
-fn a_file_that_nobody_reads_is_never_made() {
+fn unread_lazy_content_is_never_generated() {
     let (late, early) = (Disk::new(DiskParams::default()), Disk::new(DiskParams::default()));
-    let counted = std::sync::Arc::new(Counted(0.into()));
+    let counted = std::sync::Arc::new(CountingContent(0.into()));
     let made = || counted.0.load(std::sync::atomic::Ordering::Relaxed);
     for _ in 0..100 {
         late.replace_content("a", counted.clone()).expect("written");

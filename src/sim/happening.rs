@@ -1,8 +1,8 @@
 //! The events that a world emits to its observers, as plain data in chronological order. Emitting
-//! an event does not affect the simulation. Protocol-specific events implement [`News`].
+//! an event does not affect the simulation. Protocol-specific events implement [`ProtocolEvent`].
 
-use super::host::{Death, HostId};
-use super::shared::Violation;
+use super::host::{HostId, StopKind};
+use super::shared::BusViolation;
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
@@ -11,22 +11,22 @@ use winstorm_wire::NetbiosName;
 
 /// An observable event on a host.
 #[derive(Copy, Clone, Debug)]
-pub struct Happening<'a> {
+pub struct HostEvent<'a> {
     /// The simulation time of the event.
     pub at: SimTime,
     /// The host on which the event occurred.
     pub host: HostId,
     /// The kind of event, with its details.
-    pub what: What<'a>,
+    pub kind: HostEventKind<'a>,
 }
 
-/// The kind of a [`Happening`].
+/// The kind of a [`HostEvent`].
 #[derive(Copy, Clone, Debug)]
-pub enum What<'a> {
+pub enum HostEventKind<'a> {
     /// The host has booted and is starting its services.
     Up,
     /// The host has stopped in the given way.
-    Down(Death),
+    Down(StopKind),
     /// The host was paused (`true`) or resumed (`false`).
     Paused(bool),
     /// The host's address or subnet changed.
@@ -59,14 +59,14 @@ pub enum What<'a> {
         status: u32,
     },
     /// The host made a write that it was not allowed to make.
-    Violated(Violation),
+    Violated(BusViolation),
     /// A protocol-specific event, with its type ID cached because every observer tests it. See
-    /// [`What::news`].
-    Told(TypeId, &'a dyn News),
+    /// [`HostEventKind::news`].
+    Protocol(TypeId, &'a dyn ProtocolEvent),
 }
 
 /// A protocol-specific event, emitted to the observers of that protocol.
-pub trait News: Any + Debug + Send + Sync + Retell {
+pub trait ProtocolEvent: Any + Debug + Send + Sync + CopyEvent {
     /// Returns `true` if the event may have moved a role by which scenarios select hosts, such as
     /// the owner of a group, to another host.
     fn moves_roles(&self) -> bool {
@@ -75,14 +75,14 @@ pub trait News: Any + Debug + Send + Sync + Retell {
 }
 
 /// Copies a type-erased protocol event into another buffer.
-pub trait Retell {
-    /// Appends a clone of this event to `list` with [`Happenings::tell`].
-    fn retell(&self, at: SimTime, host: HostId, list: &mut Happenings);
+pub trait CopyEvent {
+    /// Appends a clone of this event to `list` with [`HostEvents::emit`].
+    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents);
 }
 
-impl<T: News + Clone> Retell for T {
-    fn retell(&self, at: SimTime, host: HostId, list: &mut Happenings) {
-        list.tell(at, host, self.clone());
+impl<T: ProtocolEvent + Clone> CopyEvent for T {
+    fn copy_into(&self, at: SimTime, host: HostId, list: &mut HostEvents) {
+        list.emit(at, host, self.clone());
     }
 }
 
@@ -90,26 +90,28 @@ impl<T: News + Clone> Retell for T {
 #[derive(Clone, Debug)]
 pub struct DiskWiped;
 
-impl News for DiskWiped {}
+impl ProtocolEvent for DiskWiped {}
 
-impl<'a> What<'a> {
+impl<'a> HostEventKind<'a> {
     /// Wraps a protocol-specific event.
-    pub fn told<T: News>(news: &'a T) -> What<'a> {
-        What::Told(TypeId::of::<T>(), news)
+    pub fn from_protocol_event<T: ProtocolEvent>(news: &'a T) -> HostEventKind<'a> {
+        HostEventKind::Protocol(TypeId::of::<T>(), news)
     }
 
     /// Returns the protocol-specific event if it has type `T`.
     #[inline]
-    pub fn news<T: News>(&self) -> Option<&'a T> {
+    pub fn protocol_event<T: ProtocolEvent>(&self) -> Option<&'a T> {
         match *self {
-            What::Told(of, news) if of == TypeId::of::<T>() => (news as &dyn Any).downcast_ref(),
+            HostEventKind::Protocol(of, news) if of == TypeId::of::<T>() => {
+                (news as &dyn Any).downcast_ref()
+            }
             _ => None,
         }
     }
 
-    /// Returns `true` for a protocol-specific event whose [`News::moves_roles`] is `true`.
+    /// Returns `true` for a protocol-specific event whose [`ProtocolEvent::moves_roles`] is `true`.
     pub fn moves_roles(&self) -> bool {
-        matches!(self, What::Told(_, news) if news.moves_roles())
+        matches!(self, HostEventKind::Protocol(_, news) if news.moves_roles())
     }
 }
 
@@ -119,7 +121,7 @@ pub struct LogEntry {
     /// The Windows event ID.
     pub id: u16,
     /// The message text.
-    pub words: &'static str,
+    pub message: &'static str,
     /// The NetBIOS name that the entry concerns, if any.
     pub name: Option<NetbiosName>,
     /// The address of the remote host that the entry concerns, if any.
@@ -128,13 +130,13 @@ pub struct LogEntry {
     /// because a busy server logs them thousands of times.
     pub is_rare: bool,
     /// Whether the protocol already reports the same occurrence to the timeline with its own event.
-    pub is_told: bool,
+    pub is_reported: bool,
 }
 
 impl LogEntry {
     /// Creates an entry that concerns the host as a whole, with no name or peer.
     pub const fn new(id: u16, words: &'static str) -> LogEntry {
-        LogEntry { id, words, name: None, peer: None, is_rare: false, is_told: false }
+        LogEntry { id, message: words, name: None, peer: None, is_rare: false, is_reported: false }
     }
 }
 
@@ -143,26 +145,26 @@ impl LogEntry {
 /// Protocol-specific events are stored in one vector per type, so emitting does not allocate once
 /// the vectors have grown.
 #[derive(Default, Debug)]
-pub struct Happenings {
-    list: Vec<(SimTime, HostId, Entered)>,
-    shelves: Vec<(TypeId, Box<dyn Shelf>)>,
+pub struct HostEvents {
+    list: Vec<(SimTime, HostId, BufferedEvent)>,
+    stores: Vec<(TypeId, Box<dyn EventStore>)>,
     /// Address lists that protocol-specific events refer to by index.
     pub addresses: Vec<Ipv4Addr>,
 }
 
 #[derive(Debug)]
-enum Entered {
-    Plain(What<'static>),
-    Shelved { shelf: usize, place: usize },
+enum BufferedEvent {
+    Plain(HostEventKind<'static>),
+    Stored { shelf: usize, place: usize },
 }
 
-trait Shelf: Any + Debug + Send {
-    fn at(&self, place: usize) -> &dyn News;
+trait EventStore: Any + Debug + Send {
+    fn at(&self, place: usize) -> &dyn ProtocolEvent;
     fn empty(&mut self);
 }
 
-impl<T: News> Shelf for Vec<T> {
-    fn at(&self, place: usize) -> &dyn News {
+impl<T: ProtocolEvent> EventStore for Vec<T> {
+    fn at(&self, place: usize) -> &dyn ProtocolEvent {
         &self[place]
     }
 
@@ -171,54 +173,56 @@ impl<T: News> Shelf for Vec<T> {
     }
 }
 
-impl Happenings {
-    pub(super) fn push(&mut self, at: SimTime, host: HostId, what: What<'static>) {
-        self.list.push((at, host, Entered::Plain(what)));
+impl HostEvents {
+    pub(super) fn push(&mut self, at: SimTime, host: HostId, what: HostEventKind<'static>) {
+        self.list.push((at, host, BufferedEvent::Plain(what)));
     }
 
     /// Appends a protocol-specific event.
     #[inline]
-    pub fn tell<T: News>(&mut self, at: SimTime, host: HostId, news: T) {
-        let shelf = self.shelves.iter().position(|(of, _)| *of == TypeId::of::<T>());
+    pub fn emit<T: ProtocolEvent>(&mut self, at: SimTime, host: HostId, news: T) {
+        let shelf = self.stores.iter().position(|(of, _)| *of == TypeId::of::<T>());
         let shelf = shelf.unwrap_or_else(|| {
-            self.shelves.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
-            self.shelves.len() - 1
+            self.stores.push((TypeId::of::<T>(), Box::<Vec<T>>::default()));
+            self.stores.len() - 1
         });
-        let all: &mut dyn Any = &mut *self.shelves[shelf].1;
+        let all: &mut dyn Any = &mut *self.stores[shelf].1;
         let all: &mut Vec<T> = all.downcast_mut().expect("it was found, or made, for these");
-        self.list.push((at, host, Entered::Shelved { shelf, place: all.len() }));
+        self.list.push((at, host, BufferedEvent::Stored { shelf, place: all.len() }));
         all.push(news);
     }
 
     /// Appends a copy of an event.
     #[inline]
-    pub fn keep(&mut self, &Happening { at, host, what }: &Happening<'_>) {
+    pub fn push_copy(&mut self, &HostEvent { at, host, kind: what }: &HostEvent<'_>) {
         let plain = match what {
-            What::Told(_, news) => return news.retell(at, host, self),
-            What::Up => What::Up,
-            What::Down(how) => What::Down(how),
-            What::Paused(stands) => What::Paused(stands),
-            What::Moved => What::Moved,
-            What::Logged(entry) => What::Logged(entry),
-            What::QueueFull => What::QueueFull,
-            What::Program { program, runs } => What::Program { program, runs },
-            What::Registry => What::Registry,
-            What::BusReset { dropped, is_fault } => What::BusReset { dropped, is_fault },
-            What::ReservationLost => What::ReservationLost,
-            What::VolumeChecked { status } => What::VolumeChecked { status },
-            What::Violated(violation) => What::Violated(violation),
+            HostEventKind::Protocol(_, news) => return news.copy_into(at, host, self),
+            HostEventKind::Up => HostEventKind::Up,
+            HostEventKind::Down(how) => HostEventKind::Down(how),
+            HostEventKind::Paused(stands) => HostEventKind::Paused(stands),
+            HostEventKind::Moved => HostEventKind::Moved,
+            HostEventKind::Logged(entry) => HostEventKind::Logged(entry),
+            HostEventKind::QueueFull => HostEventKind::QueueFull,
+            HostEventKind::Program { program, runs } => HostEventKind::Program { program, runs },
+            HostEventKind::Registry => HostEventKind::Registry,
+            HostEventKind::BusReset { dropped, is_fault } => {
+                HostEventKind::BusReset { dropped, is_fault }
+            }
+            HostEventKind::ReservationLost => HostEventKind::ReservationLost,
+            HostEventKind::VolumeChecked { status } => HostEventKind::VolumeChecked { status },
+            HostEventKind::Violated(violation) => HostEventKind::Violated(violation),
         };
         self.push(at, host, plain);
     }
 
     /// Returns the events in the order in which they were emitted.
     #[inline]
-    pub fn iter(&self) -> impl ExactSizeIterator<Item = Happening<'_>> {
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = HostEvent<'_>> {
         self.list.iter().map(|&(at, host, ref entered)| match *entered {
-            Entered::Plain(what) => Happening { at, host, what },
-            Entered::Shelved { shelf, place } => {
-                let (of, shelf) = &self.shelves[shelf];
-                Happening { at, host, what: What::Told(*of, shelf.at(place)) }
+            BufferedEvent::Plain(what) => HostEvent { at, host, kind: what },
+            BufferedEvent::Stored { shelf, place } => {
+                let (of, shelf) = &self.stores[shelf];
+                HostEvent { at, host, kind: HostEventKind::Protocol(*of, shelf.at(place)) }
             }
         })
     }
@@ -233,6 +237,6 @@ impl Happenings {
     pub fn clear(&mut self) {
         self.list.clear();
         self.addresses.clear();
-        self.shelves.iter_mut().for_each(|(_, shelf)| shelf.empty());
+        self.stores.iter_mut().for_each(|(_, shelf)| shelf.empty());
     }
 }

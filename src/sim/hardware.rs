@@ -3,7 +3,7 @@
 use super::cpu::{Cpu, CpuConfig};
 use super::disk::{Disk, DiskParams};
 use crate::net::{PacketHandle, TcpConfig};
-use winstorm_base::{RestingStream, TimerId};
+use winstorm_base::{SuspendedRngStream, TimerId};
 
 /// The configuration of a server's processor, disk and TCP stack.
 #[derive(Copy, Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct HardwareSpec {
 
 /// A packet that waits for the processor.
 #[derive(Copy, Clone, Debug)]
-pub struct Queued {
+pub struct QueuedPacket {
     pub(super) packet: PacketHandle,
     /// The index of the service that will handle the packet; `None` for a TCP segment.
     pub(super) slot: Option<usize>,
@@ -27,10 +27,10 @@ pub struct Queued {
 /// The run-time state of a server's processor and disk.
 #[derive(Debug)]
 pub struct Hardware {
-    pub(super) cpu: Cpu<Queued>,
+    pub(super) cpu: Cpu<QueuedPacket>,
     pub(super) cpu_timer: TimerId,
     pub(super) disk: Disk,
-    pub(super) disk_chance: RestingStream,
+    pub(super) disk_rng: SuspendedRngStream,
 }
 
 impl Hardware {
@@ -40,12 +40,12 @@ impl Hardware {
             cpu: Cpu::new(spec.cpu),
             cpu_timer,
             disk: Disk::new(spec.disk),
-            disk_chance: RestingStream::new(&format!("{path}/disk")),
+            disk_rng: SuspendedRngStream::new(&format!("{path}/disk")),
         }
     }
 
     /// Returns the processor and its queues.
-    pub fn cpu(&self) -> &Cpu<Queued> {
+    pub fn cpu(&self) -> &Cpu<QueuedPacket> {
         &self.cpu
     }
 

@@ -24,7 +24,7 @@ pub struct HostId(pub u32);
 
 /// The power state of a host.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Life {
+pub enum HostState {
     /// No power, or the system has stopped.
     Off,
     /// Powered on, but silent until its services start.
@@ -39,7 +39,7 @@ pub enum Life {
 
 /// The way in which a host stops.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Death {
+pub enum StopKind {
     /// A graceful shutdown: names are released and files are closed.
     ShutDown,
     /// The system stops; the disk finishes what it was writing.
@@ -50,31 +50,31 @@ pub enum Death {
     Wipe,
 }
 
-impl Death {
+impl StopKind {
     /// Returns a verb phrase to follow the host's name, such as "crashes".
-    pub const fn words(self) -> &'static str {
+    pub const fn description(self) -> &'static str {
         match self {
-            Death::PowerCut => "loses power",
-            Death::Wipe => "loses its disk",
-            Death::Crash => "crashes",
-            Death::ShutDown => "is shut down",
+            StopKind::PowerCut => "loses power",
+            StopKind::Wipe => "loses its disk",
+            StopKind::Crash => "crashes",
+            StopKind::ShutDown => "is shut down",
         }
     }
 
     /// Returns the effect on the host's disk, or `None` for a graceful shutdown.
-    pub(super) fn loss(self) -> Option<DiskLoss> {
+    pub(super) fn disk_loss(self) -> Option<DiskLoss> {
         match self {
-            Death::ShutDown => None,
-            Death::Crash => Some(DiskLoss::Crash),
-            Death::PowerCut => Some(DiskLoss::PowerCut),
-            Death::Wipe => Some(DiskLoss::Wipe),
+            StopKind::ShutDown => None,
+            StopKind::Crash => Some(DiskLoss::Crash),
+            StopKind::PowerCut => Some(DiskLoss::PowerCut),
+            StopKind::Wipe => Some(DiskLoss::Wipe),
         }
     }
 }
 
 /// A service installed on a host, with its cached deadline.
 #[derive(Debug)]
-pub(super) struct Seat {
+pub(super) struct ServiceSlot {
     /// The service, or `None` while one of its callbacks is running.
     pub(super) service: Option<Box<dyn Service>>,
     /// The deadline that the service reported after its last callback. Cached because polling every
@@ -85,7 +85,7 @@ pub(super) struct Seat {
 /// A simulated computer with its services, clock and network attachment.
 #[derive(Debug)]
 pub struct Host {
-    pub(super) life: Life,
+    pub(super) state: HostState,
     pub(super) interface: InterfaceId,
     pub(super) subnet: SubnetId,
     pub(super) address: Ipv4Addr,
@@ -95,7 +95,7 @@ pub struct Host {
     pub(super) armed: SimTime,
     pub(super) boots: u32,
     /// The installed services, in start order.
-    pub(super) services: Vec<Seat>,
+    pub(super) services: Vec<ServiceSlot>,
     /// The number of services started since the last boot.
     pub(super) started: usize,
     /// During a shutdown, the number of services still to be stopped.
@@ -110,7 +110,7 @@ pub struct Host {
 impl Host {
     pub(super) fn new(spec: super::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
         Host {
-            life: Life::Off,
+            state: HostState::Off,
             interface,
             subnet: spec.subnet,
             address: spec.address,
@@ -131,12 +131,12 @@ impl Host {
     /// Returns `true` if the host has booted and not yet stopped, even if it is paused or shutting
     /// down.
     pub fn is_up(&self) -> bool {
-        matches!(self.life, Life::On | Life::Paused | Life::ShuttingDown)
+        matches!(self.state, HostState::On | HostState::Paused | HostState::ShuttingDown)
     }
 
     /// Returns the host's power state.
-    pub fn life(&self) -> Life {
-        self.life
+    pub fn state(&self) -> HostState {
+        self.state
     }
 
     /// Returns the reading of the host's clock at simulation time `at`.
@@ -170,8 +170,8 @@ impl Host {
     }
 
     #[inline]
-    pub(super) fn slot_that_takes(&self, port: u16, payload: &[u8]) -> Option<usize> {
-        self.slot_with(|service| service.takes(port, payload))
+    pub(super) fn slot_for_datagram(&self, port: u16, payload: &[u8]) -> Option<usize> {
+        self.slot_with(|service| service.accepts_datagram(port, payload))
     }
 
     #[inline]
@@ -197,11 +197,11 @@ impl Host {
         for seat in &self.services {
             next = next.min(seat.next);
         }
-        next.min(self.next_of_streams())
+        next.min(self.next_tcp_deadline())
     }
 
     #[inline]
-    pub(super) fn next_of_streams(&self) -> SimTime {
+    pub(super) fn next_tcp_deadline(&self) -> SimTime {
         let streams = self.sockets.as_ref().and_then(|sockets| sockets.tcp.next_deadline());
         streams.unwrap_or(SimTime::MAX)
     }

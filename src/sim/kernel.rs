@@ -51,7 +51,7 @@ pub struct Engine<Q, const DIGEST: bool = true> {
 
 /// The memory usage of an [`Engine`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Memory {
+pub struct EngineMemory {
     /// The number of actors.
     pub actors: usize,
     /// Bytes allocated for actors, including spare capacity.
@@ -280,8 +280,8 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     }
 
     /// Returns the current memory usage of the actors and the event queue.
-    pub fn memory(&self) -> Memory {
-        Memory {
+    pub fn memory(&self) -> EngineMemory {
+        EngineMemory {
             actors: self.lanes.len(),
             actor_bytes: self.lanes.capacity() * size_of::<Lane>(),
             queue: self.queue.memory(),

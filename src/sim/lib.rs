@@ -26,12 +26,12 @@ mod system_world;
 mod waiting;
 mod world;
 
-pub use desk::{Adapter, Desk};
-pub use happening::{DiskWiped, Happening, Happenings, LogEntry, News, What};
+pub use desk::{Adapter, HostContext};
+pub use happening::{DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ProtocolEvent};
 pub use hardware::{Hardware, HardwareSpec};
-pub use host::{Death, Host, HostId, Life, PARKED_MAX};
-pub use ports::{Addressees, Ear, ReadTopic, Topic};
-pub use service::{Heard, HostNotice, NameIs, Service, ServicePlace};
+pub use host::{Host, HostId, HostState, PARKED_MAX, StopKind};
+pub use ports::{Addressees, Subscription, Topic, TopicReader};
+pub use service::{HostNotice, Received, Service, ServicePlacement, VirtualNameStatus};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use system::{
     AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, StoredRegistry, SystemPart,

@@ -6,8 +6,8 @@
 //! | shutdown | services in reverse order, each after the previous one has stopped, then programs |
 //! | abrupt stop | disk, services, shared bus and programs, all at the same instant |
 
-use super::happening::{DiskWiped, What};
-use super::host::{Death, HostId, Life};
+use super::happening::{DiskWiped, HostEventKind};
+use super::host::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::shared::SharedBus;
 use super::world::World;
@@ -21,10 +21,10 @@ impl World {
     /// host is off.
     pub fn boot(&mut self, id: HostId, takes: SimDuration, sched: &mut Kernel) {
         let host = &mut self.hosts[id.0 as usize];
-        if host.life != Life::Off {
+        if host.state != HostState::Off {
             return;
         }
-        host.life = Life::Booting;
+        host.state = HostState::Booting;
         host.boots += 1;
         host.armed = sched.now() + takes;
         sched.arm(host.timer, host.armed);
@@ -34,12 +34,12 @@ impl World {
     /// and boot count.
     pub fn boot_time(&self, name: &str, id: HostId, range: DurationRange) -> SimDuration {
         let path = format!("host/{name}/boot/{}", self.hosts[id.0 as usize].boots);
-        self.streams.stream(&path).duration(range.low, range.high)
+        self.rng_factory.stream(&path).duration(range.low, range.high)
     }
 
     pub(super) fn start_services(&mut self, h: usize, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
-        host.life = Life::On;
+        host.state = HostState::On;
         self.net.set_interface_up(host.interface, true);
         if let Some(system) = &mut host.system {
             for &interface in &system.interfaces {
@@ -48,8 +48,8 @@ impl World {
             // Load the registry before any service reads it.
             system.hives.load();
         }
-        self.tell(h, What::Up, sched);
-        self.at_bus(h, |bus, me, now| drop(bus.boot(me, now)), sched);
+        self.emit(h, HostEventKind::Up, sched);
+        self.with_host_bus(h, |bus, me, now| drop(bus.boot(me, now)), sched);
         self.hosts[h].started = 0;
         self.start_next(h, sched);
         self.each_program(h, sched, |program| program.boot());
@@ -64,7 +64,7 @@ impl World {
             self.hosts[h].started += 1;
             let brings = self.call(h, slot, sched, |service, desk| {
                 service.boot(desk);
-                service.brings_address()
+                service.supplies_address()
             });
             if brings == Some(true) && self.hosts[h].address.is_unspecified() {
                 return;
@@ -76,20 +76,20 @@ impl World {
     /// services after that index stop, and they restart when the host has an address again.
     pub(super) fn address_changed(&mut self, h: usize, by: usize, sched: &mut Kernel) {
         let host = &self.hosts[h];
-        if !matches!(host.life, Life::On | Life::ShuttingDown) {
+        if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
             return;
         }
         let (subnet, is_gone, behind) = (host.subnet, host.address.is_unspecified(), by + 1);
-        self.tell(h, What::Moved, sched);
+        self.emit(h, HostEventKind::Moved, sched);
         for slot in behind..self.hosts[h].started {
             self.call(h, slot, sched, |service, desk| match is_gone {
-                true => service.gone(Death::ShutDown, desk),
+                true => service.on_host_down(StopKind::ShutDown, desk),
                 false => service.moved(subnet, desk),
             });
         }
         if is_gone {
             self.hosts[h].started = self.hosts[h].started.min(behind);
-        } else if self.hosts[h].life == Life::On {
+        } else if self.hosts[h].state == HostState::On {
             self.start_next(h, sched);
         }
         self.rearm(h, sched);
@@ -98,25 +98,25 @@ impl World {
     /// Shuts a host down gracefully, stopping its services one after another.
     pub fn shut_down(&mut self, id: HostId, sched: &mut Kernel) {
         let h = id.0 as usize;
-        match self.hosts[h].life {
-            Life::Booting => self.gone(h, Death::ShutDown, sched),
-            Life::On => {
+        match self.hosts[h].state {
+            HostState::Booting => self.power_off(h, StopKind::ShutDown, sched),
+            HostState::On => {
                 let host = &mut self.hosts[h];
-                host.life = Life::ShuttingDown;
+                host.state = HostState::ShuttingDown;
                 host.to_stop = host.services.len();
                 self.stop_next(h, sched);
                 self.rearm(h, sched);
             }
-            Life::Off | Life::Paused | Life::ShuttingDown => {}
+            HostState::Off | HostState::Paused | HostState::ShuttingDown => {}
         }
     }
 
     /// Continues a shutdown with the next service, and powers the host off when none is left.
     pub(super) fn stop_next(&mut self, h: usize, sched: &mut Kernel) {
-        while self.hosts[h].life == Life::ShuttingDown {
+        while self.hosts[h].state == HostState::ShuttingDown {
             let Some(slot) = self.hosts[h].to_stop.checked_sub(1) else {
-                self.system_stops(h, sched);
-                return self.gone(h, Death::ShutDown, sched);
+                self.shut_down_system(h, sched);
+                return self.power_off(h, StopKind::ShutDown, sched);
             };
             self.hosts[h].to_stop = slot;
             if self.call(h, slot, sched, |service, desk| service.stop(desk)) == Some(false) {
@@ -126,19 +126,19 @@ impl World {
     }
 
     /// Stops a host abruptly by a crash, power cut or wipe.
-    pub fn kill(&mut self, id: HostId, how: Death, sched: &mut Kernel) {
-        if self.hosts[id.0 as usize].life != Life::Off || how == Death::Wipe {
-            self.gone(id.0 as usize, how, sched);
+    pub fn kill(&mut self, id: HostId, how: StopKind, sched: &mut Kernel) {
+        if self.hosts[id.0 as usize].state != HostState::Off || how == StopKind::Wipe {
+            self.power_off(id.0 as usize, how, sched);
         }
-        if how == Death::Wipe {
-            self.happenings.tell(sched.now(), id, DiskWiped);
+        if how == StopKind::Wipe {
+            self.events.emit(sched.now(), id, DiskWiped);
         }
     }
 
-    pub(super) fn gone(&mut self, h: usize, how: Death, sched: &mut Kernel) {
+    pub(super) fn power_off(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let was_up = self.hosts[h].is_up();
         let host = &mut self.hosts[h];
-        host.life = Life::Off;
+        host.state = HostState::Off;
         host.armed = SimTime::MAX;
         sched.cancel(host.timer);
         self.net.set_interface_up(host.interface, false);
@@ -146,32 +146,32 @@ impl World {
         parked.into_iter().for_each(|packet| self.net.release(packet));
         // Apply the disk fault first: closing a database would write to the disk, which a crashed
         // host cannot do.
-        if let (Some(loss), Some(hardware)) = (how.loss(), &mut host.hardware) {
-            self.streams.draw(&mut hardware.disk_chance, |chance| {
-                hardware.disk.lose(loss, sched.now(), chance)
+        if let (Some(loss), Some(hardware)) = (how.disk_loss(), &mut host.hardware) {
+            self.rng_factory.draw(&mut hardware.disk_rng, |chance| {
+                hardware.disk.apply_loss(loss, sched.now(), chance)
             });
         }
-        self.call_all(h, sched, |service, desk| service.gone(how, desk));
+        self.call_all(h, sched, |service, desk| service.on_host_down(how, desk));
         self.end_work(h, None, sched);
-        self.bus_loses(h, how, sched);
-        self.system_gone(h, how, sched);
+        self.stop_bus_node(h, how, sched);
+        self.power_off_system(h, how, sched);
         if was_up {
-            self.tell(h, What::Down(how), sched);
+            self.emit(h, HostEventKind::Down(how), sched);
         }
     }
 
     /// Pauses a running host. Incoming packets are buffered up to the capacity of its sockets.
     pub fn pause(&mut self, id: HostId, sched: &mut Kernel) {
         let host = &mut self.hosts[id.0 as usize];
-        if host.life == Life::On {
-            host.life = Life::Paused;
+        if host.state == HostState::On {
+            host.state = HostState::Paused;
             host.armed = SimTime::MAX;
             sched.cancel(host.timer);
             if let Some(hardware) = &host.hardware {
                 sched.cancel(hardware.cpu_timer);
             }
-            self.at_bus(id.0 as usize, SharedBus::pause, sched);
-            self.tell(id.0 as usize, What::Paused(true), sched);
+            self.with_host_bus(id.0 as usize, SharedBus::pause, sched);
+            self.emit(id.0 as usize, HostEventKind::Paused(true), sched);
         }
     }
 
@@ -179,17 +179,17 @@ impl World {
     /// overdue deadlines.
     pub fn resume(&mut self, id: HostId, sched: &mut Kernel) {
         let h = id.0 as usize;
-        if self.hosts[h].life != Life::Paused {
+        if self.hosts[h].state != HostState::Paused {
             return;
         }
-        self.hosts[h].life = Life::On;
+        self.hosts[h].state = HostState::On;
         if let Some(hardware) = &self.hosts[h].hardware
             && hardware.cpu.is_busy()
         {
             sched.arm(hardware.cpu_timer, sched.now());
         }
-        self.tell(h, What::Paused(false), sched);
-        self.at_bus(h, SharedBus::resume, sched);
+        self.emit(h, HostEventKind::Paused(false), sched);
+        self.with_host_bus(h, SharedBus::resume, sched);
         self.call_all(h, sched, |service, desk| service.resumed(desk));
         for packet in std::mem::take(&mut self.hosts[h].parked) {
             self.receive(h, packet, sched);
@@ -215,14 +215,14 @@ impl World {
         let h = id.0 as usize;
         let from = self.hosts[h].subnet;
         let is_brought =
-            self.hosts[h].services().next().is_some_and(|service| service.brings_address());
+            self.hosts[h].services().next().is_some_and(|service| service.supplies_address());
         let address = if is_brought { Ipv4Addr::UNSPECIFIED } else { address };
         self.net.move_interface(self.hosts[h].interface, subnet, address)?;
         self.hosts[h].subnet = subnet;
         if !is_brought {
             self.hosts[h].address = address;
         }
-        self.tell(h, What::Moved, sched);
+        self.emit(h, HostEventKind::Moved, sched);
         self.call_all(h, sched, |service, desk| service.moved(from, desk));
         self.rearm(h, sched);
         Ok(())
@@ -235,7 +235,7 @@ impl World {
         if let Some(hardware) = &self.hosts[h].hardware {
             hardware.disk.set_full(full);
         }
-        if !full && self.hosts[h].life == Life::On {
+        if !full && self.hosts[h].state == HostState::On {
             self.call_all(h, sched, |service, desk| service.disk_has_room(desk));
             self.rearm(h, sched);
         }
@@ -265,7 +265,7 @@ impl World {
         sched: &mut Kernel,
     ) {
         let host = &self.hosts[id.0 as usize];
-        if host.life == Life::On {
+        if host.state == HostState::On {
             let source = SocketAddrV4::new(host.address, port);
             let header = PacketHeader::udp(source, SocketAddrV4::new(to, port));
             self.send(host.interface, &header, bytes, sched);

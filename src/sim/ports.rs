@@ -6,7 +6,7 @@
 
 use crate::net::SubnetId;
 use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::NameNumbers;
+use winstorm_base::NameInterner;
 
 /// The subject of a broadcast, such as a NetBIOS name or an adapter address. A protocol that does
 /// not distinguish subjects uses a constant.
@@ -19,21 +19,21 @@ pub enum Addressees {
     All(Topic),
     /// Only exclusive subscribers to the topic. Group members ignore other members joining and
     /// leaving.
-    Alone(Topic),
+    Exclusive(Topic),
     /// No host; the broadcast is ignored.
-    Nobody,
+    NoHosts,
 }
 
 /// A function that determines the addressees of a broadcast from its payload.
-pub type ReadTopic = fn(&[u8]) -> Addressees;
+pub type TopicReader = fn(&[u8]) -> Addressees;
 
 /// The subscriptions on one port of one subnet.
 #[derive(Debug, Default)]
 struct Listeners {
-    topics: NameNumbers,
+    topics: NameInterner,
     /// The first subscriber to each topic. Most topics have only one, and a set per topic would use
     /// more memory than the host that owns the name.
-    first: Vec<(u32, Ear)>,
+    first: Vec<(u32, Subscription)>,
     /// Further subscribers, as bitmaps of 64 hosts keyed by `(topic, is group member, host / 64)`.
     others: BTreeMap<(u32, bool, u32), u64>,
     /// Whether each topic has ever had a second subscriber.
@@ -43,15 +43,15 @@ struct Listeners {
 /// The topic readers and broadcast subscriptions of all ports.
 #[derive(Debug, Default)]
 pub(super) struct Ports {
-    readers: Vec<(u16, ReadTopic)>,
+    readers: Vec<(u16, TopicReader)>,
     listeners: BTreeMap<(SubnetId, u16), Listeners>,
     /// The services that sniff all broadcasts, as `((subnet, port), (host, service index))`.
-    overhearing: BTreeSet<((SubnetId, u16), (usize, usize))>,
+    sniffers: BTreeSet<((SubnetId, u16), (usize, usize))>,
 }
 
 impl Ports {
     /// Registers the topic reader for `port`, unless the port already has one.
-    pub(super) fn open(&mut self, port: u16, reader: ReadTopic) {
+    pub(super) fn open(&mut self, port: u16, reader: TopicReader) {
         if self.readers.iter().all(|(known, _)| *known != port) {
             self.readers.push((port, reader));
         }
@@ -63,10 +63,10 @@ impl Ports {
         on: SubnetId,
         (port, topic): (u16, Topic),
         host: u32,
-        how: Ear,
+        how: Subscription,
     ) {
         let there = self.listeners.entry((on, port)).or_default();
-        let topic = there.topics.number(&topic);
+        let topic = there.topics.intern(&topic);
         if topic == there.first.len() {
             there.first.push((host, how));
             there.has_others.push(false);
@@ -76,7 +76,7 @@ impl Ports {
             return;
         }
         there.has_others[topic] = true;
-        for (member, ear) in [(false, Ear::Alone), (true, Ear::Member)] {
+        for (member, ear) in [(false, Subscription::Exclusive), (true, Subscription::Member)] {
             let (row, bit) = ((topic as u32, member, host / 64), 1 << (host % 64));
             if how == ear {
                 *there.others.entry(row).or_default() |= bit;
@@ -87,31 +87,40 @@ impl Ports {
     }
 
     /// Turns sniffing of a `(subnet, port)` on or off for a `(host, service index)`.
-    pub(super) fn overhear(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
+    pub(super) fn sniff(&mut self, at: (SubnetId, u16), who: (usize, usize), wants: bool) {
         match wants {
-            true => self.overhearing.insert((at, who)),
-            false => self.overhearing.remove(&(at, who)),
+            true => self.sniffers.insert((at, who)),
+            false => self.sniffers.remove(&(at, who)),
         };
     }
 
     /// Returns the sorted `(host, service index)` pairs that sniff a `(subnet, port)`.
-    pub(super) fn overhearing(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
-        let there = self.overhearing.range((at, (0, 0))..(at, (usize::MAX, 0)));
+    pub(super) fn sniffers(&self, at: (SubnetId, u16)) -> Vec<(usize, usize)> {
+        let there = self.sniffers.range((at, (0, 0))..(at, (usize::MAX, 0)));
         there.map(|(_, who)| *who).collect()
     }
 
     /// Appends the hosts that should receive a broadcast to `hosts`, in ascending order.
-    pub(super) fn concerned(&self, on: SubnetId, port: u16, payload: &[u8], hosts: &mut Vec<u32>) {
+    pub(super) fn collect_recipients(
+        &self,
+        on: SubnetId,
+        port: u16,
+        payload: &[u8],
+        hosts: &mut Vec<u32>,
+    ) {
         let Some((_, read)) = self.readers.iter().find(|(known, _)| *known == port) else { return };
         let (topic, alone) = match read(payload) {
             Addressees::All(topic) => (topic, false),
-            Addressees::Alone(topic) => (topic, true),
-            Addressees::Nobody => return,
+            Addressees::Exclusive(topic) => (topic, true),
+            Addressees::NoHosts => return,
         };
         let Some(there) = self.listeners.get(&(on, port)) else { return };
         let Some(topic) = there.topics.find(&topic) else { return };
         let (first, (host, how)) = (hosts.len(), there.first[topic]);
-        hosts.extend((how == Ear::Alone || how == Ear::Member && !alone).then_some(host));
+        hosts.extend(
+            (how == Subscription::Exclusive || how == Subscription::Member && !alone)
+                .then_some(host),
+        );
         if there.has_others[topic] {
             let others = (topic as u32, false, 0)..=(topic as u32, !alone, u32::MAX);
             for (&(.., row), &bits) in there.others.range(others) {
@@ -128,13 +137,13 @@ impl Ports {
 
 /// The kind of a host's subscription to a topic.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Ear {
+pub enum Subscription {
     /// Not subscribed.
-    Deaf,
+    Unsubscribed,
     /// Subscribed as one member of a group.
     Member,
     /// Subscribed as the sole owner, which also needs to see other hosts' claims.
-    Alone,
+    Exclusive,
 }
 
 #[cfg(test)]
@@ -143,23 +152,25 @@ mod tests {
 
     fn first_byte(payload: &[u8]) -> Addressees {
         match payload {
-            [b'a', b'!', ..] => Addressees::Alone([1; 16]),
+            [b'a', b'!', ..] => Addressees::Exclusive([1; 16]),
             [b'a', ..] => Addressees::All([1; 16]),
-            _ => Addressees::Nobody,
+            _ => Addressees::NoHosts,
         }
     }
 
     #[test]
-    fn a_broadcast_wakes_whom_it_concerns_on_its_port_and_subnet() {
+    fn a_broadcast_wakes_only_subscribers_on_its_port_and_subnet() {
         let mut ports = Ports::default();
         ports.open(137, first_byte);
         ports.open(67, first_byte);
-        for (host, how) in [(7, Ear::Alone), (3, Ear::Member), (5, Ear::Member)] {
+        for (host, how) in
+            [(7, Subscription::Exclusive), (3, Subscription::Member), (5, Subscription::Member)]
+        {
             ports.listen(SubnetId(2), (137, [1; 16]), host, how);
         }
         let woken = |ports: &Ports, on, port, payload: &[u8]| {
             let mut hosts = Vec::new();
-            ports.concerned(SubnetId(on), port, payload, &mut hosts);
+            ports.collect_recipients(SubnetId(on), port, payload, &mut hosts);
             hosts
         };
         assert_eq!(woken(&ports, 2, 137, b"a"), [3, 5, 7]);
@@ -167,8 +178,8 @@ mod tests {
         for (on, port, payload) in [(1, 137, b"a"), (2, 67, b"a"), (2, 137, b"b"), (2, 138, b"a")] {
             assert_eq!(woken(&ports, on, port, payload), [0; 0]);
         }
-        ports.listen(SubnetId(2), (137, [1; 16]), 5, Ear::Deaf);
-        ports.listen(SubnetId(2), (137, [1; 16]), 7, Ear::Member);
+        ports.listen(SubnetId(2), (137, [1; 16]), 5, Subscription::Unsubscribed);
+        ports.listen(SubnetId(2), (137, [1; 16]), 7, Subscription::Member);
         assert_eq!(
             (woken(&ports, 2, 137, b"a"), woken(&ports, 2, 137, b"a!")),
             (vec![3, 7], vec![])

@@ -1,19 +1,19 @@
 //! Runs a host's programs: starting, writing, stopping and crashing. Each step is an event of the
 //! host.
 
-use super::happening::What;
-use super::host::{Death, HostId, Life};
+use super::happening::HostEventKind;
+use super::host::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::service::HostNotice;
 use super::system::{Program, ProgramState, SystemPart};
-use super::waiting::{ProgramStep, Waiting};
+use super::waiting::{PendingProgramStep, ProgramStep};
 use super::world::World;
-use winstorm_base::{ActorId, Scheduler, SimDuration, Stream};
+use winstorm_base::{ActorId, RngStream, Scheduler, SimDuration};
 use winstorm_registry::{KeyPath, Value};
 
 /// A context for acting on program `p` of host `h`.
-pub(super) struct ProgramAtWork<'a> {
+pub(super) struct ProgramContext<'a> {
     world: &'a mut World,
     sched: &'a mut Kernel,
     h: usize,
@@ -25,45 +25,50 @@ impl World {
     pub fn crash_program(&mut self, id: HostId, name: &str, sched: &mut Kernel) {
         let h = id.0 as usize;
         let Some(p) = self.hosts[h].system().and_then(|own| own.program(name)) else { return };
-        ProgramAtWork { world: self, sched, h, p }.crash();
+        ProgramContext { world: self, sched, h, p }.crash();
         self.rearm(h, sched);
     }
 
-    pub(super) fn each_program(&mut self, h: usize, sched: &mut Kernel, f: fn(&mut ProgramAtWork)) {
+    pub(super) fn each_program(
+        &mut self,
+        h: usize,
+        sched: &mut Kernel,
+        f: fn(&mut ProgramContext),
+    ) {
         for p in 0..self.hosts[h].system().map_or(0, |system| system.programs.len()) {
-            f(&mut ProgramAtWork { world: self, sched, h, p });
+            f(&mut ProgramContext { world: self, sched, h, p });
         }
     }
 
     /// Applies a notice to the host's programs and addresses, after all services have received it.
-    pub(super) fn system_hears(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
-        let (name, act): (_, fn(&mut ProgramAtWork)) = match notice {
+    pub(super) fn apply_notice(&mut self, h: usize, notice: &HostNotice, sched: &mut Kernel) {
+        let (name, act): (_, fn(&mut ProgramContext)) = match notice {
             HostNotice::Run(name, _) => (name, |program| program.start()),
-            HostNotice::Halt(name, Death::ShutDown) => (name, |program| program.stop()),
+            HostNotice::Halt(name, StopKind::ShutDown) => (name, |program| program.stop()),
             HostNotice::Halt(name, _) => (name, |program| program.end(true)),
             HostNotice::AddressDown { interface, .. } => return self.net.detach(*interface),
             _ => return,
         };
         if let Some(p) = self.hosts[h].system().and_then(|system| system.program(name)) {
-            act(&mut ProgramAtWork { world: self, sched, h, p });
+            act(&mut ProgramContext { world: self, sched, h, p });
         }
     }
 
     pub(super) fn on_waiting(&mut self, h: usize, number: u32, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         let Some(system) = &mut host.system else { return };
-        if host.life == Life::Paused {
+        if host.state == HostState::Paused {
             return system.waiting.overdue.push(number);
         }
         let Some(due) = system.waiting.list.remove(&number) else { return };
-        if system.programs[due.program].life == due.life {
-            ProgramAtWork { world: self, sched, h, p: due.program }.step(due.step);
+        if system.programs[due.program].generation == due.generation {
+            ProgramContext { world: self, sched, h, p: due.program }.step(due.step);
         }
         self.rearm(h, sched);
     }
 }
 
-impl ProgramAtWork<'_> {
+impl ProgramContext<'_> {
     /// Starts the program after its host has booted, if it is configured to start automatically.
     pub(super) fn boot(&mut self) {
         if self.program().spec.automatic {
@@ -75,12 +80,12 @@ impl ProgramAtWork<'_> {
     fn start(&mut self) {
         match self.program().state {
             ProgramState::Stopped => {
-                let spec = &self.becomes(ProgramState::Starting).spec;
+                let spec = &self.transition_to(ProgramState::Starting).spec;
                 let ((low, high), odds) = (spec.starts_in, spec.start_fails);
-                let (takes, well) = self.draw(|s| (s.duration(low, high), !s.chance(odds)));
-                self.plan(takes, ProgramStep::Started { well });
+                let (takes, well) = self.draw(|s| (s.duration(low, high), !s.bernoulli(odds)));
+                self.schedule_step(takes, ProgramStep::Started { well });
             }
-            ProgramState::Running => self.notify(HostNotice::Runs),
+            ProgramState::Running => self.notify(HostNotice::Running),
             ProgramState::Starting | ProgramState::Stopping => {}
         }
     }
@@ -88,17 +93,17 @@ impl ProgramAtWork<'_> {
     /// Asks the program to stop gracefully.
     fn stop(&mut self) {
         match self.program().state {
-            ProgramState::Stopped => self.notify(HostNotice::Fell),
+            ProgramState::Stopped => self.notify(HostNotice::NotRunning),
             ProgramState::Stopping => {}
             ProgramState::Starting | ProgramState::Running => {
-                let spec = &self.becomes(ProgramState::Stopping).spec;
+                let spec = &self.transition_to(ProgramState::Stopping).spec;
                 let (low, high) = spec.stops_in;
                 let (values, files) = (spec.writes.len(), spec.files.len());
                 let takes = self.draw(|s| s.duration(low, high));
-                self.plan(takes, ProgramStep::Stopped);
+                self.schedule_step(takes, ProgramStep::Stopped);
                 // A program that is slow to stop is finishing its work, so it keeps writing its
                 // files.
-                (values..values + files).for_each(|write| self.plan_write(write));
+                (values..values + files).for_each(|write| self.schedule_write(write));
             }
         }
     }
@@ -108,17 +113,21 @@ impl ProgramAtWork<'_> {
         if self.program().state == ProgramState::Stopped {
             return;
         }
-        let name = self.becomes(ProgramState::Stopped).spec.name.clone();
+        let name = self.transition_to(ProgramState::Stopped).spec.name.clone();
         if closes_keys {
             self.system().hives.registry.close_all(&name);
         }
-        self.world.tell(self.h, What::Program { program: self.p as u16, runs: false }, self.sched);
+        self.world.emit(
+            self.h,
+            HostEventKind::Program { program: self.p as u16, runs: false },
+            self.sched,
+        );
     }
 
     fn crash(&mut self) {
         if self.program().state != ProgramState::Stopped {
             self.end(true);
-            self.notify(HostNotice::Fell);
+            self.notify(HostNotice::NotRunning);
         }
     }
 
@@ -128,12 +137,12 @@ impl ProgramAtWork<'_> {
             ProgramStep::Stopped => {
                 let leaks = self.program().spec.leaks_handles;
                 self.end(!leaks);
-                self.notify(HostNotice::Fell);
+                self.notify(HostNotice::NotRunning);
             }
             ProgramStep::Crash => self.crash(),
             ProgramStep::Write(write) => {
                 self.write(write);
-                self.plan_write(write);
+                self.schedule_write(write);
             }
         }
     }
@@ -148,24 +157,28 @@ impl ProgramAtWork<'_> {
             there.is_some_and(|there| data.as_ref().is_none_or(|data| data == there))
         });
         if !well || !found {
-            self.becomes(ProgramState::Stopped);
-            return self.notify(HostNotice::Fell);
+            self.transition_to(ProgramState::Stopped);
+            return self.notify(HostNotice::NotRunning);
         }
         for key in &spec.keeps_open {
             // A missing key cannot be kept open; the program runs without it.
             let _ = registry.open(key, &spec.name);
         }
-        self.becomes(ProgramState::Running);
-        self.world.tell(self.h, What::Program { program: self.p as u16, runs: true }, self.sched);
-        (0..spec.writes.len() + spec.files.len()).for_each(|write| self.plan_write(write));
+        self.transition_to(ProgramState::Running);
+        self.world.emit(
+            self.h,
+            HostEventKind::Program { program: self.p as u16, runs: true },
+            self.sched,
+        );
+        (0..spec.writes.len() + spec.files.len()).for_each(|write| self.schedule_write(write));
         if let Some(mean) = spec.crashes_every {
             let after = self.draw(|s| s.exponential(mean));
-            self.plan(after, ProgramStep::Crash);
+            self.schedule_step(after, ProgramStep::Crash);
         }
-        self.notify(HostNotice::Runs);
+        self.notify(HostNotice::Running);
     }
 
-    fn plan_write(&mut self, write: usize) {
+    fn schedule_write(&mut self, write: usize) {
         let spec = &self.program().spec;
         let (low, high) = match write.checked_sub(spec.writes.len()) {
             Some(file) => spec.files[file].every,
@@ -173,7 +186,7 @@ impl ProgramAtWork<'_> {
         };
         // An interval of zero would keep simulated time from advancing.
         let after = self.draw(|s| s.duration(low, high)).max(SimDuration(1));
-        self.plan(after, ProgramStep::Write(write));
+        self.schedule_step(after, ProgramStep::Write(write));
     }
 
     fn write(&mut self, write: usize) {
@@ -199,8 +212,9 @@ impl ProgramAtWork<'_> {
         self.world.registry_changed(h, Some(&key), self.sched);
     }
 
-    fn plan(&mut self, after: SimDuration, step: ProgramStep) {
-        let waiting = Waiting { program: self.p, life: self.program().life, step };
+    fn schedule_step(&mut self, after: SimDuration, step: ProgramStep) {
+        let waiting =
+            PendingProgramStep { program: self.p, generation: self.program().generation, step };
         let payload = kind::WAITING | self.system().waiting.add(waiting);
         self.sched.schedule(self.sched.now() + after, ActorId(self.h as u32), payload);
     }
@@ -211,14 +225,14 @@ impl ProgramAtWork<'_> {
         self.world.notify(self.h, notice, self.sched);
     }
 
-    fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
-        self.world.streams().draw(&mut self.program().chance, draw)
+    fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+        self.world.rng_factory().draw(&mut self.program().rng, draw)
     }
 
     /// Sets the program's state and invalidates all steps scheduled so far.
-    fn becomes(&mut self, state: ProgramState) -> &Program {
+    fn transition_to(&mut self, state: ProgramState) -> &Program {
         let program = self.program();
-        (program.state, program.life) = (state, program.life + 1);
+        (program.state, program.generation) = (state, program.generation + 1);
         program
     }
 

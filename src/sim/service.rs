@@ -1,13 +1,13 @@
 //! The interface of network services, independent of their protocol.
 //!
 //! A host starts its services in installation order and stops them in reverse order. A service acts
-//! through a [`Desk`](super::Desk) and has no direct access to the world. Services on one host
+//! through a [`HostContext`](super::HostContext) and has no direct access to the world. Services on one host
 //! communicate by [`HostNotice`]s, which are delivered when the sender's callback returns.
 
-use super::Desk;
+use super::HostContext;
 use super::cpu::CpuWork;
 use super::disk::DiskLease;
-use super::host::{Death, Host};
+use super::host::{Host, StopKind};
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use std::any::Any;
 use std::fmt::Debug;
@@ -22,94 +22,100 @@ use winstorm_wire::{NetbiosName, ScopeId};
 /// A program on a host that receives packets from the network.
 pub trait Service: Any + Debug {
     /// Returns `true` if the service receives datagrams sent to `port`.
-    fn hears(&self, port: u16) -> bool;
+    fn listens_on(&self, port: u16) -> bool;
 
     /// Returns `true` if the service wants this datagram. When services share a port, the first one
     /// that accepts a datagram receives it.
-    fn takes(&self, port: u16, _payload: &[u8]) -> bool {
-        self.hears(port)
+    fn accepts_datagram(&self, port: u16, _payload: &[u8]) -> bool {
+        self.listens_on(port)
     }
 
     /// Returns `true` if this is the service's name in the service control manager, by which a
     /// cluster starts and stops it. See [`HostNotice::Run`].
-    fn is_called(&self, _name: &str) -> bool {
+    fn has_service_name(&self, _name: &str) -> bool {
         false
     }
 
     /// Handles an incoming datagram.
     ///
-    /// Returning `Some` queues that work on the processor. [`Service::served`] is called when the
+    /// Returning `Some` queues that work on the processor. [`Service::on_served`] is called when the
     /// work is done, or never if the queue is full.
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork>;
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork>;
 
-    /// Handles a datagram after the processor has done the work requested by [`Service::datagram`].
-    fn served(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
+    /// Handles a datagram after the processor has done the work requested by [`Service::on_datagram`].
+    fn on_served(&mut self, _heard: &Received<'_>, _desk: &mut HostContext<'_>) {}
 
-    /// Handles a broadcast on a subnet and port that the service [sniffs](Desk::overhear), after
-    /// the subscribers have received it. Use [`Desk::reaches`] to check whether the broadcast
+    /// Handles a broadcast on a subnet and port that the service [sniffs](HostContext::sniff), after
+    /// the subscribers have received it. Use [`HostContext::reaches`] to check whether the broadcast
     /// reaches this host.
-    fn overheard(&mut self, _heard: &Heard<'_>, _desk: &mut Desk<'_>) {}
+    fn on_sniffed(&mut self, _heard: &Received<'_>, _desk: &mut HostContext<'_>) {}
 
     /// Returns `true` if TCP connections to the given port must be refused at the given address of
     /// the host.
-    fn refuses(&self, _port: u16, _at: Ipv4Addr, _host: &Host) -> bool {
+    fn refuses_connection(&self, _port: u16, _at: Ipv4Addr, _host: &Host) -> bool {
         false
     }
 
     /// Handles an event on one of the service's TCP streams.
-    fn stream(&mut self, _stream: TcpStreamId, _event: &StreamEvent, _desk: &mut Desk<'_>) {}
+    fn on_stream_event(
+        &mut self,
+        _stream: TcpStreamId,
+        _event: &StreamEvent,
+        _desk: &mut HostContext<'_>,
+    ) {
+    }
 
     /// Returns the time at which [`Service::on_deadline`] should next be called, if any.
     fn next_deadline(&self) -> Option<SimTime>;
 
     /// Called when the time returned by [`Service::next_deadline`] has been reached.
-    fn on_deadline(&mut self, desk: &mut Desk<'_>);
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>);
 
     /// Called after the host's registry has been set up, before the first boot.
-    fn set_up(&mut self, _desk: &mut Desk<'_>) {}
+    fn set_up(&mut self, _desk: &mut HostContext<'_>) {}
 
     /// Returns `true` if the service supplies the host's address. Services installed after it start
     /// only once the host has an address.
-    fn brings_address(&self) -> bool {
+    fn supplies_address(&self) -> bool {
         false
     }
 
     /// Starts the service after the host has booted. The host has an address, unless a service has
     /// yet to supply it.
-    fn boot(&mut self, desk: &mut Desk<'_>);
+    fn boot(&mut self, desk: &mut HostContext<'_>);
 
     /// Begins a graceful stop during the host's shutdown.
     ///
     /// Returns `true` if the service has already stopped. Otherwise the service must call
-    /// [`Desk::stopped`](super::Desk::stopped) later.
-    fn stop(&mut self, _desk: &mut Desk<'_>) -> bool {
+    /// [`HostContext::stopped`](super::HostContext::stopped) later.
+    fn stop(&mut self, _desk: &mut HostContext<'_>) -> bool {
         true
     }
 
     /// Called when the host has stopped or has lost the address that the service depends on. The
     /// service must discard its in-memory state.
-    fn gone(&mut self, how: Death, desk: &mut Desk<'_>);
+    fn on_host_down(&mut self, how: StopKind, desk: &mut HostContext<'_>);
 
     /// Called when the host resumes after a pause.
-    fn resumed(&mut self, _desk: &mut Desk<'_>) {}
+    fn resumed(&mut self, _desk: &mut HostContext<'_>) {}
 
     /// Called when the host's disk is no longer full.
-    fn disk_has_room(&mut self, _desk: &mut Desk<'_>) {}
+    fn disk_has_room(&mut self, _desk: &mut HostContext<'_>) {}
 
     /// Called when the host's address has changed. The previous subnet is passed in, and may be the
     /// same as the current one.
-    fn moved(&mut self, _from: SubnetId, _desk: &mut Desk<'_>) {}
+    fn moved(&mut self, _from: SubnetId, _desk: &mut HostContext<'_>) {}
 
     /// Called after the registry has been modified, with the modified key if it is known.
-    fn registry_changed(&mut self, _key: Option<&KeyPath>, _desk: &mut Desk<'_>) {}
+    fn registry_changed(&mut self, _key: Option<&KeyPath>, _desk: &mut HostContext<'_>) {}
 
     /// Handles a notice from another service or a program on the same host.
-    fn notice(&mut self, _notice: &HostNotice, _desk: &mut Desk<'_>) {}
+    fn notice(&mut self, _notice: &HostNotice, _desk: &mut HostContext<'_>) {}
 }
 
 /// A datagram delivered to a service.
 #[derive(Copy, Clone, Debug)]
-pub struct Heard<'a> {
+pub struct Received<'a> {
     /// The source address and port.
     pub from: SocketAddrV4,
     /// The destination address and port.
@@ -123,7 +129,7 @@ pub struct Heard<'a> {
 
 /// The address and shared disk that a clustered service uses instead of its host's own.
 #[derive(Clone, Debug)]
-pub struct ServicePlace {
+pub struct ServicePlacement {
     /// The interface of the service's virtual address, as announced by [`HostNotice::AddressUp`].
     pub interface: InterfaceId,
     /// The lease on the shared disk, valid while the host owns the disk.
@@ -162,13 +168,13 @@ pub enum HostNotice {
         wanted: bool,
     },
     /// The state of a name at a virtual address has changed.
-    NameIs {
+    NameStatusChanged {
         /// The number of the virtual address.
         number: u16,
         /// The name whose state changed.
         name: NetbiosName,
         /// The new state.
-        state: NameIs,
+        state: VirtualNameStatus,
     },
     /// A request concerning the NetBIOS names at the host's own addresses.
     NameCall(NameCall),
@@ -197,15 +203,15 @@ pub enum HostNotice {
     Netbios(bool),
     /// A request to start the named service or program. A service with a database keeps it at the
     /// given placement.
-    Run(Arc<str>, Option<ServicePlace>),
+    Run(Arc<str>, Option<ServicePlacement>),
     /// A request to stop the named service or program. A graceful stop is acknowledged by
-    /// [`HostNotice::Fell`]; any other kind is immediate and unacknowledged.
-    Halt(Arc<str>, Death),
+    /// [`HostNotice::NotRunning`]; any other kind is immediate and unacknowledged.
+    Halt(Arc<str>, StopKind),
     /// The named service or program is running.
-    Runs(Arc<str>),
+    Running(Arc<str>),
     /// The named service or program is not running: it failed to start, stopped on request or
     /// exited by itself.
-    Fell(Arc<str>),
+    NotRunning(Arc<str>),
     /// A program's request to write a value to a hive that a service manages.
     Write {
         /// The key that holds the value.
@@ -219,13 +225,13 @@ pub enum HostNotice {
 
 /// The registration state of a NetBIOS name at a virtual address.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum NameIs {
+pub enum VirtualNameStatus {
     /// Registration is in progress.
-    Asked,
+    Registering,
     /// The address holds the name.
     Held,
     /// Registration was refused because another host holds the name.
     Refused,
     /// The name has been released.
-    Gone,
+    Released,
 }

@@ -4,23 +4,23 @@
 //! A shared bus is hardware, so the world updates it directly when a host's power state changes,
 //! without involving the host's services.
 
-use super::desk::Desk;
+use super::desk::HostContext;
 use super::disk::{Disk, DiskLease};
-use super::happening::{LogEntry, What};
-use super::host::{Death, HostId, Life};
+use super::happening::{HostEventKind, LogEntry};
+use super::host::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::kind;
 use super::shared::{
-    BusFault, BusHappening, BusParams, Flush, Initiator, ResetScope, SharedBus, SharedDiskSpec,
-    Signature, Violation,
+    BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus,
+    SharedDiskSpec, Signature,
 };
 use super::world::World;
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, RestingStream, Scheduler, SimTime, TimerId};
+use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream, TimerId};
 
 /// The number of bytes in one write by a program: one sector.
-const RECORD: usize = 512;
+const RECORD_BYTES: usize = 512;
 /// Event 26: a delayed write was lost.
 pub const LOST_DELAYED_WRITE: LogEntry =
     LogEntry::new(26, "a delayed write to a shared disk was lost");
@@ -40,15 +40,15 @@ pub struct BusSpec {
 
 /// A shared bus together with the hosts attached to it.
 #[derive(Debug)]
-pub(super) struct JoinedBus {
+pub(super) struct AttachedBus {
     bus: SharedBus,
     hosts: Vec<HostId>,
     letters: Vec<(char, Signature)>,
     timer: TimerId,
-    chance: RestingStream,
+    rng: SuspendedRngStream,
 }
 
-impl JoinedBus {
+impl AttachedBus {
     /// Splits a path such as `F:\data\x` into the disk's signature and the path on that disk.
     fn file_of<'a>(&self, path: &'a str) -> Option<(Signature, &'a str)> {
         let (letter, file) = path.split_once(':')?;
@@ -77,10 +77,16 @@ impl World {
             }
         }
         let letters = spec.disks.iter().map(|(letter, disk)| (*letter, disk.signature)).collect();
-        let chance = RestingStream::new(&spec.path);
-        self.buses.push(JoinedBus { bus, hosts: spec.hosts.clone(), letters, timer, chance });
+        let chance = SuspendedRngStream::new(&spec.path);
+        self.buses.push(AttachedBus {
+            bus,
+            hosts: spec.hosts.clone(),
+            letters,
+            timer,
+            rng: chance,
+        });
         for host in spec.hosts {
-            self.bus_loses(host.0 as usize, Death::ShutDown, sched);
+            self.stop_bus_node(host.0 as usize, StopKind::ShutDown, sched);
         }
         number
     }
@@ -103,7 +109,7 @@ impl World {
     /// Injects a bus reset that appears to come from the node `by`.
     pub fn reset_bus_by_fault(&mut self, number: usize, by: Initiator, sched: &mut Kernel) {
         let _ = self.buses[number].bus.reset(by, ResetScope::Bus, sched.now());
-        self.bus_told(number, true, sched);
+        self.emit_bus_events(number, true, sched);
     }
 
     /// Runs `act` on a bus, then emits the resulting events and updates the bus's timer.
@@ -114,7 +120,7 @@ impl World {
         sched: &mut Kernel,
     ) -> T {
         let done = act(&mut self.buses[number].bus, sched.now());
-        self.bus_told(number, false, sched);
+        self.emit_bus_events(number, false, sched);
         done
     }
 
@@ -123,7 +129,7 @@ impl World {
     }
 
     /// Runs `act` on the bus that host `h` is attached to. Returns `None` if there is none.
-    pub(super) fn at_bus<T>(
+    pub(super) fn with_host_bus<T>(
         &mut self,
         h: usize,
         act: impl FnOnce(&mut SharedBus, Initiator, SimTime) -> T,
@@ -134,46 +140,50 @@ impl World {
     }
 
     /// Notifies the bus of host `h`, if any, that the host has stopped.
-    pub(super) fn bus_loses(&mut self, h: usize, how: Death, sched: &mut Kernel) {
+    pub(super) fn stop_bus_node(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let Some((number, me)) = self.bus_of(h) else { return };
         let joined = &mut self.buses[number];
-        self.streams
-            .draw(&mut joined.chance, |chance| joined.bus.stop(me, how, sched.now(), chance));
-        self.bus_told(number, false, sched);
+        self.rng_factory
+            .draw(&mut joined.rng, |chance| joined.bus.stop(me, how, sched.now(), chance));
+        self.emit_bus_events(number, false, sched);
     }
 
     /// Handles the expiry of a bus's timer.
-    pub(super) fn on_bus(&mut self, number: usize, sched: &mut Kernel) {
+    pub(super) fn on_bus_deadline(&mut self, number: usize, sched: &mut Kernel) {
         if number < self.buses.len() {
             self.with_bus(number, SharedBus::on_deadline, sched);
         }
     }
 
     /// Emits a bus's pending events as host events, and updates its timer.
-    fn bus_told(&mut self, number: usize, is_fault: bool, sched: &mut Kernel) {
+    fn emit_bus_events(&mut self, number: usize, is_fault: bool, sched: &mut Kernel) {
         let joined = &mut self.buses[number];
         match joined.bus.next_deadline() {
             Some(at) => sched.arm(joined.timer, at),
             None => sched.cancel(joined.timer),
         }
         for event in joined.bus.take_events() {
-            let (whom, what) = match event.what {
-                BusHappening::Reset { by, dropped } => (by, What::BusReset { dropped, is_fault }),
-                BusHappening::ReservationLost { node, .. } => (node, What::ReservationLost),
-                BusHappening::LostDelayedWrite { node, .. } => {
-                    (node, What::Logged(LOST_DELAYED_WRITE))
+            let (whom, what) = match event.kind {
+                BusEventKind::Reset { by, dropped } => {
+                    (by, HostEventKind::BusReset { dropped, is_fault })
                 }
-                BusHappening::Checked { node, status } => {
-                    (node, What::VolumeChecked { status: status.code() })
+                BusEventKind::ReservationLost { node, .. } => {
+                    (node, HostEventKind::ReservationLost)
                 }
-                BusHappening::Violated(violation) => {
-                    let Violation::TwoWriters { nodes, .. } = violation;
-                    (nodes[1], What::Violated(violation))
+                BusEventKind::LostDelayedWrite { node, .. } => {
+                    (node, HostEventKind::Logged(LOST_DELAYED_WRITE))
+                }
+                BusEventKind::Checked { node, status } => {
+                    (node, HostEventKind::VolumeChecked { status: status.code() })
+                }
+                BusEventKind::Violated(violation) => {
+                    let BusViolation::TwoWriters { nodes, .. } = violation;
+                    (nodes[1], HostEventKind::Violated(violation))
                 }
             };
             let host = self.buses[number].hosts.get(usize::from(whom.0)).copied();
             if let Some(host) = host {
-                self.tell(host.0 as usize, what, sched);
+                self.emit(host.0 as usize, what, sched);
             }
         }
     }
@@ -190,37 +200,37 @@ impl World {
         let Some((number, _)) = self.bus_of(h) else { return };
         let Some((disk, file)) = self.buses[number].file_of(path) else { return };
         let write = |bus: &mut SharedBus, me: Initiator, now| {
-            drop(bus.write_at(me, disk, file, (0, &[me.0; RECORD]), flush, now));
+            drop(bus.write_at(me, disk, file, (0, &[me.0; RECORD_BYTES]), flush, now));
         };
-        self.at_bus(h, write, sched);
+        self.with_host_bus(h, write, sched);
     }
 }
 
 /// Addresses.
 impl World {
     /// Returns `true` if the interface `holder` answers an ARP request sent from `adapter`.
-    pub(super) fn hears_arp(
+    pub(super) fn answers_arp(
         &mut self,
         holder: InterfaceId,
         adapter: InterfaceId,
         now: SimTime,
     ) -> bool {
         let owner = self.net.interface(holder).2.0 as usize;
-        matches!(self.hosts[owner].life, Life::On | Life::ShuttingDown)
+        matches!(self.hosts[owner].state, HostState::On | HostState::ShuttingDown)
             && self.net.is_interface_up(holder)
             && self.net.is_interface_up(adapter)
-            && self.net.reaches(adapter, holder, now)
+            && self.net.broadcast_reaches(adapter, holder, now)
     }
 }
 
 /// Resources shared with other hosts.
-impl Desk<'_> {
+impl HostContext<'_> {
     /// Runs `act` on the host's shared bus. Returns `None` if the host is not attached to one.
     pub fn on_bus<T>(
         &mut self,
         act: impl FnOnce(&mut SharedBus, Initiator, SimTime) -> T,
     ) -> Option<T> {
-        self.world.at_bus(self.h, act, self.sched)
+        self.world.with_host_bus(self.h, act, self.sched)
     }
 
     /// Resolves a path on a shared disk to a lease and the path on that disk.
@@ -249,10 +259,10 @@ impl Desk<'_> {
             let works = |(own, other)| {
                 net.is_interface_up(own)
                     && net.is_interface_up(other)
-                    && net.reaches(own, other, now)
-                    && net.reaches(other, own, now)
+                    && net.broadcast_reaches(own, other, now)
+                    && net.broadcast_reaches(other, own, now)
             };
-            if self.world.hosts[place].life != Life::On || !ways.into_iter().any(works) {
+            if self.world.hosts[place].state != HostState::On || !ways.into_iter().any(works) {
                 return None;
             }
         }
@@ -265,7 +275,7 @@ impl Desk<'_> {
     }
 
     /// Brings one of the host's adapters up or down.
-    pub fn set_up(&mut self, adapter: InterfaceId, works: bool) {
+    pub fn set_adapter_up(&mut self, adapter: InterfaceId, works: bool) {
         self.world.net.set_interface_up(adapter, works);
     }
 
@@ -285,7 +295,7 @@ impl Desk<'_> {
     ) -> Option<InterfaceId> {
         let now = self.time();
         if let Some(holder) = self.world.net.interface_at(address) {
-            if self.world.hears_arp(holder, adapter, now) {
+            if self.world.answers_arp(holder, adapter, now) {
                 return None;
             }
             self.world.net.detach(holder);

@@ -39,7 +39,7 @@ impl StreamSockets {
     /// peers.
     ///
     /// Returns `true` if no ports or streams remain, in which case the stack has been reset.
-    pub(super) fn lose(&mut self, of: Option<usize>) -> bool {
+    pub(super) fn drop_sockets(&mut self, of: Option<usize>) -> bool {
         let is_lost = |slot: usize| of.is_none_or(|of| of == slot);
         for (port, _) in self.listeners.extract_if(.., |(_, slot)| is_lost(*slot)) {
             self.tcp.stop_listening(port);
@@ -67,10 +67,10 @@ mod tests {
             sockets.listen(port, slot);
             assert_eq!(sockets.user_of(TcpStreamId(port.into()), &opened(port)), Some(slot));
         }
-        assert!(!sockets.lose(Some(0)));
+        assert!(!sockets.drop_sockets(Some(0)));
         let mut user = |id, event| sockets.user_of(TcpStreamId(id), &event);
         assert_eq!([42, 139].map(|id| user(id, StreamEvent::Closed)), [None, Some(1)]);
         assert_eq!([42, 139].map(|port| user(7, opened(port))), [None, Some(1)]);
-        assert!(sockets.lose(None));
+        assert!(sockets.drop_sockets(None));
     }
 }

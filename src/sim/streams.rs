@@ -1,24 +1,25 @@
 //! Connects a host's services, its TCP stack and the network.
 
-use super::desk::Desk;
+use super::desk::HostContext;
 use super::host::HostId;
 use super::kernel::Kernel;
 use super::sockets::StreamSockets;
-use super::world::{PendingNews, World};
+use super::world::{PendingNotification, World};
 use crate::net::{StreamOutput, TcpConfig, TcpStreamId};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, Scheduler, SimTime};
 
-impl Desk<'_> {
+impl HostContext<'_> {
     /// Starts accepting TCP connections on `port`.
     pub fn accept_streams(&mut self, port: u16) {
-        self.world.at_streams(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
+        self.world
+            .with_sockets(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
     }
 
     /// Opens a TCP connection from `local` to `to`. Returns `None` if too many are open or the host
     /// has no TCP stack.
     pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
-        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
             let opened = sockets.tcp.connect(local, to, now, out).ok()?;
             sockets.users.insert(opened, self.slot);
             Some(opened)
@@ -32,7 +33,7 @@ impl Desk<'_> {
 
     /// Sends bytes on a stream. If the stream cannot accept them, aborts it and returns `false`.
     pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
-        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
             let sent = sockets.tcp.send(stream, bytes, now, out).is_ok();
             if !sent {
                 sockets.tcp.abort(stream, out);
@@ -44,7 +45,7 @@ impl Desk<'_> {
 
     /// Closes a stream once its queued data has been sent.
     pub fn stream_close(&mut self, stream: TcpStreamId) {
-        self.world.at_streams(self.h, self.sched, |sockets, now, out| {
+        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
             sockets.users.remove(&stream);
             sockets.tcp.close(stream, now, out);
         });
@@ -62,7 +63,7 @@ impl World {
     /// Runs `act` on the host's TCP stack, or returns the default value if there is none. Segments
     /// are sent immediately; stream events are delivered after the current service callback
     /// returns.
-    pub(super) fn at_streams<R: Default>(
+    pub(super) fn with_sockets<R: Default>(
         &mut self,
         h: usize,
         sched: &mut Kernel,
@@ -71,12 +72,12 @@ impl World {
         let Some(sockets) = &mut self.hosts[h].sockets else { return R::default() };
         let mut out = self.tcp_out.take();
         let done = act(sockets, sched.now(), &mut out);
-        self.after_streams(h, out, sched);
+        self.flush_tcp_output(h, out, sched);
         done
     }
 
     /// Sends the segments and queues the stream events in `out`, then keeps the outbox for reuse.
-    pub(super) fn after_streams(
+    pub(super) fn flush_tcp_output(
         &mut self,
         h: usize,
         mut out: Box<Outbox<StreamOutput>>,
@@ -92,7 +93,7 @@ impl World {
                     self.send(interface, &header, out.bytes(payload), sched);
                 }
                 StreamOutput::Event(stream, event) => {
-                    self.pending.push_back((h, PendingNews::Stream(stream, event)));
+                    self.pending.push_back((h, PendingNotification::Stream(stream, event)));
                 }
             }
         }

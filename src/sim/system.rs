@@ -7,13 +7,13 @@
 
 use super::disk::{Disk, DiskParams, LazyContent};
 use super::shared::{Flush, Initiator};
-use super::waiting::WaitingList;
+use super::waiting::PendingProgramSteps;
 use crate::net::{InterfaceId, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Odds, RestingStream, SimDuration, SimTime};
-use winstorm_registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, is_name};
+use winstorm_base::{Odds, SimDuration, SimTime, SuspendedRngStream};
+use winstorm_registry::{Checks, HiveFile, KeyPath, LAZY_FLUSH, Registry, Value, names_equal};
 
 /// The folder that holds the hive files.
 const HIVE_FOLDER: &str = "config/";
@@ -118,8 +118,8 @@ pub(super) struct Program {
     pub(super) spec: ProgramSpec,
     pub(super) state: ProgramState,
     /// A counter of state changes. Steps scheduled in an earlier generation are ignored.
-    pub(super) life: u32,
-    pub(super) chance: RestingStream,
+    pub(super) generation: u32,
+    pub(super) rng: SuspendedRngStream,
 }
 
 /// The run-time state of a host's installed system: registry, disk, programs and additional
@@ -132,8 +132,8 @@ pub struct SystemPart {
     pub(super) hives: StoredRegistry,
     pub(super) programs: Vec<Program>,
     /// The scheduled steps of the programs.
-    pub(super) waiting: WaitingList,
-    pub(super) disk_chance: RestingStream,
+    pub(super) waiting: PendingProgramSteps,
+    pub(super) disk_rng: SuspendedRngStream,
     /// The number of the shared bus that the host is attached to, and the host's initiator ID on
     /// it.
     pub(super) bus: Option<(usize, Initiator)>,
@@ -157,10 +157,10 @@ pub struct StoredRegistry {
 impl SystemPart {
     pub(super) fn new(spec: SystemSpec, interfaces: Vec<InterfaceId>, host: &str) -> SystemPart {
         let program = |spec: ProgramSpec| Program {
-            chance: RestingStream::new(&format!("host/{host}/program/{}", spec.name)),
+            rng: SuspendedRngStream::new(&format!("host/{host}/program/{}", spec.name)),
             spec,
             state: ProgramState::Stopped,
-            life: 0,
+            generation: 0,
         };
         let bound = spec.interfaces.iter().zip(&interfaces).filter(|(adapter, _)| adapter.bound);
         SystemPart {
@@ -168,8 +168,8 @@ impl SystemPart {
             interfaces,
             hives: StoredRegistry::new(spec.registry, Disk::new(spec.disk)),
             programs: spec.programs.into_iter().map(program).collect(),
-            waiting: WaitingList::default(),
-            disk_chance: RestingStream::new(&format!("host/{host}/system-disk")),
+            waiting: PendingProgramSteps::default(),
+            disk_rng: SuspendedRngStream::new(&format!("host/{host}/system-disk")),
             bus: None,
         }
     }
@@ -180,7 +180,7 @@ impl SystemPart {
     }
 
     /// Returns the registry as stored on disk, which is what the next boot will load.
-    pub fn lasting_registry(&self) -> Registry {
+    pub fn stored_registry(&self) -> Registry {
         self.hives.stored()
     }
 
@@ -237,7 +237,7 @@ impl StoredRegistry {
         let installed = Vec::new();
         let mut hives =
             StoredRegistry { registry, disk, names, kept_elsewhere, installed, flush_at };
-        hives.take_in_new_roots();
+        hives.mount_new_roots();
         for id in hives.registry.mounted().collect::<Vec<_>>() {
             // Errors are ignored: a disk too small for the registry is treated as having no system
             // installed.
@@ -260,10 +260,10 @@ impl StoredRegistry {
     }
 
     /// Restores the original hive files after the disk has been replaced.
-    pub(super) fn install_again(&mut self, now: SimTime) {
+    pub(super) fn reinstall(&mut self, now: SimTime) {
         self.names.clear();
         for (name, file) in &self.installed {
-            if !self.kept_elsewhere.iter().any(|own| is_name(own, name)) {
+            if !self.kept_elsewhere.iter().any(|own| names_equal(own, name)) {
                 self.names.push(name.clone());
                 // Errors are ignored, as in the first installation.
                 let _ = self.disk.replace_content(&format!("{HIVE_FOLDER}{name}"), file.clone());
@@ -274,9 +274,9 @@ impl StoredRegistry {
 
     /// Mounts a hive for each new key directly below `HKEY_LOCAL_MACHINE`, so that keys created at
     /// run time also survive a reboot.
-    fn take_in_new_roots(&mut self) {
+    fn mount_new_roots(&mut self) {
         let is_new = |name: &str| {
-            let elsewhere = self.kept_elsewhere.iter().any(|own| is_name(own, name));
+            let elsewhere = self.kept_elsewhere.iter().any(|own| names_equal(own, name));
             !elsewhere && self.registry.hive(name).is_none()
         };
         let keys = self.registry.key(&KeyPath::root()).into_iter().flat_map(|root| root.keys());
@@ -291,12 +291,12 @@ impl StoredRegistry {
     }
 
     /// Hands the hive `name` over to a service; the system no longer keeps a file for it.
-    pub(super) fn forget(&mut self, name: &str) {
+    pub(super) fn hand_over_hive(&mut self, name: &str) {
         self.kept_elsewhere.push(name.to_string());
         if let Some(id) = self.registry.hive(name) {
             // This cannot fail, because no key is open before the first boot.
             let _ = self.registry.unload(id);
-            self.names.retain(|known| !is_name(known, name));
+            self.names.retain(|known| !names_equal(known, name));
         }
     }
 
@@ -307,7 +307,7 @@ impl StoredRegistry {
         }
         let file = Arc::new(self.registry.flush_file(id).ok()?);
         if self.disk.replace_content(&format!("{HIVE_FOLDER}{name}"), file).is_err() {
-            self.registry.soil(id).ok()?;
+            self.registry.mark_dirty(id).ok()?;
         }
         Some(())
     }
@@ -315,7 +315,7 @@ impl StoredRegistry {
     /// Writes every dirty hive that has a file.
     pub(super) fn flush(&mut self, now: SimTime) {
         self.flush_at = SimTime::MAX;
-        self.take_in_new_roots();
+        self.mount_new_roots();
         for id in self.registry.mounted().collect::<Vec<_>>() {
             if self.registry.is_dirty(id) {
                 self.write(id);
@@ -327,7 +327,7 @@ impl StoredRegistry {
 
     /// Schedules a lazy flush if any hive has become dirty.
     pub(super) fn changed(&mut self, now: SimTime) {
-        self.take_in_new_roots();
+        self.mount_new_roots();
         if self.registry.has_dirtied() {
             self.registry.take_dirtied();
             self.flush_at = self.flush_at.min(now + LAZY_FLUSH);

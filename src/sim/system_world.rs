@@ -1,7 +1,7 @@
 //! The `World` methods that manage a host's installed system.
 
-use super::happening::What;
-use super::host::{Death, HostId, Life};
+use super::happening::HostEventKind;
+use super::host::{HostId, HostState, StopKind};
 use super::kernel::Kernel;
 use super::system::{SystemPart, SystemSpec};
 use super::world::World;
@@ -45,7 +45,7 @@ impl World {
         sched: &mut Kernel,
     ) {
         let h = id.0 as usize;
-        if matches!(self.hosts[h].life, Life::On | Life::ShuttingDown)
+        if matches!(self.hosts[h].state, HostState::On | HostState::ShuttingDown)
             && let Some(system) = &mut self.hosts[h].system
         {
             edit(&mut system.hives.registry);
@@ -57,15 +57,15 @@ impl World {
     /// Schedules a flush of dirty hives and notifies the services. `key` is the modified key, if
     /// known.
     pub(super) fn registry_changed(&mut self, h: usize, key: Option<&KeyPath>, sched: &mut Kernel) {
-        self.note_registry(h, sched);
+        self.record_registry_change(h, sched);
         self.call_all(h, sched, |service, desk| service.registry_changed(key, desk));
     }
 
     /// Schedules a flush of dirty hives and emits a registry event.
-    pub(super) fn note_registry(&mut self, h: usize, sched: &mut Kernel) {
+    pub(super) fn record_registry_change(&mut self, h: usize, sched: &mut Kernel) {
         if let Some(system) = &mut self.hosts[h].system {
             system.hives.changed(sched.now());
-            self.tell(h, What::Registry, sched);
+            self.emit(h, HostEventKind::Registry, sched);
         }
     }
 }
@@ -73,25 +73,25 @@ impl World {
 /// Host lifecycle.
 impl World {
     /// Terminates the programs and flushes the hives during a graceful shutdown.
-    pub(super) fn system_stops(&mut self, h: usize, sched: &mut Kernel) {
+    pub(super) fn shut_down_system(&mut self, h: usize, sched: &mut Kernel) {
         self.each_program(h, sched, |program| program.end(true));
         if let Some(system) = &mut self.hosts[h].system {
             system.hives.flush(sched.now());
         }
     }
 
-    pub(super) fn system_gone(&mut self, h: usize, how: Death, sched: &mut Kernel) {
+    pub(super) fn power_off_system(&mut self, h: usize, how: StopKind, sched: &mut Kernel) {
         let Some(system) = &mut self.hosts[h].system else { return };
         system.waiting.list.clear();
         system.waiting.overdue.clear();
         system.hives.flush_at = SimTime::MAX;
-        if let Some(loss) = how.loss() {
-            self.streams.draw(&mut system.disk_chance, |chance| {
-                system.hives.disk.lose(loss, sched.now(), chance)
+        if let Some(loss) = how.disk_loss() {
+            self.rng_factory.draw(&mut system.disk_rng, |chance| {
+                system.hives.disk.apply_loss(loss, sched.now(), chance)
             });
         }
-        if how == Death::Wipe {
-            system.hives.install_again(sched.now());
+        if how == StopKind::Wipe {
+            system.hives.reinstall(sched.now());
         }
         for &interface in &system.interfaces {
             self.net.set_interface_up(interface, false);

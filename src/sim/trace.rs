@@ -125,12 +125,12 @@ impl RunTrace {
         }
         Some(Difference {
             ordinal: common as u64,
-            first: self.happening(common),
-            second: other.happening(common),
+            first: self.traced_event(common),
+            second: other.traced_event(common),
         })
     }
 
-    fn happening(&self, ordinal: usize) -> Option<TracedEvent> {
+    fn traced_event(&self, ordinal: usize) -> Option<TracedEvent> {
         let dispatched = *self.dispatched.get(ordinal)?;
         Some(TracedEvent { dispatched, cause: self.cause(ordinal) })
     }

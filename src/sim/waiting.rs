@@ -6,11 +6,11 @@ use std::collections::btree_map::Entry;
 
 /// A program's next step.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Waiting {
+pub(super) struct PendingProgramStep {
     /// The program's index on its host.
     pub(super) program: usize,
     /// The program's generation when the step was scheduled.
-    pub(super) life: u32,
+    pub(super) generation: u32,
     pub(super) step: ProgramStep,
 }
 
@@ -34,22 +34,22 @@ pub(super) enum ProgramStep {
 /// The scheduled steps of a host's programs, keyed by step number. The programs' configuration
 /// bounds their count.
 #[derive(Debug, Default)]
-pub(super) struct WaitingList {
+pub(super) struct PendingProgramSteps {
     next: u32,
-    pub(super) list: BTreeMap<u32, Waiting>,
+    pub(super) list: BTreeMap<u32, PendingProgramStep>,
     /// The numbers of the steps that became due while the host was paused.
     pub(super) overdue: Vec<u32>,
 }
 
-impl WaitingList {
+impl PendingProgramSteps {
     /// The count of distinct step numbers, which must fit in the low 24 bits of an event payload.
     const NUMBERS: u32 = 1 << 24;
 
     /// Adds a step and returns the number to put in its event payload.
-    pub(super) fn add(&mut self, what: Waiting) -> u32 {
+    pub(super) fn add(&mut self, what: PendingProgramStep) -> u32 {
         loop {
             let number = self.next;
-            self.next = (self.next + 1) % WaitingList::NUMBERS;
+            self.next = (self.next + 1) % PendingProgramSteps::NUMBERS;
             if let Entry::Vacant(free) = self.list.entry(number) {
                 free.insert(what);
                 return number;

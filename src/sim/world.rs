@@ -1,19 +1,19 @@
 //! The simulated world: hosts on a network, and the operations on them.
 //!
 //! The world handles events from the event loop ([`World::on_event`]) and commands from the driver
-//! of the run (boot, power cut, lookup). It records observable events in [`World::happenings`] for
+//! of the run (boot, power cut, lookup). It records observable events in [`World::events`] for
 //! the metric collectors, and never reads them back. Protocols are left to the hosts' services.
 
 use super::cpu::CpuWork;
-use super::desk::{Adapter, Desk};
-use super::happening::{Happenings, What};
-use super::hardware::{Hardware, HardwareSpec, Queued};
-use super::host::{Host, HostId, Life, PARKED_MAX, Seat};
+use super::desk::{Adapter, HostContext};
+use super::happening::{HostEventKind, HostEvents};
+use super::hardware::{Hardware, HardwareSpec, QueuedPacket};
+use super::host::{Host, HostId, HostState, PARKED_MAX, ServiceSlot};
 use super::kernel::Kernel;
 use super::kind;
-use super::ports::{Ports, ReadTopic};
-use super::service::{Heard, HostNotice, Service};
-use super::sharing::JoinedBus;
+use super::ports::{Ports, TopicReader};
+use super::service::{HostNotice, Received, Service};
+use super::sharing::AttachedBus;
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PacketHandle, PacketHeader,
     StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError, Transport,
@@ -22,7 +22,7 @@ use std::any::{Any, TypeId};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{
-    ActorId, Event, Machine, Now, Scheduler, SimTime, SpareOutbox, Streams, prefetch,
+    ActorId, Event, Machine, Now, RngFactory, Scheduler, SimTime, SpareOutbox, prefetch,
     reserve_in_large_pages,
 };
 
@@ -42,7 +42,7 @@ pub struct HostSpec {
 
 /// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
-pub(super) enum PendingNews {
+pub(super) enum PendingNotification {
     /// The service at this index has sent a notice to the others.
     Notice(usize, HostNotice),
     /// The service at this index has changed or removed the host's address.
@@ -60,12 +60,12 @@ pub struct World {
     /// The network that connects the hosts.
     pub net: Network,
     /// The events emitted since the buffer was last cleared, in order.
-    pub happenings: Happenings,
+    pub events: HostEvents,
     pub(super) hosts: Vec<Host>,
-    pub(super) buses: Vec<JoinedBus>,
-    pub(super) streams: Streams,
+    pub(super) buses: Vec<AttachedBus>,
+    pub(super) rng_factory: RngFactory,
     pub(super) ports: Ports,
-    pub(super) pending: VecDeque<(usize, PendingNews)>,
+    pub(super) pending: VecDeque<(usize, PendingNotification)>,
     settling: bool,
     /// State shared between services, with one value per type.
     shared: Vec<(TypeId, Box<dyn Any>)>,
@@ -79,13 +79,13 @@ pub struct World {
 /// Construction and accessors.
 impl World {
     /// Creates a world with the given network and no hosts.
-    pub fn new(net: Network, streams: Streams) -> World {
+    pub fn new(net: Network, streams: RngFactory) -> World {
         World {
             net,
-            happenings: Happenings::default(),
+            events: HostEvents::default(),
             hosts: Vec::new(),
             buses: Vec::new(),
-            streams,
+            rng_factory: streams,
             ports: Ports::default(),
             pending: VecDeque::new(),
             settling: false,
@@ -98,7 +98,7 @@ impl World {
     }
 
     /// Registers `reader` to determine which hosts receive broadcasts to `port`.
-    pub fn open_port(&mut self, port: u16, reader: ReadTopic) {
+    pub fn open_port(&mut self, port: u16, reader: TopicReader) {
         self.ports.open(port, reader);
     }
 
@@ -129,7 +129,7 @@ impl World {
         let services = &mut self.hosts[id.0 as usize].services;
         // Most hosts have one or two services, and `push` alone would allocate space for four.
         services.reserve_exact(1);
-        services.push(Seat { service: Some(service), next: SimTime::MAX });
+        services.push(ServiceSlot { service: Some(service), next: SimTime::MAX });
     }
 
     /// Makes a host a server by giving it a processor, a disk and a TCP stack. `path` is the prefix
@@ -146,8 +146,8 @@ impl World {
     }
 
     /// Returns the run's factory of random number streams.
-    pub fn streams(&self) -> Streams {
-        self.streams
+    pub fn rng_factory(&self) -> RngFactory {
+        self.rng_factory
     }
 
     /// Returns the host with the given ID.
@@ -203,14 +203,14 @@ impl World {
         Now { time, wall: self.hosts[h].clock.wall(time) }
     }
 
-    pub(super) fn tell(&mut self, h: usize, what: What<'static>, sched: &Kernel) {
-        self.happenings.push(sched.now(), HostId(h as u32), what);
+    pub(super) fn emit(&mut self, h: usize, what: HostEventKind<'static>, sched: &Kernel) {
+        self.events.push(sched.now(), HostId(h as u32), what);
     }
 
     /// Returns the adapter from which host `h` sends to `to`: the adapter on that subnet, or else
     /// the first one with a route there.
     #[inline]
-    pub(super) fn way_to(&self, h: usize, to: Ipv4Addr) -> Adapter {
+    pub(super) fn adapter_toward(&self, h: usize, to: Ipv4Addr) -> Adapter {
         let host = &self.hosts[h];
         let first = (host.interface, host.subnet, host.address);
         let several = host.system.as_ref().is_some_and(|system| !system.bound.is_empty());
@@ -231,14 +231,14 @@ impl World {
         h: usize,
         slot: usize,
         sched: &mut Kernel,
-        act: impl FnOnce(&mut dyn Service, &mut Desk<'_>) -> R,
+        act: impl FnOnce(&mut dyn Service, &mut HostContext<'_>) -> R,
     ) -> Option<R> {
         let mut service = self.hosts[h].services.get_mut(slot)?.service.take()?;
-        let done = act(&mut *service, &mut Desk { world: self, sched, h, slot });
+        let done = act(&mut *service, &mut HostContext { world: self, sched, h, slot });
         let next = service.next_deadline().unwrap_or(SimTime::MAX);
-        self.hosts[h].services[slot] = Seat { service: Some(service), next };
+        self.hosts[h].services[slot] = ServiceSlot { service: Some(service), next };
         if !self.pending.is_empty() {
-            self.settle(sched);
+            self.deliver_pending(sched);
         }
         Some(done)
     }
@@ -248,7 +248,7 @@ impl World {
         &mut self,
         h: usize,
         sched: &mut Kernel,
-        mut act: impl FnMut(&mut dyn Service, &mut Desk<'_>),
+        mut act: impl FnMut(&mut dyn Service, &mut HostContext<'_>),
     ) {
         for slot in 0..self.hosts[h].services.len() {
             self.call(h, slot, sched, &mut act);
@@ -261,7 +261,7 @@ impl World {
         &mut self,
         id: HostId,
         sched: &mut Kernel,
-        act: impl FnOnce(&mut T, &mut Desk<'_>) -> R,
+        act: impl FnOnce(&mut T, &mut HostContext<'_>) -> R,
     ) -> Option<R> {
         let h = id.0 as usize;
         let slot = self.hosts[h].slot_of::<T>()?;
@@ -275,11 +275,11 @@ impl World {
 
     /// Sends a notice to all services of a host, immediately unless a service callback is running.
     pub(super) fn notify(&mut self, h: usize, notice: HostNotice, sched: &mut Kernel) {
-        self.pending.push_back((h, PendingNews::Notice(OUTSIDE, notice)));
-        self.settle(sched);
+        self.pending.push_back((h, PendingNotification::Notice(OUTSIDE, notice)));
+        self.deliver_pending(sched);
     }
 
-    fn settle(&mut self, sched: &mut Kernel) {
+    fn deliver_pending(&mut self, sched: &mut Kernel) {
         // Callbacks can re-enter this method; the outermost call drains the queue.
         if self.settling {
             return;
@@ -287,25 +287,27 @@ impl World {
         self.settling = true;
         while let Some((h, pending)) = self.pending.pop_front() {
             match pending {
-                PendingNews::Notice(from, notice) => {
+                PendingNotification::Notice(from, notice) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != from) {
                         self.call(h, slot, sched, |service, desk| service.notice(&notice, desk));
                     }
-                    self.system_hears(h, &notice, sched);
+                    self.apply_notice(h, &notice, sched);
                 }
-                PendingNews::Registry(by) => {
+                PendingNotification::Registry(by) => {
                     for slot in (0..self.hosts[h].services.len()).filter(|&slot| slot != by) {
                         self.call(h, slot, sched, |service, desk| {
                             service.registry_changed(None, desk)
                         });
                     }
                 }
-                PendingNews::Address(by) => self.address_changed(h, by, sched),
-                PendingNews::Stopped => self.stop_next(h, sched),
-                PendingNews::Stream(id, event) => {
+                PendingNotification::Address(by) => self.address_changed(h, by, sched),
+                PendingNotification::Stopped => self.stop_next(h, sched),
+                PendingNotification::Stream(id, event) => {
                     let sockets = self.hosts[h].sockets.as_mut();
                     if let Some(slot) = sockets.and_then(|sockets| sockets.user_of(id, &event)) {
-                        self.call(h, slot, sched, |service, desk| service.stream(id, &event, desk));
+                        self.call(h, slot, sched, |service, desk| {
+                            service.on_stream_event(id, &event, desk)
+                        });
                     }
                 }
             }
@@ -335,7 +337,7 @@ impl World {
             kind::TIMER => self.on_timer(h, sched),
             kind::CPU => self.on_cpu(h, sched),
             kind::WAITING => self.on_waiting(h, event.payload & kind::INDEX, sched),
-            kind::BUS => self.on_bus((event.payload & kind::INDEX) as usize, sched),
+            kind::BUS => self.on_bus_deadline((event.payload & kind::INDEX) as usize, sched),
             _ => return Some(event),
         }
         None
@@ -348,7 +350,7 @@ impl World {
             self.net.prefetch(upcoming.payload);
         }
         if let Some(host) = self.hosts.get(upcoming.target.0 as usize) {
-            prefetch(&host.life);
+            prefetch(&host.state);
             prefetch(&host.services);
         }
     }
@@ -360,18 +362,18 @@ impl World {
         woken.clear();
         let port = view.header.destination.port();
         if view.header.transport == Transport::Udp {
-            self.ports.concerned(subnet, port, view.payload, &mut woken);
+            self.ports.collect_recipients(subnet, port, view.payload, &mut woken);
         }
         for &h in &woken {
             let host = &self.hosts[h as usize];
-            if matches!(host.life, Life::On | Life::ShuttingDown)
-                && let Some(slot) = host.slot_that_takes(port, self.net.packet(packet).payload)
+            if matches!(host.state, HostState::On | HostState::ShuttingDown)
+                && let Some(slot) = host.slot_for_datagram(port, self.net.packet(packet).payload)
             {
-                self.hand_over((h as usize, slot), packet, sched, |service, heard, desk| {
-                    let heard = &Heard { broadcast: true, ..*heard };
+                self.deliver_datagram((h as usize, slot), packet, sched, |service, heard, desk| {
+                    let heard = &Received { broadcast: true, ..*heard };
                     // Broadcasts are served immediately and take no processor time.
-                    if service.datagram(heard, desk).is_some() {
-                        service.served(heard, desk);
+                    if service.on_datagram(heard, desk).is_some() {
+                        service.on_served(heard, desk);
                     }
                 });
                 self.rearm(h as usize, sched);
@@ -379,17 +381,22 @@ impl World {
         }
         self.wake_ups += woken.len() as u64;
         self.woken = woken;
-        self.overhear((subnet, port), packet, sched);
+        self.deliver_to_sniffers((subnet, port), packet, sched);
         self.net.release(packet);
     }
 
     /// Delivers a broadcast to the services that sniff its subnet and port.
-    fn overhear(&mut self, at: (SubnetId, u16), packet: PacketHandle, sched: &mut Kernel) {
-        for (h, slot) in self.ports.overhearing(at) {
-            if self.hosts[h].life == Life::On {
+    fn deliver_to_sniffers(
+        &mut self,
+        at: (SubnetId, u16),
+        packet: PacketHandle,
+        sched: &mut Kernel,
+    ) {
+        for (h, slot) in self.ports.sniffers(at) {
+            if self.hosts[h].state == HostState::On {
                 self.wake_ups += 1;
-                self.hand_over((h, slot), packet, sched, |service, heard, desk| {
-                    service.overheard(&Heard { broadcast: true, ..*heard }, desk);
+                self.deliver_datagram((h, slot), packet, sched, |service, heard, desk| {
+                    service.on_sniffed(&Received { broadcast: true, ..*heard }, desk);
                 });
                 self.rearm(h, sched);
             }
@@ -399,20 +406,23 @@ impl World {
     /// Delivers a packet to host `h`, which becomes responsible for releasing it.
     pub(super) fn receive(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
-        match host.life {
-            Life::Paused if host.parked.len() < PARKED_MAX => return host.parked.push(packet),
-            Life::Paused => return self.lose(packet, DropCause::QueueFull),
-            Life::Off | Life::Booting => return self.lose(packet, DropCause::InterfaceDown),
-            Life::On | Life::ShuttingDown => {}
+        match host.state {
+            HostState::Paused if host.parked.len() < PARKED_MAX => return host.parked.push(packet),
+            HostState::Paused => return self.drop_packet(packet, DropCause::QueueFull),
+            HostState::Off | HostState::Booting => {
+                return self.drop_packet(packet, DropCause::InterfaceDown);
+            }
+            HostState::On | HostState::ShuttingDown => {}
         }
         let view = self.net.packet(packet);
         let header = view.header;
         match header.transport {
             Transport::Udp => {
-                let slot = host.slot_that_takes(header.destination.port(), view.payload);
-                let asks = |slot| self.hand_over((h, slot), packet, sched, Service::datagram)?;
+                let slot = host.slot_for_datagram(header.destination.port(), view.payload);
+                let asks =
+                    |slot| self.deliver_datagram((h, slot), packet, sched, Service::on_datagram)?;
                 match slot.and_then(asks) {
-                    Some(work) => self.submit(h, work, Queued { packet, slot }, sched),
+                    Some(work) => self.submit(h, work, QueuedPacket { packet, slot }, sched),
                     None => {
                         self.net.mark_taken(packet, ActorId(h as u32));
                         self.net.release(packet);
@@ -423,13 +433,18 @@ impl World {
                 let opens = segment.has(TcpSegment::SYN) && !segment.has(TcpSegment::ACK);
                 let (port, at) = (header.destination.port(), *header.destination.ip());
                 let host = &self.hosts[h];
-                let turns_away = |service: &dyn Service| service.refuses(port, at, host);
+                let turns_away = |service: &dyn Service| service.refuses_connection(port, at, host);
                 if host.sockets.is_none() || opens && host.services().any(turns_away) {
                     self.net.mark_taken(packet, ActorId(h as u32));
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
-                    self.submit(h, CpuWork::Replication, Queued { packet, slot: None }, sched);
+                    self.submit(
+                        h,
+                        CpuWork::Replication,
+                        QueuedPacket { packet, slot: None },
+                        sched,
+                    );
                 }
             }
         }
@@ -437,7 +452,7 @@ impl World {
     }
 
     /// Drops a packet that reached its host but cannot be processed.
-    fn lose(&mut self, packet: PacketHandle, cause: DropCause) {
+    fn drop_packet(&mut self, packet: PacketHandle, cause: DropCause) {
         self.net.mark_lost(packet, cause);
         self.net.release(packet);
     }
@@ -445,7 +460,8 @@ impl World {
     /// Answers a segment as TCP does when the port has no listener.
     fn refuse_stream(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let view = self.net.packet(packet);
-        if let Some(header) = crate::net::refuse(&view.header, view.payload.len()) {
+        if let Some(header) = crate::net::reset_for_unknown_stream(&view.header, view.payload.len())
+        {
             let interface = self.hosts[h].interface;
             self.send(interface, &header, &[], sched);
         }
@@ -453,12 +469,12 @@ impl World {
 
     /// Passes a datagram to a service. The caller keeps ownership of the packet.
     #[inline]
-    fn hand_over<R>(
+    fn deliver_datagram<R>(
         &mut self,
         (h, slot): (usize, usize),
         packet: PacketHandle,
         sched: &mut Kernel,
-        act: impl FnOnce(&mut dyn Service, &Heard<'_>, &mut Desk<'_>) -> R,
+        act: impl FnOnce(&mut dyn Service, &Received<'_>, &mut HostContext<'_>) -> R,
     ) -> Option<R> {
         let view = self.net.packet(packet);
         let (from, to) = (view.header.source, view.header.destination);
@@ -466,7 +482,7 @@ impl World {
         let mut bytes = std::mem::take(&mut self.payload);
         bytes.clear();
         bytes.extend_from_slice(view.payload);
-        let heard = Heard { from, to, broadcast: false, bytes: &bytes, packet };
+        let heard = Received { from, to, broadcast: false, bytes: &bytes, packet };
         let done = self.call(h, slot, sched, |service, desk| act(service, &heard, desk));
         self.payload = bytes;
         done
@@ -474,13 +490,15 @@ impl World {
 
     pub(super) fn on_timer(&mut self, h: usize, sched: &mut Kernel) {
         self.hosts[h].armed = SimTime::MAX;
-        match self.hosts[h].life {
-            Life::Booting => self.start_services(h, sched),
-            Life::On | Life::ShuttingDown => {
+        match self.hosts[h].state {
+            HostState::Booting => self.start_services(h, sched),
+            HostState::On | HostState::ShuttingDown => {
                 let now = self.now(h, sched);
-                if self.hosts[h].next_of_streams() <= now.time {
-                    self.at_streams(h, sched, |sockets, _, out| sockets.tcp.on_deadline(now, out));
-                    self.settle(sched);
+                if self.hosts[h].next_tcp_deadline() <= now.time {
+                    self.with_sockets(h, sched, |sockets, _, out| {
+                        sockets.tcp.on_deadline(now, out)
+                    });
+                    self.deliver_pending(sched);
                 }
                 for slot in 0..self.hosts[h].services.len() {
                     if self.hosts[h].services[slot].next <= sched.now() {
@@ -489,7 +507,7 @@ impl World {
                 }
                 self.system_deadlines(h, sched);
             }
-            Life::Off | Life::Paused => {}
+            HostState::Off | HostState::Paused => {}
         }
         self.rearm(h, sched);
     }
@@ -497,7 +515,7 @@ impl World {
     /// Sets the host's one timer to the earliest deadline of its services.
     pub(super) fn rearm(&mut self, h: usize, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
-        if !matches!(host.life, Life::On | Life::ShuttingDown) {
+        if !matches!(host.state, HostState::On | HostState::ShuttingDown) {
             return;
         }
         let next = host.next_deadline();
@@ -524,15 +542,15 @@ impl World {
 
 /// Processor and streams.
 impl World {
-    fn submit(&mut self, h: usize, work: CpuWork, queued: Queued, sched: &mut Kernel) {
+    fn submit(&mut self, h: usize, work: CpuWork, queued: QueuedPacket, sched: &mut Kernel) {
         let bytes = self.net.packet(queued.packet).payload.len();
         let Some(hardware) = &mut self.hosts[h].hardware else {
             // A host without a modelled processor responds immediately.
             return self.serve(h, queued, sched);
         };
-        if let Err(Queued { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
-            self.lose(packet, DropCause::QueueFull);
-            return self.tell(h, What::QueueFull, sched);
+        if let Err(QueuedPacket { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
+            self.drop_packet(packet, DropCause::QueueFull);
+            return self.emit(h, HostEventKind::QueueFull, sched);
         }
         self.start_work(h, sched);
     }
@@ -555,15 +573,15 @@ impl World {
     }
 
     /// Processes a packet whose processor time has elapsed.
-    fn serve(&mut self, h: usize, Queued { packet, slot }: Queued, sched: &mut Kernel) {
+    fn serve(&mut self, h: usize, QueuedPacket { packet, slot }: QueuedPacket, sched: &mut Kernel) {
         self.net.mark_taken(packet, ActorId(h as u32));
         if let Some(slot) = slot {
-            self.hand_over((h, slot), packet, sched, Service::served);
+            self.deliver_datagram((h, slot), packet, sched, Service::on_served);
         } else if let Some(sockets) = &mut self.hosts[h].sockets {
             let (view, mut out) = (self.net.packet(packet), self.tcp_out.take());
             sockets.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
-            self.after_streams(h, out, sched);
-            self.settle(sched);
+            self.flush_tcp_output(h, out, sched);
+            self.deliver_pending(sched);
         }
         self.net.release(packet);
     }
@@ -571,15 +589,17 @@ impl World {
     /// Drops the TCP streams and queued processor work of service `of`, or of all services if
     /// `None`.
     pub(super) fn end_work(&mut self, h: usize, of: Option<usize>, sched: &mut Kernel) {
-        let no_streams = self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.lose(of));
+        let no_streams =
+            self.hosts[h].sockets.as_mut().is_some_and(|sockets| sockets.drop_sockets(of));
         if no_streams {
-            self.pending.retain(|(at, what)| *at != h || !matches!(what, PendingNews::Stream(..)));
+            self.pending
+                .retain(|(at, what)| *at != h || !matches!(what, PendingNotification::Stream(..)));
         }
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        let falls = |queued: &Queued| {
+        let falls = |queued: &QueuedPacket| {
             of.is_none() || no_streams && queued.slot.is_none() || queued.slot == of
         };
-        for queued in hardware.cpu.take_out(falls) {
+        for queued in hardware.cpu.remove_matching(falls) {
             self.net.mark_lost(queued.packet, DropCause::InterfaceDown);
             self.net.release(queued.packet);
         }

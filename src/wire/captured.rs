@@ -6,7 +6,7 @@ use winstorm_base::WallTime;
 
 /// A captured UDP datagram or TCP segment.
 #[derive(Clone, Debug)]
-pub struct Captured<'a> {
+pub struct SniffedPacket<'a> {
     /// The packet's 1-based position in the file, as in Wireshark.
     pub number: u64,
     /// The capture time, by the capturing host's clock.
@@ -15,7 +15,7 @@ pub struct Captured<'a> {
     /// neither.
     pub station: u64,
     /// Whether the frame was a link-layer broadcast.
-    pub to_all: bool,
+    pub is_link_broadcast: bool,
     /// The identification field of the IP header.
     pub ip_id: u16,
     /// The source address and port.
@@ -25,12 +25,12 @@ pub struct Captured<'a> {
     /// The sequence number and SYN flag of a TCP segment. `None` for UDP.
     pub tcp: Option<(u32, bool)>,
     /// Whether the capture truncated the packet.
-    pub is_cut: bool,
+    pub is_truncated: bool,
     /// The bytes after the UDP or TCP header.
     pub payload: Cow<'a, [u8]>,
 }
 
-impl<'a> Captured<'a> {
+impl<'a> SniffedPacket<'a> {
     /// Creates a datagram whose link and IP headers are not available.
     pub fn datagram(
         number: u64,
@@ -40,16 +40,16 @@ impl<'a> Captured<'a> {
         payload: &'a [u8],
     ) -> Self {
         let (ip_id, payload) = (number as u16, payload.into());
-        Captured {
+        SniffedPacket {
             number,
             time,
             station: 0,
-            to_all: false,
+            is_link_broadcast: false,
             ip_id,
             from,
             to,
             tcp: None,
-            is_cut: false,
+            is_truncated: false,
             payload,
         }
     }

@@ -21,8 +21,8 @@ pub struct CodePage(usize);
 
 /// The error for an unsupported code page, holding the rejected text.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("`{0}` is no code page; there are {all}", all = CodePage::numbers())]
-pub struct NoSuchPage(pub String);
+#[error("`{0}` is no code page; there are {all}", all = CodePage::supported_numbers())]
+pub struct UnknownCodePage(pub String);
 
 /// The index of the current code page in [`PAGES`].
 static CURRENT: AtomicUsize = AtomicUsize::new(CodePage::DEFAULT.0);
@@ -66,7 +66,7 @@ impl CodePage {
 
     /// Converts `byte` to upper case, or returns it unchanged if the code page has no upper-case
     /// form for it.
-    pub fn upper(self, byte: u8) -> u8 {
+    pub fn to_uppercase(self, byte: u8) -> u8 {
         if byte.is_ascii() {
             return byte.to_ascii_uppercase();
         }
@@ -80,7 +80,7 @@ impl CodePage {
         }
     }
 
-    fn numbers() -> String {
+    fn supported_numbers() -> String {
         PAGES.iter().map(|(number, _)| number.to_string()).collect::<Vec<_>>().join(", ")
     }
 }
@@ -92,12 +92,12 @@ impl Default for CodePage {
 }
 
 impl TryFrom<u16> for CodePage {
-    type Error = NoSuchPage;
+    type Error = UnknownCodePage;
 
     /// Looks up a code page by number, such as 850 or 1252.
-    fn try_from(number: u16) -> Result<CodePage, NoSuchPage> {
+    fn try_from(number: u16) -> Result<CodePage, UnknownCodePage> {
         let found = PAGES.iter().position(|(page, _)| *page == number);
-        found.map(CodePage).ok_or_else(|| NoSuchPage(number.to_string()))
+        found.map(CodePage).ok_or_else(|| UnknownCodePage(number.to_string()))
     }
 }
 
@@ -108,13 +108,13 @@ impl From<CodePage> for u16 {
 }
 
 impl FromStr for CodePage {
-    type Err = NoSuchPage;
+    type Err = UnknownCodePage;
 
     /// Parses a number such as `850`, or Samba's notation `CP850`.
-    fn from_str(text: &str) -> Result<CodePage, NoSuchPage> {
+    fn from_str(text: &str) -> Result<CodePage, UnknownCodePage> {
         let digits = text.trim_start_matches(|c: char| c.is_ascii_alphabetic() || c == '-');
         let page = digits.parse::<u16>().ok().and_then(|number| CodePage::try_from(number).ok());
-        page.ok_or_else(|| NoSuchPage(text.to_string()))
+        page.ok_or_else(|| UnknownCodePage(text.to_string()))
     }
 }
 
@@ -271,7 +271,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_byte_with_a_character_comes_back() {
+    fn every_assigned_byte_round_trips() {
         for (index, (number, high)) in PAGES.iter().enumerate() {
             let page = CodePage(index);
             assert_eq!(high.chars().count(), 128, "{page}");
@@ -280,16 +280,20 @@ mod tests {
                 if let Some(character) = page.decode(byte) {
                     assert_eq!(page.encode(character), Some(byte), "{page}, {byte:#x}");
                 }
-                assert_eq!(page.upper(page.upper(byte)), page.upper(byte), "{page}, {byte:#x}");
+                assert_eq!(
+                    page.to_uppercase(page.to_uppercase(byte)),
+                    page.to_uppercase(byte),
+                    "{page}, {byte:#x}"
+                );
             }
         }
     }
 
     #[test]
-    fn capitals_are_those_of_the_page() {
+    fn upper_case_depends_on_the_code_page() {
         let upper = |page: &str, text: &str| -> String {
             let page: CodePage = page.parse().expect("a page");
-            let byte = |c| page.decode(page.upper(page.encode(c)?));
+            let byte = |c| page.decode(page.to_uppercase(page.encode(c)?));
             text.chars().map(|c| byte(c).expect("a character")).collect()
         };
         assert_eq!(upper("850", "müller straße æøå"), "MÜLLER STRAßE ÆØÅ");
@@ -301,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_pages_are_refused_with_those_there_are() {
+    fn unknown_page_error_lists_supported_pages() {
         let error = "932".parse::<CodePage>().expect_err("two bytes a character").to_string();
         assert!(error.starts_with("`932` is no code page; there are 437, "), "{error}");
         assert!("".parse::<CodePage>().is_err() && "utf-8".parse::<CodePage>().is_err());

@@ -11,8 +11,8 @@ pub mod name_calls;
 pub mod name_service;
 mod written_name;
 
-pub use address::is_a_host;
-pub use captured::Captured;
-pub use code_page::{CodePage, NoSuchPage};
+pub use address::is_host_address;
+pub use captured::SniffedPacket;
+pub use code_page::{CodePage, UnknownCodePage};
 pub use name::{NameError, NetbiosName, ScopeId, Suffix, first_level};
-pub use written_name::WrittenName;
+pub use written_name::ParsedName;

@@ -93,7 +93,7 @@ impl Suffix {
 
     /// Returns `true` if the suffix belongs to a domain rather than a computer: domain controllers,
     /// master browsers or browser elections.
-    pub const fn is_of_domain(self) -> bool {
+    pub const fn is_domain_suffix(self) -> bool {
         matches!(self.0, 0x1B..=0x1E)
     }
 }
@@ -166,7 +166,7 @@ impl ScopeId {
         if !good && !text.is_empty() {
             return Err(NameError::BadScope(String::from_utf8_lossy(text).into_owned()));
         }
-        Ok(ScopeId::of_text(text.into()))
+        Ok(ScopeId::from_text(text.into()))
     }
     /// Creates a scope received from a replication partner, without validating its labels.
     ///
@@ -180,7 +180,7 @@ impl ScopeId {
         if text.len() > ScopeId::LEN_MAX {
             return Err(NameError::BadScope(String::from_utf8_lossy(text).into_owned()));
         }
-        Ok(ScopeId::of_text(text.into()))
+        Ok(ScopeId::from_text(text.into()))
     }
     /// Returns the scope's text, without a leading dot.
     pub fn as_bytes(&self) -> &[u8] {
@@ -192,7 +192,7 @@ impl ScopeId {
         self.0.is_none()
     }
 
-    fn of_text(text: Box<[u8]>) -> ScopeId {
+    fn from_text(text: Box<[u8]>) -> ScopeId {
         ScopeId((!text.is_empty()).then(|| Box::new(ScopeText(text))))
     }
 }
@@ -240,11 +240,11 @@ pub mod first_level {
     }
 
     /// An error from decoding a first-level encoded name.
-    pub enum Flaw {
+    pub enum NameDecodeError {
         /// The input ends inside the name.
-        Short,
+        Truncated,
         /// The name is malformed; see `DecodeError::BadName`.
-        Bad,
+        Malformed,
         /// The name continues at a compression pointer.
         Pointer,
     }
@@ -252,9 +252,9 @@ pub mod first_level {
     /// Decodes the name at the start of `bytes`. Returns the name, its scope and the encoded
     /// length.
     #[inline(always)]
-    pub fn decode(bytes: &[u8]) -> Result<(NetbiosName, ScopeId, usize), Flaw> {
+    pub fn decode(bytes: &[u8]) -> Result<(NetbiosName, ScopeId, usize), NameDecodeError> {
         let Some(plain) = bytes.first_chunk::<PLAIN_LEN>().filter(|p| p[0] == LETTERS as u8) else {
-            return Err(flaw_of_start(bytes));
+            return Err(classify_bad_start(bytes));
         };
         let pairs = plain[1..].as_chunks().0;
         let (mut raw, mut all) = ([0; 16], 0);
@@ -266,7 +266,7 @@ pub mod first_level {
         // The letters A to P yield values from 0 to 15, so any higher bit indicates an invalid
         // letter.
         if all & 0xF0F0 != 0 {
-            return Err(Flaw::Bad);
+            return Err(NameDecodeError::Malformed);
         }
         let name = NetbiosName::from_bytes(raw);
         if plain[LETTERS + 1] == 0 {
@@ -278,25 +278,29 @@ pub mod first_level {
 
     /// Classifies input that is too short for a name or starts with the wrong length byte.
     #[cold]
-    fn flaw_of_start(bytes: &[u8]) -> Flaw {
+    fn classify_bad_start(bytes: &[u8]) -> NameDecodeError {
         match bytes.first() {
-            None => Flaw::Short,
-            Some(&len) if len as usize != LETTERS => flaw_of_label(len as usize, bytes),
+            None => NameDecodeError::Truncated,
+            Some(&len) if len as usize != LETTERS => classify_bad_length(len as usize, bytes),
             Some(_) => {
                 let letters = bytes.get(1..=LETTERS).unwrap_or_default();
                 let is_good = |letter: &u8| (b'A'..=b'P').contains(letter);
-                if letters.iter().all(is_good) { Flaw::Short } else { Flaw::Bad }
+                if letters.iter().all(is_good) {
+                    NameDecodeError::Truncated
+                } else {
+                    NameDecodeError::Malformed
+                }
             }
         }
     }
 
     /// Classifies an invalid length byte. If both high bits are set, the byte starts a two-byte
     /// compression pointer.
-    fn flaw_of_label(len: usize, bytes: &[u8]) -> Flaw {
+    fn classify_bad_length(len: usize, bytes: &[u8]) -> NameDecodeError {
         match (len >= 0xC0, bytes.len()) {
-            (false, _) => Flaw::Bad,
-            (true, 1) => Flaw::Short,
-            (true, _) => Flaw::Pointer,
+            (false, _) => NameDecodeError::Malformed,
+            (true, 1) => NameDecodeError::Truncated,
+            (true, _) => NameDecodeError::Pointer,
         }
     }
 
@@ -304,22 +308,22 @@ pub mod first_level {
     ///
     /// A dot inside a label is rejected, because the text form could not distinguish it from a
     /// label separator.
-    fn decode_scope(bytes: &[u8]) -> Result<(ScopeId, usize), Flaw> {
+    fn decode_scope(bytes: &[u8]) -> Result<(ScopeId, usize), NameDecodeError> {
         let mut end = 0;
         loop {
-            let len = *bytes.get(end).ok_or(Flaw::Short)? as usize;
+            let len = *bytes.get(end).ok_or(NameDecodeError::Truncated)? as usize;
             if len == 0 {
                 break;
             }
             if len > ScopeId::LABEL_MAX {
-                return Err(flaw_of_label(len, &bytes[end..]));
+                return Err(classify_bad_length(len, &bytes[end..]));
             }
             if end + len > ScopeId::LEN_MAX {
-                return Err(Flaw::Bad);
+                return Err(NameDecodeError::Malformed);
             }
-            let label = bytes.get(end + 1..end + 1 + len).ok_or(Flaw::Short)?;
+            let label = bytes.get(end + 1..end + 1 + len).ok_or(NameDecodeError::Truncated)?;
             if label.contains(&b'.') {
-                return Err(Flaw::Bad);
+                return Err(NameDecodeError::Malformed);
             }
             end += 1 + len;
         }
@@ -331,7 +335,7 @@ pub mod first_level {
             text[at] = b'.';
             at += 1 + len;
         }
-        Ok((ScopeId::of_text(text), end + 1))
+        Ok((ScopeId::from_text(text), end + 1))
     }
 }
 
@@ -356,7 +360,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_pair_of_letters_is_read_alone() {
+    fn every_pair_of_letters_decodes_independently() {
         let (name, scope) = (NetbiosName::ANY, ScopeId::none());
         let mut plain = Vec::new();
         first_level::encode(&name, &scope, &mut plain);
@@ -375,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_has_good_labels() {
+    fn scope_labels_are_validated() {
         for good in ["", "a", "sales.example", &"x".repeat(63)] {
             assert_eq!(ScopeId::new(good.as_bytes()).expect(good).as_bytes(), good.as_bytes());
         }

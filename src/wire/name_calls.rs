@@ -56,7 +56,7 @@ pub enum NameCall {
         request: u32,
         name: NetbiosName,
         /// The sources to consult.
-        part: LookupPart,
+        part: LookupSources,
     },
     /// Requests another host's name table (RFC 1002 4.2.17).
     NodeStatus {
@@ -122,7 +122,7 @@ pub enum NameReply {
         /// The addresses, or empty if the name was not found.
         addresses: Vec<Ipv4Addr>,
         /// How the name was found, or why it was not.
-        way: LookupWay,
+        way: LookupOutcome,
     },
     /// The name table of another host.
     NodeStatus {
@@ -161,7 +161,7 @@ pub struct FoundDomainMaster {
 
 /// The sources that a user program's lookup consults.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum LookupPart {
+pub enum LookupSources {
     /// The sources that the node type prescribes, then LMHOSTS.
     All,
     /// The name servers, then LMHOSTS.
@@ -172,7 +172,7 @@ pub enum LookupPart {
 
 /// How a name was resolved or, if it was not, why DNS did not resolve it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum LookupWay {
+pub enum LookupOutcome {
     /// The name is the host's own.
     Own,
     /// The name was found in the cache.
@@ -207,43 +207,47 @@ pub enum LookupWay {
     NotInDns,
 }
 
-impl LookupWay {
+impl LookupOutcome {
     /// Returns a troubleshooting hint for a name that used to resolve and now fails, or an empty
     /// string.
     ///
     /// `before` lists how the name was found, and `now` gives the reason for the failure, both in
-    /// the wording of [`LookupWay::words`].
+    /// the wording of [`LookupOutcome::description`].
     pub fn hint(before: &str, now: &str) -> &'static str {
-        let had_it = before.split(' ').any(|word| word == LookupWay::Dns.words());
-        if had_it && now == LookupWay::NotInDns.words() { " (did its zone ask WINS?)" } else { "" }
+        let had_it = before.split(' ').any(|word| word == LookupOutcome::Dns.description());
+        if had_it && now == LookupOutcome::NotInDns.description() {
+            " (did its zone ask WINS?)"
+        } else {
+            ""
+        }
     }
 
     /// Returns a phrase that completes "found by" or "not found:".
-    pub fn words(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
-            LookupWay::Own => "the host itself",
-            LookupWay::Cache => "the cache",
-            LookupWay::Wins => "WINS",
-            LookupWay::Broadcast => "broadcast",
-            LookupWay::Lmhosts => "LMHOSTS",
-            LookupWay::HostsFile => "the hosts file",
-            LookupWay::Dns => "DNS",
-            LookupWay::Llmnr => "LLMNR",
-            LookupWay::Mdns => "mDNS",
-            LookupWay::Number => "reading it as an address",
-            LookupWay::DnsNotAsked => "DNS is not asked",
-            LookupWay::NoDnsServer => "no DNS server is set",
-            LookupWay::NoDnsSuffix => "no DNS suffix is set",
-            LookupWay::NoDnsName => "it cannot be a DNS name",
-            LookupWay::DnsSilent => "DNS does not answer",
-            LookupWay::NotInDns => "DNS lacks it",
+            LookupOutcome::Own => "the host itself",
+            LookupOutcome::Cache => "the cache",
+            LookupOutcome::Wins => "WINS",
+            LookupOutcome::Broadcast => "broadcast",
+            LookupOutcome::Lmhosts => "LMHOSTS",
+            LookupOutcome::HostsFile => "the hosts file",
+            LookupOutcome::Dns => "DNS",
+            LookupOutcome::Llmnr => "LLMNR",
+            LookupOutcome::Mdns => "mDNS",
+            LookupOutcome::Number => "reading it as an address",
+            LookupOutcome::DnsNotAsked => "DNS is not asked",
+            LookupOutcome::NoDnsServer => "no DNS server is set",
+            LookupOutcome::NoDnsSuffix => "no DNS suffix is set",
+            LookupOutcome::NoDnsName => "it cannot be a DNS name",
+            LookupOutcome::DnsSilent => "DNS does not answer",
+            LookupOutcome::NotInDns => "DNS lacks it",
         }
     }
 }
 
 /// The kind of program that requests a lookup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum AskingProgram {
+pub enum CallerKind {
     /// A program that calls `getaddrinfo` or `gethostbyname`, such as ping or a database client.
     Sockets,
     /// File and printer sharing.
@@ -254,4 +258,4 @@ pub enum AskingProgram {
     Netbios,
 }
 
-enum_names! { AskingProgram { "smb" => Smb, "sockets" => Sockets, "locator" => Locator, "netbios" => Netbios } }
+enum_names! { CallerKind { "smb" => Smb, "sockets" => Sockets, "locator" => Locator, "netbios" => Netbios } }

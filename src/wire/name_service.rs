@@ -14,7 +14,7 @@ mod node_status;
 
 #[cfg(feature = "count-decodes")]
 pub use codec::DECODED;
-pub use codec::{peek, peek_is_of_member, peek_name};
+pub use codec::{peek, peek_is_group_claim, peek_name};
 pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};
 
 use super::name::{NetbiosName, ScopeId};

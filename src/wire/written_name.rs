@@ -20,34 +20,34 @@ use std::str::FromStr;
 
 /// A name parsed from text, in which the suffix is optional.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct WrittenName {
+pub struct ParsedName {
     name: NetbiosName,
     suffix: Option<Suffix>,
 }
 
-impl WrittenName {
+impl ParsedName {
     /// Returns the suffix if the text specified one.
     pub fn suffix(&self) -> Option<Suffix> {
         self.suffix
     }
 
     /// Returns the name, using the suffix `usual` if the text specified none.
-    pub fn or(&self, usual: Suffix) -> NetbiosName {
+    pub fn with_default_suffix(&self, usual: Suffix) -> NetbiosName {
         self.name.with_suffix(self.suffix.unwrap_or(usual))
     }
 }
 
-impl FromStr for WrittenName {
+impl FromStr for ParsedName {
     type Err = NameError;
 
-    fn from_str(text: &str) -> Result<WrittenName, NameError> {
-        let (body, mut suffix) = split(text)?;
+    fn from_str(text: &str) -> Result<ParsedName, NameError> {
+        let (body, mut suffix) = split_suffix(text)?;
         let whole = || text.to_string();
         let inside = match body.strip_prefix('"').map(|rest| rest.strip_suffix('"')) {
             Some(None) => return Err(NameError::OpenQuote(whole())),
             inside => inside.flatten(),
         };
-        let bytes = bytes_of(inside.unwrap_or(body), inside.is_some(), text)?;
+        let bytes = encode_text(inside.unwrap_or(body), inside.is_some(), text)?;
         // In a quoted name of 16 bytes, the last byte is the suffix.
         let len = match inside {
             Some(_) if bytes.len() == 16 && suffix.is_none() => {
@@ -64,19 +64,19 @@ impl FromStr for WrittenName {
         }
         if body == "*" {
             let any = NetbiosName::ANY;
-            return Ok(WrittenName { name: any, suffix: suffix.or(Some(any.suffix())) });
+            return Ok(ParsedName { name: any, suffix: suffix.or(Some(any.suffix())) });
         }
         let mut raw = [b' '; 16];
         raw[..len].copy_from_slice(&bytes[..len]);
-        Ok(WrittenName { name: NetbiosName::from_bytes(raw), suffix })
+        Ok(ParsedName { name: NetbiosName::from_bytes(raw), suffix })
     }
 }
 
 /// Splits `text` into the name and its suffix, if any.
-fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
+fn split_suffix(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     let bad = |part: &str| Err(NameError::BadSuffix(part.to_string()));
     let angle = text.strip_suffix('>').and_then(|text| text.rsplit_once('<'));
-    if let Some((body, Some(suffix))) = angle.map(|(body, hex)| (body, Suffix::written(hex))) {
+    if let Some((body, Some(suffix))) = angle.map(|(body, hex)| (body, Suffix::from_hex(hex))) {
         return Ok((body, Some(suffix)));
     }
     // Quoted text is always part of the name.
@@ -89,7 +89,7 @@ fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
     };
     let (name, rest) = text.split_at(quoted);
     match rest.rsplit_once('#') {
-        Some((body, hex)) => match Suffix::written(hex) {
+        Some((body, hex)) => match Suffix::from_hex(hex) {
             Some(suffix) if quoted == 0 || body.is_empty() => {
                 Ok((&text[..quoted + body.len()], Some(suffix)))
             }
@@ -105,7 +105,7 @@ fn split(text: &str) -> Result<(&str, Option<Suffix>), NameError> {
 
 impl Suffix {
     /// Parses a suffix from exactly two hexadecimal digits.
-    pub fn written(text: &str) -> Option<Suffix> {
+    pub fn from_hex(text: &str) -> Option<Suffix> {
         let digits = text.len() == 2 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
         digits.then(|| u8::from_str_radix(text, 16).ok().map(Suffix)).flatten()
     }
@@ -113,7 +113,7 @@ impl Suffix {
 
 /// Encodes `text` in the current code page, converting it to upper case unless `exactly` is set.
 /// `whole` is the full input, for error messages.
-fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError> {
+fn encode_text(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError> {
     let page = CodePage::current();
     let mut bytes = Vec::with_capacity(16);
     let mut left = text;
@@ -122,7 +122,7 @@ fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError
         if letter == '\\' {
             let digits = left.strip_prefix("0x").or_else(|| left.strip_prefix('x'));
             let digits =
-                digits.and_then(|digits| Some((Suffix::written(digits.get(..2)?)?, &digits[2..])));
+                digits.and_then(|digits| Some((Suffix::from_hex(digits.get(..2)?)?, &digits[2..])));
             let (Suffix(byte), rest) =
                 digits.ok_or_else(|| NameError::BadEscape(whole.to_string()))?;
             bytes.push(byte);
@@ -132,7 +132,7 @@ fn bytes_of(text: &str, exactly: bool, whole: &str) -> Result<Vec<u8>, NameError
         let byte = page
             .encode(letter)
             .ok_or_else(|| NameError::NotInPage(whole.to_string(), letter, page))?;
-        bytes.push(if exactly { byte } else { page.upper(byte) });
+        bytes.push(if exactly { byte } else { page.to_uppercase(byte) });
     }
     Ok(bytes)
 }
@@ -144,7 +144,7 @@ impl NetbiosName {
     ///
     /// Returns a [`NameError`] if `text` is not a valid name or already has a suffix.
     pub fn new(text: &str, suffix: Suffix) -> Result<NetbiosName, NameError> {
-        let written: WrittenName = text.parse()?;
+        let written: ParsedName = text.parse()?;
         match written.suffix {
             Some(_) if text != "*" => Err(NameError::SuffixGiven(text.to_string())),
             _ => Ok(written.name.with_suffix(suffix)),
@@ -168,10 +168,10 @@ impl NetbiosName {
         let end = bytes.iter().rposition(|&byte| byte != b' ').map_or(0, |last| last + 1);
         let bytes = &bytes[..end];
         let page = CodePage::current();
-        let is_exact = |&byte: &u8| page.upper(byte) != byte || b" #<>".contains(&byte);
+        let is_exact = |&byte: &u8| page.to_uppercase(byte) != byte || b" #<>".contains(&byte);
         let quote = if bytes.iter().any(is_exact) { "\"" } else { "" };
         out.write_str(quote)?;
-        write_letters(bytes, page, out)?;
+        write_escaped(bytes, page, out)?;
         out.write_str(quote)?;
         // Escape one space of padding, or the text would parse as empty or as the zero-padded
         // wildcard.
@@ -187,21 +187,21 @@ impl ScopeId {
     ///
     /// Fails if `text` cannot be encoded in the current code page or is rejected by
     /// [`ScopeId::new`].
-    pub fn written(text: &str) -> Result<ScopeId, NameError> {
-        ScopeId::new(&bytes_of(text, false, text)?)
+    pub fn parse(text: &str) -> Result<ScopeId, NameError> {
+        ScopeId::new(&encode_text(text, false, text)?)
     }
 
     /// Returns the display form of the scope, without a leading dot.
     pub fn text(&self) -> String {
         let mut text = String::new();
-        let _ = write_letters(self.as_bytes(), CodePage::current(), &mut text);
+        let _ = write_escaped(self.as_bytes(), CodePage::current(), &mut text);
         text
     }
 }
 
 /// Writes `bytes` as characters, using escapes such as `\x01` for bytes without a printable
 /// character.
-fn write_letters(bytes: &[u8], page: CodePage, out: &mut impl Write) -> fmt::Result {
+fn write_escaped(bytes: &[u8], page: CodePage, out: &mut impl Write) -> fmt::Result {
     for &byte in bytes {
         match page.decode(byte).filter(|&letter| is_visible(letter)) {
             Some(letter) => out.write_char(letter)?,
@@ -222,7 +222,7 @@ impl FromStr for NetbiosName {
 
     /// Parses `FILES1` (with the default suffix `<20>`), `CORP#1C` or `CORP<1C>`.
     fn from_str(text: &str) -> Result<NetbiosName, NameError> {
-        text.parse().map(|written: WrittenName| written.or(Suffix::SERVER))
+        text.parse().map(|written: ParsedName| written.with_default_suffix(Suffix::SERVER))
     }
 }
 
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_name_says_what_to_write() {
+    fn errors_suggest_a_correction() {
         assert!(error("FILES#2").starts_with("`2` is no suffix: write two hexadecimal digits"));
         assert!(error("C#DEV").contains("a `#` of the name's own stands in quotes"));
         assert!(error("FILES<20").starts_with("`20` is no suffix"));
@@ -291,7 +291,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_shown_can_be_read(
+        fn display_round_trips(
             length in 0usize..=15, text in any::<[u8; 16]>(), padding in prop_oneof![Just(b' '), Just(0)],
             starred in any::<bool>(), plain in any::<bool>(),
         ) {

@@ -64,10 +64,10 @@ fn main() -> Result<()> {
             if let Ok((length, _)) = socket.recv_from(&mut buffer) {
                 let bytes = &buffer[..length];
                 let input = ServerInput::Datagram { interface: address, broadcast, bytes };
-                host.tell(input, now())?;
+                host.deliver(input, now())?;
             }
         }
-        host.look_at_pings(now())?;
+        host.poll_pings(now())?;
         if host.server.next_deadline().is_some_and(|at| at <= now().time) {
             let mut out = Outbox::default();
             host.server.on_deadline(now(), &mut out);
@@ -113,7 +113,7 @@ struct Host<'a> {
 }
 
 impl Host<'_> {
-    fn tell(&mut self, input: ServerInput<'_>, now: Now) -> Result<()> {
+    fn deliver(&mut self, input: ServerInput<'_>, now: Now) -> Result<()> {
         let mut out = Outbox::default();
         self.server.handle(input, now, &mut out);
         self.act(&out, now)
@@ -159,10 +159,12 @@ impl Host<'_> {
                 ServerOutput::Observe(event) => println!("{event:?}"),
             }
         }
-        durable.into_iter().try_for_each(|ticket| self.tell(ServerInput::Durable { ticket }, now))
+        durable
+            .into_iter()
+            .try_for_each(|ticket| self.deliver(ServerInput::Durable { ticket }, now))
     }
 
-    fn look_at_pings(&mut self, now: Now) -> Result<()> {
+    fn poll_pings(&mut self, now: Now) -> Result<()> {
         let mut answered = Vec::new();
         self.pings.retain_mut(|(address, ping)| match ping.try_wait() {
             Ok(None) => true,
@@ -173,6 +175,6 @@ impl Host<'_> {
             _ => false,
         });
         let mut answered = answered.into_iter();
-        answered.try_for_each(|address| self.tell(ServerInput::ProbeAnswered { address }, now))
+        answered.try_for_each(|address| self.deliver(ServerInput::ProbeAnswered { address }, now))
     }
 }

@@ -18,12 +18,12 @@ pub const DNS: u8 = 2;
 pub const ALL: u8 = 255;
 
 /// A host number and a port.
-type Place = (u8, u16);
+type Endpoint = (u8, u16);
 
 /// A capture under construction. Its Ethernet frames are a millisecond apart unless `wait` is
 /// called.
 #[derive(Default, Clone)]
-pub struct MadeUp {
+pub struct SyntheticCapture {
     pub frames: Vec<(Duration, Vec<u8>)>,
     now: Duration,
     id: u16,
@@ -33,21 +33,21 @@ pub fn ip(host: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 0, 0, host)
 }
 
-impl MadeUp {
+impl SyntheticCapture {
     pub fn wait(&mut self, millis: u64) -> &mut Self {
         self.now += Duration::from_millis(millis);
         self
     }
 
-    pub fn udp(&mut self, from: Place, to: Place, payload: &[u8]) -> &mut Self {
+    pub fn udp(&mut self, from: Endpoint, to: Endpoint, payload: &[u8]) -> &mut Self {
         self.frame(from, to, None, payload)
     }
 
     /// Appends a frame: TCP if a sequence number is given, and UDP otherwise.
     pub fn frame(
         &mut self,
-        from: Place,
-        to: Place,
+        from: Endpoint,
+        to: Endpoint,
         sequence: Option<u32>,
         payload: &[u8],
     ) -> &mut Self {
@@ -97,7 +97,7 @@ impl MadeUp {
         self.claim(compose::registration, host, WINS, name, false)
     }
 
-    pub fn query(&mut self, from: Place, to: u8, name: &str) -> &mut Self {
+    pub fn query(&mut self, from: Endpoint, to: u8, name: &str) -> &mut Self {
         let mut bytes = Vec::new();
         self.id = self.id.wrapping_add(1);
         compose::query(
@@ -119,7 +119,7 @@ impl MadeUp {
 
     /// Appends the response to the last query, with a server's flags (which Samba hosts also set).
     /// An empty `found` gives a negative response.
-    pub fn answer(&mut self, from: u8, to: Place, name: &str, found: &[u8]) -> &mut Self {
+    pub fn answer(&mut self, from: u8, to: Endpoint, name: &str, found: &[u8]) -> &mut Self {
         let (name, scope, mut bytes) =
             (&name.parse().expect("a name"), &ScopeId::none(), Vec::new());
         let entries = Vec::from_iter(
@@ -160,8 +160,8 @@ impl MadeUp {
     /// Appends a DNS query, or its response if `found` is given.
     pub fn dns_message(
         &mut self,
-        from: Place,
-        to: Place,
+        from: Endpoint,
+        to: Endpoint,
         name: &str,
         found: Option<&[Ipv4Addr]>,
     ) -> &mut Self {

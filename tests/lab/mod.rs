@@ -8,7 +8,7 @@ pub mod digests;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_scenario::metrics::definition::Definition;
+use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, load};
 
@@ -128,7 +128,7 @@ pub fn run_seed(text: &str, seed: u64) -> RunResult {
 
 /// A description of a dispatched event.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Seen {
+pub struct ObservedEvent {
     /// Seconds since the start.
     pub at: f64,
     /// The name of the event's target.
@@ -137,13 +137,17 @@ pub struct Seen {
 }
 
 /// Runs a scenario text and returns its events of the given kinds.
-pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
+pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<ObservedEvent> {
     let mut seen = Vec::new();
     let mut keep = |line: &TraceLine<'_>| {
         let event = line.dispatched.event;
         let (kind, _) = winstorm_sim::kind::kind_of(event.payload);
         if kinds.contains(&kind) {
-            seen.push(Seen { at: event.time.as_secs_f64(), on: line.target.to_string(), kind });
+            seen.push(ObservedEvent {
+                at: event.time.as_secs_f64(),
+                on: line.target.to_string(),
+                kind,
+            });
         }
     };
     let options =
@@ -155,7 +159,7 @@ pub fn events(text: &str, seed: u64, kinds: &[&str]) -> Vec<Seen> {
 /// Returns the largest value of a metric, which must have been recorded. A counter that appears
 /// only when its event occurs defaults to 0.
 pub fn figure(result: &RunResult, name: &str) -> f64 {
-    match result.measures.iter().find(|m| m.name == name) {
+    match result.metrics.iter().find(|m| m.name == name) {
         Some(measure) => measure.max,
         None if definition(name).is_counted_when_seen() => 0.0,
         None => panic!("nothing was measured as `{name}`"),
@@ -165,11 +169,11 @@ pub fn figure(result: &RunResult, name: &str) -> f64 {
 /// Returns the number of samples of a metric, or 0 if none was recorded.
 pub fn count(result: &RunResult, name: &str) -> u64 {
     let _ = definition(name);
-    result.measures.iter().find(|m| m.name == name).map_or(0, |m| m.n)
+    result.metrics.iter().find(|m| m.name == name).map_or(0, |m| m.n)
 }
 
 /// Returns the definition of a metric. Panics if `name` is not a metric.
-fn definition(name: &str) -> &'static Definition {
+fn definition(name: &str) -> &'static MetricDefinition {
     winstorm::plugins().catalogue().find(name).unwrap_or_else(|| panic!("`{name}` is no measure"))
 }
 

@@ -4,11 +4,11 @@
 //! One host, two routers away, sends the requests of many clients. No collectors are attached.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Event, Prefix, Scheduler, SimDuration, SimTime, Streams};
+use winstorm_base::{Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_netbios::nameserver::WinsInstall;
 use winstorm_netbios::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
 use winstorm_netbios::nameserver::model::install_names;
-use winstorm_netbios::wins::model::WinsNews;
+use winstorm_netbios::wins::model::WinsProtocolEvent;
 use winstorm_netbios::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
 };
@@ -57,7 +57,7 @@ pub struct Rig {
     /// The number of the next request to send. Requests of kind `what` are sent up to `end`.
     next: u32,
     end: u32,
-    what: Ask,
+    what: StormRequest,
     /// The number of requests answered, as counted by the server.
     pub answered: u64,
     pub positive: u64,
@@ -68,7 +68,7 @@ pub struct Rig {
 
 /// The kind of request that the clients send.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Ask {
+pub enum StormRequest {
     /// Registers name `n` as a unique name.
     Register,
     /// Refreshes name `n`.
@@ -98,9 +98,15 @@ pub fn group_of(n: u32) -> NetbiosName {
 }
 
 /// Appends request `n` to `bytes`.
-pub fn compose_request(what: Ask, n: u32, id: u16, claimant: Ipv4Addr, bytes: &mut Vec<u8>) {
-    let name = if what == Ask::Member { group_of(n / 25) } else { name_of(n) };
-    let group = what == Ask::Member;
+pub fn compose_request(
+    what: StormRequest,
+    n: u32,
+    id: u16,
+    claimant: Ipv4Addr,
+    bytes: &mut Vec<u8>,
+) {
+    let name = if what == StormRequest::Member { group_of(n / 25) } else { name_of(n) };
+    let group = what == StormRequest::Member;
     let claim = Claim {
         id,
         name: &name,
@@ -111,17 +117,17 @@ pub fn compose_request(what: Ask, n: u32, id: u16, claimant: Ipv4Addr, bytes: &m
         broadcast: false,
     };
     match what {
-        Ask::Register | Ask::Member => compose::registration(&claim, bytes),
-        Ask::Refresh => compose::refresh(&claim, bytes),
-        Ask::Release => compose::release(&claim, bytes),
-        Ask::Query => compose::query(id, &name, &ScopeId::none(), false, bytes),
+        StormRequest::Register | StormRequest::Member => compose::registration(&claim, bytes),
+        StormRequest::Refresh => compose::refresh(&claim, bytes),
+        StormRequest::Release => compose::release(&claim, bytes),
+        StormRequest::Query => compose::query(id, &name, &ScopeId::none(), false, bytes),
     }
 }
 
 /// Returns the address that request `n` registers. Unique names use the sender's address, which
 /// releases require.
-pub fn claimant(what: Ask, n: u32, source: Ipv4Addr) -> Ipv4Addr {
-    if what == Ask::Member { Ipv4Addr::from_bits(0x0A80_0000 + n) } else { source }
+pub fn claimant(what: StormRequest, n: u32, source: Ipv4Addr) -> Ipv4Addr {
+    if what == StormRequest::Member { Ipv4Addr::from_bits(0x0A80_0000 + n) } else { source }
 }
 
 impl kernel::Actors for Rig {
@@ -129,17 +135,17 @@ impl kernel::Actors for Rig {
         if self.world.on_event(event, kernel).is_some() {
             self.volley(kernel);
         }
-        for happening in self.world.happenings.iter() {
-            match happening.what.news() {
-                Some(&WinsNews::Observed(Observation::Answered { positive, .. })) => {
+        for happening in self.world.events.iter() {
+            match happening.kind.protocol_event() {
+                Some(&WinsProtocolEvent::Observed(Observation::Answered { positive, .. })) => {
                     self.answered += 1;
                     self.positive += u64::from(positive);
                 }
-                Some(WinsNews::Committed) => self.commits += 1,
+                Some(WinsProtocolEvent::Committed) => self.commits += 1,
                 _ => {}
             }
         }
-        self.world.happenings.clear();
+        self.world.events.clear();
     }
 }
 
@@ -178,7 +184,7 @@ impl Storm {
     pub fn new() -> Storm {
         let mut kernel = Kernel::new();
         let actors: Vec<_> = (0..6).map(|_| kernel.add_actor()).collect();
-        let mut net = Network::new(Streams::new(1));
+        let mut net = Network::new(RngFactory::new(1));
         let lan = MediumConfig::fixed(SimDuration::from_micros(200));
         let mut subnet = |i: u8, actor| {
             let prefix = Prefix::new(Ipv4Addr::new(10, i, 0, 0), 16).expect("a /16");
@@ -194,7 +200,7 @@ impl Storm {
         let wan = MediumConfig::fixed(SimDuration::from_millis(5));
         net.add_link("wan", routers[0], routers[1], wan).expect("two routers");
         net.start(&mut kernel);
-        let mut world = World::new(net, Streams::new(1));
+        let mut world = World::new(net, RngFactory::new(1));
         for (subnet, address) in [(subnets[0], SERVER_ADDRESS), (subnets[1], CLIENT_ADDRESS)] {
             let spec = HostSpec { subnet, address, clock: (0, 0) };
             world.add_host(spec, &mut kernel).expect("a free address");
@@ -209,7 +215,7 @@ impl Storm {
             interface,
             next: 0,
             end: 0,
-            what: Ask::Query,
+            what: StormRequest::Query,
             answered: 0,
             positive: 0,
             commits: 0,
@@ -223,7 +229,7 @@ impl Storm {
 
     /// Sends requests `from..to` and runs until they have been answered, without waiting for
     /// commits.
-    pub fn send(&mut self, what: Ask, from: u32, to: u32) {
+    pub fn send(&mut self, what: StormRequest, from: u32, to: u32) {
         (self.rig.what, self.rig.next, self.rig.end) = (what, from, to);
         let answered = self.rig.answered + u64::from(to - from);
         let now = self.now();
@@ -251,7 +257,7 @@ impl Storm {
             let (name, scope) = (name_of(n), ScopeId::none());
             let action = OperatorAction::DeleteRecord { name, scope };
             self.rig.world.operate(SERVER, action, &mut self.kernel);
-            self.rig.world.happenings.clear();
+            self.rig.world.events.clear();
         }
     }
 

@@ -5,7 +5,7 @@
 //! runs that differ only in the number of hosts.
 
 use crate::lab::{figure, plan, run};
-use crate::{alone, counting};
+use crate::{counting, exclusive};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::RunOptions;
@@ -85,7 +85,7 @@ fn cost_of_a_host<const N: usize>(text: fn(usize) -> String, hours: [u64; N]) ->
 
 #[test]
 fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
-    let _turn = alone();
+    let _turn = exclusive();
     let [soon, later] = cost_of_a_host(idle, [1, 23]);
     println!("a host at rest: {soon} bytes after an hour, {later} after a day");
     assert!(soon > 200, "{soon} bytes: what is measured here?");
@@ -95,7 +95,7 @@ fn a_host_at_rest_costs_at_most_2_kb_and_no_more_tomorrow() {
 
 #[test]
 fn a_registered_host_costs_at_most_2_kb_and_its_records() {
-    let _turn = alone();
+    let _turn = exclusive();
     let [soon, later] = cost_of_a_host(registered, [1, 23]);
     println!(
         "a registered host: {soon} bytes after an hour, {later} after a day, its records included"
@@ -108,7 +108,7 @@ fn a_registered_host_costs_at_most_2_kb_and_its_records() {
 
 #[test]
 fn a_host_with_a_lease_costs_at_most_2_kb_and_what_the_server_keeps() {
-    let _turn = alone();
+    let _turn = exclusive();
     // Whatever wiping the server frees belonged to the server. Everything else counts against the
     // host, including its share of the plan and the metrics.
     let text =

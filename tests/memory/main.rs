@@ -20,7 +20,7 @@ use std::sync::{Mutex, MutexGuard};
 static ALLOCATOR: counting::Counting = counting::Counting;
 
 /// Serializes the tests, because the allocation count is global.
-fn alone() -> MutexGuard<'static, ()> {
+fn exclusive() -> MutexGuard<'static, ()> {
     static TURN: Mutex<()> = Mutex::new(());
     TURN.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
 }

@@ -2,8 +2,8 @@
 //! on the simulated disk, and anything else that grows. `benches/wins.rs` reports the same for a
 //! million records.
 
-use crate::storm::{Ask, Storm};
-use crate::{alone, counting};
+use crate::storm::{Storm, StormRequest};
+use crate::{counting, exclusive};
 
 /// Maximum number of bytes per record with one address.
 const RECORD_BYTES_MAX: i64 = 400;
@@ -13,10 +13,10 @@ const MEMBER_BYTES_MAX: i64 = 300;
 #[test]
 fn a_record_costs_less_than_400_bytes_all_in() {
     const RECORDS: u32 = 60_000;
-    let _turn = alone();
+    let _turn = exclusive();
     let before = counting::live();
     let mut storm = Storm::new();
-    storm.send(Ask::Register, 0, RECORDS);
+    storm.send(StormRequest::Register, 0, RECORDS);
     storm.rest();
     assert_eq!(storm.rig.wins().core().names.len(), RECORDS as usize);
     let each = (counting::live() - before) / i64::from(RECORDS);
@@ -24,7 +24,7 @@ fn a_record_costs_less_than_400_bytes_all_in() {
     assert!(each > 100, "{each} bytes: what is measured here?");
     assert!(each <= RECORD_BYTES_MAX, "{each} bytes a record");
     // A storm of refreshes rewrites every page of the database.
-    storm.send(Ask::Refresh, 0, RECORDS);
+    storm.send(StormRequest::Refresh, 0, RECORDS);
     storm.rest();
     let refreshed = (counting::live() - before) / i64::from(RECORDS);
     println!("the same after all were refreshed: {refreshed} bytes");
@@ -34,20 +34,20 @@ fn a_record_costs_less_than_400_bytes_all_in() {
 #[test]
 fn a_member_of_a_group_costs_little_and_a_request_allocates_nothing() {
     const MEMBERS: u32 = 25_000;
-    let _turn = alone();
+    let _turn = exclusive();
     let before = counting::live();
     let mut storm = Storm::new();
-    storm.send(Ask::Member, 0, MEMBERS);
+    storm.send(StormRequest::Member, 0, MEMBERS);
     storm.rest();
     assert_eq!(storm.rig.wins().core().names.len(), MEMBERS as usize / 25);
     let each = (counting::live() - before) / i64::from(MEMBERS);
     println!("a member of a group of 25: {each} bytes");
     assert!(each <= MEMBER_BYTES_MAX, "{each} bytes a member");
     // In steady state, queries and registrations allocate almost nothing.
-    storm.send(Ask::Register, 0, 5_000);
+    storm.send(StormRequest::Register, 0, 5_000);
     storm.rest();
-    for (what, most) in [(Ask::Query, 0.05), (Ask::Register, 0.5)] {
-        let from = if what == Ask::Query { 0 } else { 5_000 };
+    for (what, most) in [(StormRequest::Query, 0.05), (StormRequest::Register, 0.5)] {
+        let from = if what == StormRequest::Query { 0 } else { 5_000 };
         let allocated = counting::allocations();
         storm.send(what, from, from + 5_000);
         let each = (counting::allocations() - allocated) as f64 / 5_000.0;

@@ -1,6 +1,6 @@
 //! Checks the memory cost of an additional server that replicates all records.
 
-use crate::{alone, counting, lab};
+use crate::{counting, exclusive, lab};
 use winstorm_explore::{RunOptions, run};
 use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
 use winstorm_sim::World;
@@ -34,7 +34,7 @@ host."desk-{{1..{desks}}}" = {{ on = "lan", boot = "1min..41min", nbt.servers = 
 
 #[test]
 fn a_replica_costs_less_than_a_record() {
-    let _turn = alone();
+    let _turn = exclusive();
     // Double the number of clients, so that a server's fixed cost cancels out.
     let of_more_desks = |replicas| {
         let (few, many) = (cost(replicas, 1800), cost(replicas, 3600));

@@ -1,7 +1,7 @@
 //! Checks that reading a capture uses memory per host and name, but not per packet.
 
-use crate::made_up::MadeUp;
-use crate::{alone, counting};
+use crate::made_up::SyntheticCapture;
+use crate::{counting, exclusive};
 use std::io::{Cursor, Read};
 use winstorm_import::traffic::TrafficDigest;
 
@@ -10,7 +10,7 @@ const ROUNDS: usize = 50;
 
 /// A capture that is generated as it is read, and samples the memory in use before each round.
 struct Rounds {
-    made: MadeUp,
+    made: SyntheticCapture,
     round: Cursor<Vec<u8>>,
     live: Vec<i64>,
 }
@@ -35,8 +35,8 @@ impl Read for Rounds {
 
 #[test]
 fn memory_does_not_grow_with_packets() {
-    let _turn = alone();
-    let (made, mut digest) = (MadeUp::default(), TrafficDigest::default());
+    let _turn = exclusive();
+    let (made, mut digest) = (SyntheticCapture::default(), TrafficDigest::default());
     let mut file =
         Rounds { round: Cursor::new(made.pcap()), made, live: Vec::with_capacity(ROUNDS) };
     digest.capture("rounds", &mut file).expect("a capture");

@@ -3,7 +3,7 @@
 use crate::cli::{expect_code, stderr, stdout};
 use crate::formats::{FACTORY, imported, samples};
 use std::collections::BTreeSet;
-use winstorm_import::anonymous::disguise;
+use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::read;
 
@@ -18,7 +18,7 @@ fn secrets_in(text: &str) -> Vec<&'static str> {
 
 fn disguised<const N: usize>(texts: [&str; N]) -> [Export; N] {
     let mut exports = texts.map(|text| read("file", text.as_bytes()).unwrap());
-    disguise(&mut exports);
+    anonymize(&mut exports);
     exports
 }
 
@@ -28,12 +28,12 @@ fn no_fact_keeps_a_secret() {
         |(name, text): (_, String)| read(&format!("exports/{name}"), text.as_bytes()).unwrap();
     let mut exports: Vec<Export> = samples().into_iter().map(export).collect();
     assert_eq!(secrets_in(&format!("{exports:?}")).join(" "), SECRETS);
-    disguise(&mut exports);
+    anonymize(&mut exports);
     assert_eq!(secrets_in(&format!("{exports:?}")), [""; 0]);
 }
 
 #[test]
-fn what_was_one_stays_one() {
+fn equal_names_stay_equal() {
     let [hosts, zone, dhcp] = disguised([
         "10.64.0.5 ACCOUNTSRECEIVA\n10.65.9.6 DESK-007\n10.9.0.1 U81234567\n10.9.0.2 4711",
         "$ORIGIN globalnames.\naccountsreceivable A 10.64.0.5\ndesk-008 A 10.65.9.7",
@@ -83,7 +83,7 @@ fn neither_scenario_nor_summary_keeps_a_secret() {
 }
 
 #[test]
-fn the_same_breaks_in_the_factory_under_other_names() {
+fn the_anonymized_factory_has_the_same_impact() {
     let answer = |flags: &[&str]| {
         let (_folder, file) = imported(&[&FACTORY, flags].concat());
         let text = std::fs::read_to_string(&file).unwrap();

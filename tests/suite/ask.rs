@@ -22,7 +22,7 @@ use winstorm_wire::name_service::{
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Time for which a peer waits for the program before the test fails.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PEER_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn run(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_winstorm"))
@@ -63,7 +63,7 @@ impl Peer {
         mut script: impl FnMut(&NamePacket<'_>, &mut Vec<Vec<u8>>) + Send + 'static,
     ) -> Peer {
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-        socket.set_read_timeout(Some(PATIENCE)).expect("a time-out");
+        socket.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
         let port = socket.local_addr().expect("an address").port().to_string();
         let thread = thread::spawn(move || {
             let mut seen = Vec::new();
@@ -174,7 +174,7 @@ fn a_query_prints_every_address() {
 }
 
 #[test]
-fn answers_to_something_else_are_passed_over() {
+fn unrelated_responses_are_ignored() {
     let peer = Peer::new(1, |packet, answers| {
         let good = positive(packet, &[entry("10.0.0.1", false)]);
         let mut other_id = good.clone();
@@ -204,7 +204,7 @@ fn registered_like(packet: &NamePacket<'_>) -> Vec<u8> {
 }
 
 #[test]
-fn every_code_is_said_in_words() {
+fn every_response_code_is_described() {
     let codes = [
         (1, "FMT_ERR (1): the server found the request malformed"),
         (2, "SRV_ERR (2): the server failed and cannot process names"),
@@ -255,7 +255,7 @@ fn requests_are_repeated_and_then_given_up() {
 #[test]
 fn a_wack_stretches_the_wait() {
     let answered = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
-    answered.set_read_timeout(Some(PATIENCE)).expect("a time-out");
+    answered.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
     let port = answered.local_addr().expect("an address").port().to_string();
     let thread = thread::spawn(move || {
         let mut buffer = [0; 2048];
@@ -280,7 +280,7 @@ fn a_wack_stretches_the_wait() {
 }
 
 #[test]
-fn a_registration_says_what_it_claims() {
+fn a_registration_has_the_requested_flags() {
     let cases: [(&[&str], u16, u16); 8] = [
         (&["register", "FILES1", "10.0.0.7"], 0x2900, 0x6000),
         (&["register", "FILES1", "10.0.0.7", "--multihomed", "--node", "p"], 0x7900, 0x2000),
@@ -435,7 +435,7 @@ fn a_name_is_asked_for_however_it_is_written() {
 }
 
 #[test]
-fn a_node_type_that_was_not_said_is_not_shown() {
+fn an_unreported_node_type_is_not_shown() {
     let silent = || vec![NbEntry { flags: NbFlags::default(), ..entry("10.0.0.1", false) }];
     let peer = keeper(1, silent(), true);
     let (out, _) = ask(0, &peer, &["query", "FILES1"]);
@@ -529,7 +529,7 @@ fn a_status_shows_names_flags_and_mac() {
 }
 
 #[test]
-fn mistakes_say_how_to_proceed() {
+fn errors_explain_how_to_proceed() {
     let usage: [(&[&str], &str); 7] = [
         (&["query", "A23456789012345678", "--server", "127.0.0.1"], "at most 15"),
         (&["query", "FILES1#2", "--server", "127.0.0.1"], "two hexadecimal digits"),
@@ -552,17 +552,17 @@ fn mistakes_say_how_to_proceed() {
 }
 
 /// The behavior of a scripted replication peer on one connection.
-type Script = Box<dyn FnOnce(&mut Line) + Send>;
+type Script = Box<dyn FnOnce(&mut PeerConnection) + Send>;
 
 /// The scripted peer's end of a connection.
-struct Line {
+struct PeerConnection {
     stream: TcpStream,
     frames: FrameReader,
     /// The association handle that the client expects.
     handle: u32,
 }
 
-impl Line {
+impl PeerConnection {
     /// Returns the next message, or `None` at the end of the stream.
     fn receive(&mut self) -> Option<Message> {
         loop {
@@ -610,7 +610,7 @@ impl Line {
 }
 
 /// Starts a peer that accepts one connection, and returns its port and thread.
-fn partner(script: impl FnOnce(&mut Line) + Send + 'static) -> (String, JoinHandle<()>) {
+fn partner(script: impl FnOnce(&mut PeerConnection) + Send + 'static) -> (String, JoinHandle<()>) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
     let SocketAddr::V4(address) = listener.local_addr().expect("an address") else {
         unreachable!()
@@ -618,8 +618,8 @@ fn partner(script: impl FnOnce(&mut Line) + Send + 'static) -> (String, JoinHand
     let script: Script = Box::new(script);
     let thread = thread::spawn(move || {
         let (stream, _) = listener.accept().expect("a connection");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a time-out");
-        script(&mut Line { stream, frames: FrameReader::default(), handle: 0 });
+        stream.set_read_timeout(Some(PEER_TIMEOUT)).expect("a time-out");
+        script(&mut PeerConnection { stream, frames: FrameReader::default(), handle: 0 });
     });
     (address.port().to_string(), thread)
 }
@@ -637,7 +637,7 @@ fn unique(text: &str, version: u64, last: u8) -> ReplicaRecord {
 }
 
 /// Serves four records of two owners, sending the second owner's in two parts.
-fn honest(line: &mut Line) {
+fn honest(line: &mut PeerConnection) {
     line.open(&[OwnerRecord::new(A, 0, 5), OwnerRecord::new(B, 0, 9)]);
     let members = vec![ReplicaMember { owner: A, address: Ipv4Addr::new(10, 1, 0, 9) }];
     let group = ReplicaAddresses::SpecialGroup(members);
@@ -752,7 +752,11 @@ fn one_owner_is_pulled_alone() {
 
 /// Pulls with `arguments` from a peer that follows `script`, and checks that the pull fails with
 /// the message `says`.
-fn lie(says: &str, arguments: &[&str], script: impl FnOnce(&mut Line) + Send + 'static) {
+fn assert_pull_fails(
+    says: &str,
+    arguments: &[&str],
+    script: impl FnOnce(&mut PeerConnection) + Send + 'static,
+) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let path = folder.path().join("pulled.redb");
     let (port, peer) = partner(script);
@@ -765,46 +769,50 @@ fn lie(says: &str, arguments: &[&str], script: impl FnOnce(&mut Line) + Send + '
 }
 
 #[test]
-fn a_peer_that_turns_us_away_is_understood() {
-    lie("configured partners", &[], |line| {
+fn a_rejection_by_the_peer_is_explained() {
+    assert_pull_fails("configured partners", &[], |line| {
         line.accept();
         line.receive();
         line.send(&Message::stop(line.handle, StopReason::Error));
     });
-    lie("reason 4: error", &[], |line| {
+    assert_pull_fails("reason 4: error", &[], |line| {
         line.accept();
         line.receive();
         line.send(&Message::stop(line.handle, StopReason::Error));
     });
-    lie("closed the connection without an answer", &[], |line| {
+    assert_pull_fails("closed the connection without an answer", &[], |line| {
         line.receive();
     });
 }
 
 #[test]
 fn a_lying_peer_costs_little() {
-    lie("claims 4294967295 bytes", &[], |line| {
+    assert_pull_fails("claims 4294967295 bytes", &[], |line| {
         line.receive();
         let _ = line.stream.write_all(&[0xFF; 64]);
         line.receive();
     });
-    lie("its header alone has 12", &[], |line| {
+    assert_pull_fails("its header alone has 12", &[], |line| {
         line.receive();
         let _ = line.stream.write_all(&[0, 0, 0, 1, 0]);
         line.receive();
     });
-    lie("in the middle of a message, after 5 bytes of it", &[], |line| {
+    assert_pull_fails("in the middle of a message, after 5 bytes of it", &[], |line| {
         line.accept();
         line.receive();
         let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
     });
-    lie("no whole message within 300ms (5 bytes of one)", &["--timeout", "300ms"], |line| {
-        line.accept();
-        line.receive();
-        let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
-        line.receive();
-    });
-    lie("version 3.0", &[], |line| {
+    assert_pull_fails(
+        "no whole message within 300ms (5 bytes of one)",
+        &["--timeout", "300ms"],
+        |line| {
+            line.accept();
+            line.receive();
+            let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
+            line.receive();
+        },
+    );
+    assert_pull_fails("version 3.0", &[], |line| {
         let ReplicationBody::StartRequest(start) = line.receive().expect("a start").body else {
             return;
         };
@@ -815,7 +823,7 @@ fn a_lying_peer_costs_little() {
         line.send(&answer);
         line.receive();
     });
-    lie("malformed message", &[], |line| {
+    assert_pull_fails("malformed message", &[], |line| {
         line.accept();
         line.receive();
         // Send a map that declares more owners than the message has bytes.
@@ -829,8 +837,8 @@ fn a_lying_peer_costs_little() {
 
 /// A peer that sends an occasional byte must not stall the pull forever.
 #[test]
-fn a_message_that_drips_is_given_up() {
-    lie("sent no whole message within 500ms", &["--timeout", "500ms"], |line| {
+fn a_trickling_message_times_out() {
+    assert_pull_fails("sent no whole message within 500ms", &["--timeout", "500ms"], |line| {
         line.accept();
         line.receive();
         let mut bytes = Vec::new();
@@ -846,13 +854,13 @@ fn a_message_that_drips_is_given_up() {
 
 #[test]
 fn records_outside_what_was_asked_for_are_refused() {
-    lie("outside versions 1 to 5", &[], |line| {
+    assert_pull_fails("outside versions 1 to 5", &[], |line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
         line.wanted();
         line.send(&Message::records_response(line.handle, vec![unique("FILES1", 6, 1)]));
         line.receive();
     });
-    lie("answers a records request with something else", &[], |line| {
+    assert_pull_fails("answers a records request with something else", &[], |line| {
         line.open(&[OwnerRecord::new(A, 0, 5)]);
         line.wanted();
         line.send(&Message::map_response(line.handle, Vec::new()));
@@ -862,14 +870,14 @@ fn records_outside_what_was_asked_for_are_refused() {
 
 #[test]
 fn endless_records_and_messages_end() {
-    lie("more than 1000 records", &["--limit", "1000"], |line| {
+    assert_pull_fails("more than 1000 records", &["--limit", "1000"], |line| {
         line.open(&[OwnerRecord::new(A, 0, u64::MAX)]);
         while let Some(wanted) = line.wanted() {
             let more = (0..100).map(|n| unique("FILES1", wanted.version_min + n, 1)).collect();
             line.send(&Message::records_response(line.handle, more));
         }
     });
-    lie("more than 64 messages nobody asked for", &[], |line| {
+    assert_pull_fails("more than 64 messages nobody asked for", &[], |line| {
         line.accept();
         line.receive();
         for _ in 0..100 {
@@ -878,7 +886,7 @@ fn endless_records_and_messages_end() {
         }
         line.receive();
     });
-    lie("more than 4096 owners", &[], |line| {
+    assert_pull_fails("more than 4096 owners", &[], |line| {
         let owners = (0..5000).map(|n| OwnerRecord::new(Ipv4Addr::from_bits(n), 0, 1));
         line.open(&owners.collect::<Vec<_>>());
         line.receive();
@@ -916,7 +924,7 @@ fn the_commands_of_the_front_page_do_what_it_says() {
 }
 
 #[test]
-fn static_mappings_are_read_with_a_word_about_every_line_left_out() {
+fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let file = folder.path().join("lmhosts");
     let store = folder.path().join("wins.redb");
@@ -1001,7 +1009,7 @@ impl Server {
             let query = ["query", "ASKED", "--server", "127.0.0.1", "--port", &server.port];
             run(&[&query[..], &["--timeout", "100ms"]].concat()).status.success()
         };
-        let tries = PATIENCE.as_millis() / 20;
+        let tries = PEER_TIMEOUT.as_millis() / 20;
         let came_up = (0..tries).any(|_| {
             up() || {
                 thread::sleep(Duration::from_millis(20));

@@ -1,6 +1,6 @@
 //! Tests the verdicts of `winstorm audit` on synthetic captures.
 
-use crate::made_up::{ALL, DNS, MadeUp, WINS, ip};
+use crate::made_up::{ALL, DNS, SyntheticCapture, WINS, ip};
 use serde_json::{Value, json};
 use winstorm_dhcp::{DhcpMessage, HardwareAddress, MessageType, OptionCode};
 use winstorm_import::audit::WinsAudit;
@@ -24,8 +24,8 @@ fn each(list: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Returns the verdict, or the matching noise rule, for each query of host 10.
-fn verdicts(story: impl FnOnce(&mut MadeUp) -> &mut MadeUp) -> String {
-    let audit = audit(&story(&mut MadeUp::default()).pcap());
+fn verdicts(story: impl FnOnce(&mut SyntheticCapture) -> &mut SyntheticCapture) -> String {
+    let audit = audit(&story(&mut SyntheticCapture::default()).pcap());
     let questions = each(&audit["clients"])
         .filter(|it| it["address"] == "10.0.0.10")
         .flat_map(|it| each(&it["questions"]));
@@ -37,7 +37,7 @@ const DESK: (u8, u16) = (10, 137);
 const ERP: &str = "erp.corp.example";
 
 #[test]
-fn a_name_is_judged_by_who_else_answers_it() {
+fn a_name_is_evaluated_by_which_other_services_answer_it() {
     let cases: [(&[u8], &[u8], &str); 6] = [
         (&[5], &[5], "in-dns"),
         (&[6, 5], &[7, 5], "in-dns"),
@@ -106,7 +106,7 @@ fn dns_counts_at_any_time_but_only_under_a_suffix_of_the_client() {
     assert_eq!(said, "only-wins");
 }
 
-fn through_dns(net: &mut MadeUp, client: u8, port: u16) -> &mut MadeUp {
+fn through_dns(net: &mut SyntheticCapture, client: u8, port: u16) -> &mut SyntheticCapture {
     net.dns_message((client, 999), (DNS, 53), ERP, None);
     net.query((DNS, port), WINS, "ERP#00").answer(WINS, (DNS, port), "ERP#00", &[5]);
     net.dns_message((DNS, 53), (client, 999), ERP, Some(&[ip(5)]))
@@ -173,8 +173,8 @@ fn servers_are_not_taken_for_random_letters() {
 }
 
 #[test]
-fn look_ups_are_counted_and_neither_repetitions_nor_challenges() {
-    let mut net = MadeUp::default();
+fn lookups_are_counted_but_not_retransmissions_or_challenges() {
+    let mut net = SyntheticCapture::default();
     net.register(10, "DESK#00").query((WINS, 137), 10, "DESK#00").answer(
         10,
         (WINS, 137),
@@ -195,16 +195,16 @@ fn look_ups_are_counted_and_neither_repetitions_nor_challenges() {
 }
 
 #[test]
-fn an_announcement_tells_samba_though_it_claims_the_version_of_windows_7() {
-    let mut net = MadeUp::default();
+fn an_announcement_identifies_samba_despite_its_windows_7_version() {
+    let mut net = SyntheticCapture::default();
     net.udp((10, 138), (ALL, 138), &crate::wire_golden::browser::packets()[0]);
     let client = &audit(&net.pcap())["clients"][0];
     assert_eq!(json!([client["system"], client["system_by"]]), json!(["Samba", "announcement"]));
 }
 
 /// Returns a capture with every kind of traffic.
-pub fn office() -> MadeUp {
-    let (mut net, mut bytes) = (MadeUp::default(), Vec::new());
+pub fn office() -> SyntheticCapture {
+    let (mut net, mut bytes) = (SyntheticCapture::default(), Vec::new());
     let mut ack = DhcpMessage::request(MessageType::Inform, 1, HardwareAddress::ethernet([11; 6]))
         .reply(MessageType::Ack);
     ack.client = ip(11);

@@ -3,7 +3,7 @@
 
 use crate::audit::{audit, office, seen};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
-use crate::made_up::{MadeUp, WINS, ip};
+use crate::made_up::{SyntheticCapture, WINS, ip};
 use pcap_file::DataLink;
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
@@ -30,7 +30,7 @@ fn has(text: &str, part: &str) {
 
 /// Encodes `net` as pcapng with microsecond time stamps and wrong checksums, cycling the frames
 /// through every link type.
-fn pcapng(net: &MadeUp) -> Vec<u8> {
+fn pcapng(net: &SyntheticCapture) -> Vec<u8> {
     let links: [(u32, Vec<u8>); 5] = [
         (1, [&[2; 12][..], &[0x81, 0, 0, 7, 8, 0]].concat()),
         (113, [&[0; 14][..], &[8, 0]].concat()),
@@ -85,13 +85,13 @@ fn persons_are_printed_on_request_only_and_no_name_is_a_formula() {
 }
 
 #[test]
-fn bad_files_are_told() {
+fn bad_files_are_reported() {
     has(&command(2, b"", &[]), "the file is empty");
     has(&command(2, b"\x1f\x8b\x08\0", &[]), "unpack it");
     has(&command(2, b"GMBU and more", &[]), "neither pcap nor pcapng");
     has(&expect_exit(2, &["audit", "nowhere.pcap"].map(String::from)), "cannot read nowhere.pcap");
     has(
-        &command(1, &MadeUp::default().dns(10, "erp.example", &[5]).pcap(), &[]),
+        &command(1, &SyntheticCapture::default().dns(10, "erp.example", &[5]).pcap(), &[]),
         "Nothing can be said",
     );
     let mut net = office();
@@ -112,7 +112,7 @@ fn bad_files_are_told() {
 fn no_damage_makes_it_panic() {
     let (mut net, mut digest) = (office(), TrafficDigest::default());
     net.frames.extend(pull(3).frames);
-    let mut damaged = MadeUp::default();
+    let mut damaged = SyntheticCapture::default();
     for (time, frame) in &net.frames {
         for (at, bits) in (0..frame.len()).flat_map(|at| [(at, 1), (at, 0xF0)]) {
             let mut frame = frame.clone();
@@ -133,9 +133,10 @@ fn no_damage_makes_it_panic() {
 }
 
 #[test]
-fn time_counts_once_and_without_jumps_and_a_shared_address_is_told() {
-    let [one, other] = ["NORTH#00", "SOUTH#00"]
-        .map(|name| MadeUp::default().register(10, name).again(5000).again(200_000_000_000).pcap());
+fn time_counts_once_and_without_jumps_and_a_shared_address_is_reported() {
+    let [one, other] = ["NORTH#00", "SOUTH#00"].map(|name| {
+        SyntheticCapture::default().register(10, name).again(5000).again(200_000_000_000).pcap()
+    });
     let seen = seen(&[&one, &other]);
     assert_eq!(seen.span.secs(), 5);
     has(&seen.notes.concat(), "1 jump of the clock");
@@ -143,8 +144,8 @@ fn time_counts_once_and_without_jumps_and_a_shared_address_is_told() {
 }
 
 #[test]
-fn a_full_table_says_so_and_goes_on_with_what_it_has() {
-    let mut net = MadeUp::default();
+fn a_full_table_is_reported_and_the_audit_continues() {
+    let mut net = SyntheticCapture::default();
     for server in 1..1100u16 {
         let (_, frame) = net.query((10, 137), WINS, "ERP#20").frames.last_mut().expect("a frame");
         frame[31..33].copy_from_slice(&(server - 1).to_be_bytes());
@@ -164,9 +165,9 @@ fn a_full_table_says_so_and_goes_on_with_what_it_has() {
 
 /// Returns a capture in which host 3 pulls `records` records of owner 8 and then of owner 9, in
 /// 500-byte segments.
-fn pull(records: u64) -> MadeUp {
+fn pull(records: u64) -> SyntheticCapture {
     let (mut net, ends, mut next) =
-        (MadeUp::default(), [(3, 2000), (WINS, 42)], [7, u32::MAX - 600]);
+        (SyntheticCapture::default(), [(3, 2000), (WINS, 42)], [7, u32::MAX - 600]);
     for owner in [8, 9] {
         let record = |n| {
             let name = format!("HOST-{owner}-{n}#20").parse().expect("a name");

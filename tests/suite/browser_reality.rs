@@ -15,7 +15,7 @@ const SEEDS: u64 = if IS_FULL { 100 } else { 7 };
 
 /// A real-world value, which also determines how simulated values are compared with it.
 #[derive(Copy, Clone)]
-enum Real {
+enum Reference {
     /// Minimum, median and maximum in seconds, and the resolution of the underlying timer.
     Seconds([f64; 3], f64),
     /// A range, in seconds or as a count, that must contain the median.
@@ -35,10 +35,10 @@ const IDLE: f64 = 10.0;
 
 /// The rows of the table in insertion order, each with one value per seed.
 #[derive(Default)]
-struct Figures(Vec<(String, Real, Vec<f64>)>);
+struct Figures(Vec<(String, Reference, Vec<f64>)>);
 
 impl Figures {
-    fn note(&mut self, what: &str, real: Real, value: f64) {
+    fn note(&mut self, what: &str, real: Reference, value: f64) {
         match self.0.iter_mut().find(|row| row.0 == what) {
             Some(row) => row.2.push(value),
             None => self.0.push((what.into(), real, vec![value])),
@@ -47,12 +47,12 @@ impl Figures {
 
     /// Records a condition that must hold in every run.
     fn always(&mut self, what: &str, is_so: bool) {
-        self.note(what, Real::Share(100, "always"), is_so.into());
+        self.note(what, Reference::Share(100, "always"), is_so.into());
     }
 
     /// Records a value for which only one real measurement is known.
     fn about(&mut self, what: &str, real: f64, step: f64, value: f64) {
-        self.note(what, Real::Seconds([real; 3], step), value);
+        self.note(what, Reference::Seconds([real; 3], step), value);
     }
 }
 
@@ -65,31 +65,31 @@ fn spread([least, median, most]: [f64; 3]) -> String {
 }
 
 /// Returns the cells that follow a row's name, and whether the row passes.
-fn judge(real: Real, values: &mut [f64]) -> (String, bool) {
+fn evaluate(real: Reference, values: &mut [f64]) -> (String, bool) {
     values.sort_by(f64::total_cmp);
     let ours @ [_, median, most] =
         [0, values.len() / 2, values.len() - 1].map(|place| values[place]);
     let inside =
         |low, high| ("median inside".to_string(), !IS_FULL || (low..=high).contains(&median));
     let (real, (rule, holds)) = match real {
-        Real::Seconds(real @ [low, _, high], _) if high - low >= 5.0 => {
+        Reference::Seconds(real @ [low, _, high], _) if high - low >= 5.0 => {
             (spread(real), inside(low, high))
         }
-        Real::Seconds(real, step) => {
+        Reference::Seconds(real, step) => {
             (spread(real), (format!("median within {step}"), (median - real[1]).abs() <= step))
         }
-        Real::Between(low, high) if low == high => {
+        Reference::Between(low, high) if low == high => {
             (low.to_string(), ("median equal".into(), median == low))
         }
-        Real::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
-        Real::Worst(worst) => (
+        Reference::Between(low, high) => (format!("{low} to {high}"), inside(low, high)),
+        Reference::Worst(worst) => (
             format!("{worst} at worst"),
             (
                 "the worst within 720".into(),
                 most <= worst + IDLE && (!IS_FULL || most >= worst - 720.0),
             ),
         ),
-        Real::Share(least, real) => {
+        Reference::Share(least, real) => {
             let so = values.iter().sum::<f64>() as u64 * 100 / values.len() as u64;
             return (
                 if least == 0 {
@@ -112,9 +112,9 @@ fn table(laboratories: &[fn(u64, &mut Figures)]) -> String {
     let mut text =
         "| figure | real | simulated | rule | holds |\n|---|---|---|---|---|\n".to_string();
     for (what, real, mut values) in figures.0 {
-        let (cells, holds) = judge(real, &mut values);
+        let (cells, holds) = evaluate(real, &mut values);
         let verdict = match real {
-            Real::Share(0, _) => "",
+            Reference::Share(0, _) => "",
             _ if holds => "yes",
             _ => "**NO**",
         };

@@ -56,7 +56,7 @@ fn is(host: &str, role: &str, sets: &[&str]) -> bool {
     in_the_end(&format!("browser_role = {{ hosts = {host:?}, role = {role:?} }}"), sets)
 }
 
-fn tells(result: &RunResult, who: &str, what: &str) -> bool {
+fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
     result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
@@ -82,10 +82,14 @@ fn registry(service: &str, line: &str) -> String {
 #[test]
 fn a_host_takes_part_only_where_the_scenario_says_so() {
     let ask = r#"step.ask={ at = "10min", browse.host = "files" }"#;
-    assert!(tells(&run("", &[ask]), "operator", "files sees 2 servers"));
-    assert!(tells(&run("", &[ask, "host.desk.browser=false"]), "operator", "files sees 1 server"));
+    assert!(timeline_has(&run("", &[ask]), "operator", "files sees 2 servers"));
+    assert!(timeline_has(
+        &run("", &[ask, "host.desk.browser=false"]),
+        "operator",
+        "files sees 1 server"
+    ));
     let nobody = run("", &["host.desk.browser=false", "host.files.browser=false"]);
-    assert!(nobody.measures.iter().all(|measure| !measure.name.starts_with("browse")));
+    assert!(nobody.metrics.iter().all(|measure| !measure.name.starts_with("browse")));
 }
 
 #[test]
@@ -123,7 +127,7 @@ fn forwarded_broadcasts_join_subnets_and_scopes_part_one() {
 }
 
 #[test]
-fn words_for_roles_mean_whoever_has_them_when_a_fault_strikes() {
+fn role_keywords_resolve_to_the_current_holder_when_a_fault_strikes() {
     for (who, hit) in [
         ("master-browser", "files, far"),
         ("master-browser of south", "far"),
@@ -143,7 +147,11 @@ fn administrators_stop_start_and_reset_browsers() {
     let elect = r#"step.elect={ at = "30min", force_election = "desk" }"#;
     assert!(is("files", "non-browser", &[stop]) && lists("desk", "files", &[stop]));
     assert!(is("desk", "master", &[stop, start]) && is("files", "master", &[stop, start, elect]));
-    assert!(tells(&run("", &[start]), "operator", "nothing comes of it: files runs it already"));
+    assert!(timeline_has(
+        &run("", &[start]),
+        "operator",
+        "nothing comes of it: files runs it already"
+    ));
     let result = run("", &[stop, start, elect]);
     for cause in ["no-master", "master-leaves", "forced"] {
         assert_eq!(figure(&result, &format!("browser.elections.{cause}")), 1.0, "{cause}");
@@ -169,14 +177,18 @@ fn the_registry_counts_from_the_next_start_and_gives_way_to_keys() {
 }
 
 #[test]
-fn the_time_without_a_master_is_measured_drawn_and_told() {
+fn the_time_without_a_master_is_measured_drawn_and_reported() {
     let result = run("", &[r#"fault.it={ at = "5min", lasts = "3min", pause = "files" }"#]);
     assert_eq!(figure(&result, "browser.subnet.north.time_without_master"), 180.0);
     assert_eq!(count(&result, "browser.time_without_master"), 2, "the start, and the pause");
     let line = result.series.iter().find(|series| series.line == "north: files").expect("a lane");
     assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
-    assert!(tells(&result, "files", "forces an election of CORP on north: it finds no master"));
-    assert!(tells(&result, "files", "is master browser of CORP on north"));
+    assert!(timeline_has(
+        &result,
+        "files",
+        "forces an election of CORP on north: it finds no master"
+    ));
+    assert!(timeline_has(&result, "files", "is master browser of CORP on north"));
     // The frame has 243 bytes on Ethernet; subtract the Ethernet, IP and UDP headers.
     let [frames, bytes] = ["frames", "bytes"].map(|it| format!("browser.{it}.host-announcement"));
     assert_eq!(figure(&result, &bytes) / figure(&result, &frames), 201.0);
@@ -208,7 +220,7 @@ fn lists_are_as_stale_and_as_incomplete_as_a_count_by_hand_says() {
 }
 
 #[test]
-fn two_masters_break_the_rule_only_once_they_have_met_and_stay() {
+fn two_masters_violate_the_invariant_only_if_they_persist_after_meeting() {
     let cut = |lasts| {
         format!(r#"fault.cut={{ at = "1min", lasts = "{lasts}", partition = ["files", "desk"] }}"#)
     };
@@ -290,7 +302,7 @@ fn an_idle_day_of_a_thousand_hosts_costs_its_packets_and_not_its_hours() {
 }
 
 #[test]
-fn what_hosts_hear_of_each_other_grows_with_their_number() {
+fn received_traffic_grows_with_the_number_of_hosts() {
     let at_once = [r#"host."desk-{1..1000}".boot=0s..1s"#, "host.server.boot=off"];
     let dies = [r#"fault.it={ at = "20min", crash = "master-browser" }"#];
     let samba =
@@ -313,20 +325,23 @@ fn samba_is_domain_master_without_being_a_controller() {
     assert!(!lists("far", "desk", &plain) && in_the_end("browse_lists_complete = true", &master));
     let modern = run("", &[&master[..], &["host.files.browser.smb1=false"]].concat());
     assert!(
-        tells(&modern, "far", "cannot fetch the list of FILES") && tells(&modern, "far", "SMB1")
+        timeline_has(&modern, "far", "cannot fetch the list of FILES")
+            && timeline_has(&modern, "far", "SMB1")
     );
 }
 
 #[test]
-fn who_finds_no_master_of_another_domain_forces_an_election_there() {
+fn finding_no_master_of_another_domain_forces_an_election_there() {
     let ask = r#"step.ask={ at = "10min", browse = { host = "desk", domain = "lab" } }"#;
     let result = run("domain.lab = \"LAB\"", &[ask]);
-    assert!(tells(&result, "desk", "forces an election of LAB on north"));
-    assert!(tells(&result, "operator", "error 6118") && figure(&result, "browse.success") == 0.0);
+    assert!(timeline_has(&result, "desk", "forces an election of LAB on north"));
+    assert!(
+        timeline_has(&result, "operator", "error 6118") && figure(&result, "browse.success") == 0.0
+    );
 }
 
 #[test]
-fn no_bad_luck_leaves_two_masters_or_a_list_incomplete() {
+fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
     for seed in 2..6 {
         let (result, _) = shipped("swarm", &[&format!("seed={seed}")]);
         assert_eq!(result.verdict(), Verdict::Pass, "seed {seed}: {:?}", result.expectations);
@@ -334,7 +349,7 @@ fn no_bad_luck_leaves_two_masters_or_a_list_incomplete() {
 }
 
 #[test]
-fn what_cannot_be_is_refused() {
+fn invalid_settings_are_rejected() {
     let (samba, master) = ("host.desk.profile=samba", "host.desk.browser.domain_master=true");
     for (sets, says) in [
         (
@@ -359,7 +374,7 @@ fn what_cannot_be_is_refused() {
 }
 
 #[test]
-fn what_has_no_effect_is_remarked() {
+fn ineffective_settings_cause_warnings() {
     let (plain, short) =
         ("host.desk.browser=false", registry("Browser", r#""BackupPeriodicity"=dword:0000003c"#));
     assert_eq!(office("", &[]).unwrap().notes, []);
@@ -377,7 +392,7 @@ fn what_has_no_effect_is_remarked() {
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not modelled"),
     ] {
         let notes = office("", sets).unwrap_or_else(|mistakes| panic!("{mistakes}")).notes;
-        assert!(matches!(&notes[..], [one] if one.shown.contains(says)), "{sets:?}: {notes:?}");
+        assert!(matches!(&notes[..], [one] if one.rendered.contains(says)), "{sets:?}: {notes:?}");
     }
 }
 
@@ -394,7 +409,7 @@ fn any_number_of_equal_nmbd_that_start_together_find_a_master() {
 }
 
 #[test]
-fn a_mistake_neither_hides_another_nor_brings_a_false_one() {
+fn an_error_neither_hides_another_nor_causes_a_false_one() {
     let fault = "[[fault]]\nat = '1min'\npower_cut = 'master-browser of nort'";
     let said = office(fault, &["host.desk.browser.colour=1"]).map(drop).expect_err("two mistakes");
     assert!(said.contains("`colour`") && said.contains("`nort`"), "{said}");

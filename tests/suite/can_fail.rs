@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
-use winstorm_explore::{Missed, RunOptions, run, threads, without_each_entry};
+use winstorm_explore::{EntryDependents, RunOptions, run, threads, without_each_entry};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, SMALL, load, load_file, parse_moment};
 
@@ -93,7 +93,7 @@ fn a_storm_without_burst_handling_at_one_server_is_seen() {
 
 /// A scenario in which a client looks up a server that loses power. Which expectations are
 /// evaluated depends on the removed entry.
-const STORY: &str = r#"
+const SCENARIO: &str = r#"
 title = "a server goes away"
 duration = "1h"
 subnet.office = "10.0.0.0/24"
@@ -122,7 +122,7 @@ after = "heal"
 within = "5min"
 "#;
 
-fn story(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
+fn load_scenario(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
     let overrides: Vec<String> = overrides.iter().map(|text| text.to_string()).collect();
     let plan =
         load(
@@ -136,8 +136,8 @@ fn story(text: &str, overrides: &[&str]) -> Result<Arc<Plan>, String> {
 }
 
 #[test]
-fn what_is_left_out_keeps_its_moments_and_changes_nobody_elses_chance() {
-    let plan = story(STORY, &[]).expect("a scenario");
+fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
+    let plan = load_scenario(SCENARIO, &[]).expect("a scenario");
     let verdicts = |without| {
         let result = run("story", &plan, RunOptions { without, ..RunOptions::default() });
         let result = result.expect("a world");
@@ -156,32 +156,37 @@ fn what_is_left_out_keeps_its_moments_and_changes_nobody_elses_chance() {
 
 #[test]
 fn a_scenario_names_a_small_size_that_is_as_sound_as_it_is() {
-    let (plain, small) = (story(STORY, &[]).unwrap(), story(STORY, &[SMALL]).unwrap());
+    let (plain, small) =
+        (load_scenario(SCENARIO, &[]).unwrap(), load_scenario(SCENARIO, &[SMALL]).unwrap());
     assert!(plain.has_small);
     assert_eq!((plain.hosts.len(), small.hosts.len()), (22, 4));
     assert_eq!(small.duration, SimDuration::from_secs(2400));
-    let wrong = STORY.replace("duration = \"40min\"", "duration = \"10min\"");
-    assert!(story(&wrong, &[]).is_err(), "the fault would come after its end");
-    let wrong = STORY.replace("count' = 2", "count' = 21");
-    assert!(story(&wrong, &[]).unwrap_err().contains("stands for 20 hosts only"));
-    let none = STORY.replace("[small]", "[vary.size.small]");
-    assert!(story(&none, &[SMALL]).unwrap_err().contains("names no small size"));
+    let wrong = SCENARIO.replace("duration = \"40min\"", "duration = \"10min\"");
+    assert!(load_scenario(&wrong, &[]).is_err(), "the fault would come after its end");
+    let wrong = SCENARIO.replace("count' = 2", "count' = 21");
+    assert!(load_scenario(&wrong, &[]).unwrap_err().contains("stands for 20 hosts only"));
+    let none = SCENARIO.replace("[small]", "[vary.size.small]");
+    assert!(load_scenario(&none, &[SMALL]).unwrap_err().contains("names no small size"));
 }
 
 #[test]
 fn a_whole_entry_can_be_added_under_a_new_label() {
-    let added = story(STORY, &["fault.more={at=\"30min\", power_cut=\"wins\"}"]).unwrap();
+    let added =
+        load_scenario(SCENARIO, &["fault.more={at=\"30min\", power_cut=\"wins\"}"]).unwrap();
     assert_eq!(
         added.faults.iter().map(|f| f.label.as_str()).collect::<Vec<_>>(),
         ["power", "more"]
     );
-    let first = story(STORY, &["step.ask={at=\"30min\", shut_down=\"files\"}"]).unwrap();
+    let first = load_scenario(SCENARIO, &["step.ask={at=\"30min\", shut_down=\"files\"}"]).unwrap();
     assert_eq!(first.steps[0].label, "ask");
-    assert!(story(STORY, &["fault.more.at=30min"]).is_err(), "there is nothing to change");
+    assert!(
+        load_scenario(SCENARIO, &["fault.more.at=30min"]).is_err(),
+        "there is nothing to change"
+    );
 }
 
 /// Returns, for each entry of a scenario, what fails without it.
-fn missed(plan: &Arc<Plan>) -> Vec<Missed> {
+fn missed(plan: &Arc<Plan>) -> Vec<EntryDependents> {
     let mut entries = Vec::new();
     without_each_entry(&[("story".to_string(), plan.clone())], 1, |_, outcome| {
         let outcome = outcome.expect("a world");
@@ -193,12 +198,12 @@ fn missed(plan: &Arc<Plan>) -> Vec<Missed> {
 
 #[test]
 fn an_entry_is_missed_by_what_fails_without_it_and_a_false_reason_is_wrong() {
-    let plan = story(STORY, &[]).expect("a scenario");
+    let plan = load_scenario(SCENARIO, &[]).expect("a scenario");
     let [work, power] = &missed(&plan)[..] else { panic!("two entries") };
-    assert_eq!((&work.by[..], &power.by[..]), (&[0][..], &[0][..]));
+    assert_eq!((&work.dependents[..], &power.dependents[..]), (&[0][..], &[0][..]));
     assert!(!work.is_wrong(&plan) && !power.is_wrong(&plan));
-    let excused = STORY.replace("label = \"power\"", "label = \"power\"\nbackground = \"none\"");
-    let excused = story(&excused, &[]).expect("a scenario");
+    let excused = SCENARIO.replace("label = \"power\"", "label = \"power\"\nbackground = \"none\"");
+    let excused = load_scenario(&excused, &[]).expect("a scenario");
     assert!(missed(&excused)[1].is_wrong(&excused), "something depends on it");
 }
 
@@ -219,15 +224,15 @@ from = "1min 1s"
 
 #[test]
 fn an_expectation_that_repeats_a_step_does_not_miss_it() {
-    let echo = story(ECHO, &[]).expect("a scenario");
-    assert!(missed(&echo)[0].by.is_empty());
+    let echo = load_scenario(ECHO, &[]).expect("a scenario");
+    assert!(missed(&echo)[0].dependents.is_empty());
     let pause = "[[fault]]\nat = \"2min\"\nlasts = \"1min\"\npause = \"desk\"\n[[expect]]";
-    let kept = story(&ECHO.replace("[[expect]]", pause), &[]).expect("a scenario");
-    assert_eq!(missed(&kept)[1].by, [0], "that it is there after something else is news");
+    let kept = load_scenario(&ECHO.replace("[[expect]]", pause), &[]).expect("a scenario");
+    assert_eq!(missed(&kept)[1].dependents, [0], "that it is there after something else is news");
 }
 
 #[test]
-fn the_program_names_entries_that_nobody_would_miss() {
+fn the_program_reports_entries_that_no_expectation_depends_on() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let file = folder.path().join("story.toml");
     let check = |text: &str| {
@@ -238,7 +243,7 @@ fn the_program_names_entries_that_nobody_would_miss() {
         let said = String::from_utf8_lossy(&output.stdout).into_owned();
         (output.status.code(), said.split_once('\n').expect("lines").1.to_string())
     };
-    let (code, said) = check(STORY);
+    let (code, said) = check(SCENARIO);
     assert_eq!(code, Some(0), "{said}");
     assert_eq!(
         said,
@@ -247,13 +252,13 @@ fn the_program_names_entries_that_nobody_would_miss() {
          note   holds whichever is taken out: it is found again\n"
     );
     let unsound = "[[expect]]\nnever = \"nobody is\"\nlookup_success = { at_least = \"1%\" }\n";
-    let (code, said) = check(&format!("{STORY}{unsound}"));
+    let (code, said) = check(&format!("{SCENARIO}{unsound}"));
     assert_eq!(code, Some(1), "{said}");
     assert_eq!(said.matches("nobody is:").count(), 1, "one thing is said of it: {said}");
     assert!(!said.contains("; nobody is"), "{said}");
     let idle =
         "[[step]]\nlabel = \"a pause\"\nat = \"30min\"\nshut_down = \"desk-2\"\n[[expect]]\nnever";
-    let (code, said) = check(&STORY.replacen("[[expect]]\nnever", idle, 1));
+    let (code, said) = check(&SCENARIO.replacen("[[expect]]\nnever", idle, 1));
     assert_eq!(code, Some(1), "{said}");
     assert!(said.contains("  WRONG  a pause: nothing fails without it\n"), "{said}");
 }

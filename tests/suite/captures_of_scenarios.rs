@@ -41,7 +41,7 @@ const PROTOCOLS: [&str; 8] = [
 ];
 
 /// The permitted protocol stacks on ports 138 and 139, which `real_traffic/ours.rs` exercises.
-const OF_BROWSERS: [&str; 4] = [
+const BROWSER_PROTOCOLS: [&str; 4] = [
     "eth:ethertype:ip:udp:nbdgm:smb:browser",
     "eth:ethertype:ip:udp:nbdgm:smb:data",
     "eth:ethertype:ip:tcp:nbss",
@@ -59,7 +59,7 @@ const SEVERITY_MAX: u32 = 0x0060_0000;
 const ORDER: [&str; 3] =
     ["DNS query retransmission", "This frame is a (suspected)", "Previous segment(s) not captured"];
 
-pub fn tshark_is_there() -> bool {
+pub fn tshark_is_installed() -> bool {
     let version = Command::new("tshark").arg("--version").stderr(Stdio::null()).output();
     version.is_ok_and(|output| output.status.success())
 }
@@ -119,7 +119,7 @@ pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
         let severe = severities.split(',').filter_map(|s| s.parse().ok()).max().unwrap_or(0);
         if !malformed.is_empty()
             || (severe >= SEVERITY_MAX && !ORDER.iter().any(|known| message.contains(known)))
-            || !PROTOCOLS.iter().chain(&OF_BROWSERS).any(|known| *known == protocols)
+            || !PROTOCOLS.iter().chain(&BROWSER_PROTOCOLS).any(|known| *known == protocols)
         {
             wrong.push(line.to_string());
         }
@@ -130,7 +130,7 @@ pub fn dissect(capture: &Path) -> (BTreeMap<String, u64>, Vec<String>) {
 
 #[test]
 fn tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios() {
-    if !tshark_is_there() {
+    if !tshark_is_installed() {
         eprintln!("SKIPPED: tshark is not installed, no capture was checked");
         return;
     }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// A scenario in which the key's values A and Z, which are sectors apart, both hold 1, then 2,
 /// then 3. A save begins half a second after the change and takes about 10 ms, or 20 ms if a new
 /// file replaces the old one.
-const STORY: &str = r#"
+const SCENARIO: &str = r#"
 title = "power fails while a checkpoint is saved"
 duration = "8min"
 [subnet]
@@ -66,9 +66,9 @@ const CUTS: [(u32, u32, u64); 8] = [
 ];
 
 /// Returns the scenario with a power cut `at` milliseconds after 00:06.
-fn story(host: &str, cluster: &str, at: u32) -> String {
+fn scenario_text(host: &str, cluster: &str, at: u32) -> String {
     let at = format!("{}s {}ms", at / 1000, at % 1000);
-    let mut text = STORY.replace("HOST", host).replace("CLUSTER", cluster).replace("AT", &at);
+    let mut text = SCENARIO.replace("HOST", host).replace("CLUSTER", cluster).replace("AT", &at);
     for (when, number) in [("5min", 1), ("6min", 2), ("6min 2s", 3)] {
         let filler = "x".repeat(600);
         text += &format!(
@@ -109,7 +109,7 @@ data = {number}
 fn sweep(host: &str, cluster: &str, times: u64) -> BTreeMap<(u32, u32, bool), u32> {
     let mut seen = BTreeMap::new();
     for (at, before, seeds) in CUTS {
-        let text = story(host, cluster, at);
+        let text = scenario_text(host, cluster, at);
         for seed in 1..=seeds * times {
             let when = format!("{cluster}, {at} ms, seed {seed}");
             let result = run_seed(&text, seed);
@@ -138,7 +138,7 @@ fn a_power_cut_at_any_save_restores_the_old_state_or_the_new() {
 }
 
 #[test]
-fn a_power_cut_on_nt40_restores_a_mixture_and_the_judge_knows_why() {
+fn a_power_cut_on_nt40_restores_a_mixture_and_the_violation_is_explained() {
     // A mixture is rare, so use three times as many seeds.
     let seen = sweep("nt40", "nt40-sp6", 3);
     let kinds: Vec<_> = seen.keys().copied().collect();

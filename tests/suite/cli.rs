@@ -118,7 +118,7 @@ fn success_is_0_and_a_failed_expectation_is_1() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_5_unless_something_failed() {
+fn inconclusive_is_5_unless_something_failed() {
     let open =
         "\n[[expect]]\nalways = \"it\"\nuntil = \"1s\"\nlookup_success = { at_least = \"1%\" }\n";
     let failing =
@@ -146,7 +146,7 @@ fn what_cannot_be_judged_is_5_unless_something_failed() {
 }
 
 #[test]
-fn a_part_alone_is_not_the_whole_for_whoever_charts_it() {
+fn a_partial_sweep_is_not_charted_as_complete() {
     let (folder, path) = scenario(|text| text);
     let [part, drawn] = ["part", "drawn"].map(|name| folder.path().join(name));
     let sweep = ["sweep", text(&path), "--seeds", "1..2", "--shard", "1/2", "--out", text(&part)];
@@ -176,7 +176,7 @@ fn a_scenario_that_expects_nothing_is_0() {
 }
 
 #[test]
-fn every_measure_is_explained_and_a_wrong_one_is_2() {
+fn every_metric_is_explained_and_an_unknown_one_is_2() {
     let all = stdout(&expect_code(0, &["measures"]));
     for part in ["lookup.time  seconds, each time", "less is better", "fault.LABEL.detect_time"] {
         assert!(all.contains(part), "{part}: {all}");
@@ -194,7 +194,7 @@ fn every_measure_is_explained_and_a_wrong_one_is_2() {
 }
 
 #[test]
-fn mistakes_in_usage_are_2() {
+fn usage_errors_are_2() {
     for arguments in [
         &[][..],
         &["run"],
@@ -224,7 +224,7 @@ fn mistakes_in_usage_are_2() {
 }
 
 #[test]
-fn help_and_version_are_no_mistake() {
+fn help_and_version_are_not_errors() {
     for arguments in [&["--help"][..], &["--version"], &["run", "--help"], &["check", "--help"]] {
         let output = expect_code(0, arguments);
         assert!(!output.stdout.is_empty(), "{arguments:?}");
@@ -236,7 +236,7 @@ fn help_and_version_are_no_mistake() {
 }
 
 #[test]
-fn all_mistakes_of_a_file_are_named_at_once_and_nothing_is_written() {
+fn all_errors_in_a_file_are_reported_at_once_and_nothing_is_written() {
     let (folder, path) = scenario(|text| {
         text.replace("every = \"1min\"", "every = \"1 minit\"")
             .replace("host.desk = { on = \"office\"", "host.desk = { on = \"offize\"")

@@ -114,7 +114,7 @@ expect = [
 }
 
 #[test]
-fn mistakes_are_named() {
+fn errors_are_reported() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let write = |name, text: &str| std::fs::write(folder.path().join(name), text).expect("written");
     write("one", "#INCLUDE C:\\ETC\\TWO");
@@ -136,7 +136,7 @@ fn mistakes_are_named() {
 }
 
 #[test]
-fn what_has_no_effect_is_noted() {
+fn ineffective_settings_cause_warnings() {
     for (keys, says) in [
         ("lmhosts = ['10.2.0.20 FILES #pre']", "`#pre` begins a comment: the keyword is `#PRE`"),
         (
@@ -154,7 +154,7 @@ fn what_has_no_effect_is_noted() {
 }
 
 #[test]
-fn look_ups_are_judged_with_scopes_and_lmhosts_in_mind() {
+fn lookup_evaluation_considers_scopes_and_lmhosts() {
     let hosts = "
 host.x = { on = 'office', names = ['DATA#20'], nbt = { scope = 'X', local_master = true } }
 host.y = { on = 'office', address = '10.1.0.77', names = ['DATA#20'], nbt.local_master = true }
@@ -179,7 +179,7 @@ step = [{ at = '1min', shut_down = 'x' }, { at = '5min', lookup = { host = 'desk
 }
 
 #[test]
-fn a_primary_that_cannot_be_told_of_a_promotion_stays_one() {
+fn an_unreachable_primary_stays_primary_after_a_promotion() {
     let text = "
 domain.corp = 'CORP'
 host.pdc = { on = 'office', nbt = { domain = 'corp', role = 'pdc' } }

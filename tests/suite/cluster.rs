@@ -5,24 +5,24 @@ use crate::cluster_support::{
     large, wins,
 };
 use winstorm_base::SimDuration;
-use winstorm_cluster::model::{ClusterNews, ClusterWorld, ClusteredHost};
+use winstorm_cluster::model::{ClusterProtocolEvent, ClusterWorld, ClusteredHost};
 use winstorm_cluster::{
-    ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState, Sighting,
+    ClusterObservation, ClusterProfile, Control, GroupId, NodeId, ResourceId, ResourceState,
 };
 use winstorm_netbios::nameserver::model::asked::NetbiosHostExt;
 use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
-use winstorm_sim::{Death, HostId, What};
+use winstorm_sim::{HostEventKind, HostId, StopKind};
 
 /// Returns the longest time for which a resource that had been online was not online.
 fn downtime(lab: &HandmadeWorld, resource: ResourceId) -> SimDuration {
     let (mut down, mut longest) = (None, SimDuration::ZERO);
-    for happening in lab.inner.world.happenings.iter() {
-        let Some(news) = happening.what.news() else { continue };
+    for happening in lab.inner.world.events.iter() {
+        let Some(news) = happening.kind.protocol_event() else { continue };
         match *news {
-            ClusterNews::ResourceRuns { resource: r, runs: false } if r == resource => {
+            ClusterProtocolEvent::ResourceRuns { resource: r, runs: false } if r == resource => {
                 down = down.or(Some(happening.at));
             }
-            ClusterNews::Observed(Sighting::Resource {
+            ClusterProtocolEvent::Observed(ClusterObservation::Resource {
                 resource: r,
                 state: ResourceState::Online,
             }) if r == resource => {
@@ -70,7 +70,7 @@ fn a_move_takes_the_checkpointed_key_along() {
 
 #[test]
 fn the_other_node_takes_over_within_half_a_minute() {
-    for how in [Death::Crash, Death::PowerCut] {
+    for how in [StopKind::Crash, StopKind::PowerCut] {
         let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 3);
         lab.run_for(100);
         let counted = lab.count(0).expect("it counts");
@@ -88,7 +88,7 @@ fn the_other_node_takes_over_within_half_a_minute() {
 #[test]
 fn a_node_comes_back_and_joins() {
     let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 4);
-    lab.act(0, |world, kernel| world.kill(HostId(0), Death::Crash, kernel));
+    lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::Crash, kernel));
     lab.run_for(60);
     lab.boot(0, SimDuration::from_secs(30));
     lab.run_for(120);
@@ -108,7 +108,7 @@ fn a_node_comes_back_and_joins() {
 fn the_same_seed_gives_the_same_history() {
     let run = || {
         let mut lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 5);
-        lab.act(0, |world, kernel| world.kill(HostId(0), Death::PowerCut, kernel));
+        lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
         lab.run_for(60);
         (lab.kernel.digest(), lab.kernel.events_dispatched())
     };
@@ -128,7 +128,7 @@ fn a_clustered_wins_knows_its_clients_after_a_failover() {
     let before = known(&lab, 0).expect("WINS runs on node 1");
     assert!(before >= 4, "the client and the names of the cluster: {before}");
     assert_eq!(known(&lab, 1), None, "and nowhere else");
-    lab.act(0, |world, kernel| world.kill(HostId(0), Death::PowerCut, kernel));
+    lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
     lab.run_for(60);
     assert!(lab.all_online(), "{}", lab.history());
     let after = known(&lab, 1).expect("WINS runs on node 2");
@@ -144,20 +144,20 @@ fn a_clustered_wins_knows_its_clients_after_a_failover() {
 fn four_nodes_run_a_hundred_resources_for_two_hours() {
     let mut lab = HandmadeWorld::up(large(25), 8);
     assert!(lab.all_online(), "{}", lab.history());
-    lab.inner.world.happenings.clear();
+    lab.inner.world.events.clear();
     lab.run_for(2 * 3600);
     assert!(lab.all_online());
     let failures = lab
         .inner
         .world
-        .happenings
+        .events
         .iter()
-        .filter(|h| matches!(h.what.news(), Some(ClusterNews::Down(_))));
+        .filter(|h| matches!(h.kind.protocol_event(), Some(ClusterProtocolEvent::Down(_))));
     assert_eq!(failures.count(), 0);
 }
 
 #[test]
-fn a_group_nobody_knows_is_nobodys() {
+fn an_unknown_group_has_no_owner() {
     let lab = HandmadeWorld::up(config(ClusterProfile::w2k(2), 2), 6);
     assert_eq!(lab.owner(GroupId(7)), None);
 }
@@ -195,12 +195,15 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         assert!(found.len() == 1 && found[0].eq_ignore_ascii_case(&file), "{found:?}");
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [1, 1]);
         // An online resource cannot be deleted, and nothing of it is removed.
-        let from = lab.inner.world.happenings.iter().len();
+        let from = lab.inner.world.events.iter().len();
         lab.ask(asked, Control::DeleteResource(APP));
         lab.run_for(10);
         assert_eq!((listed(&lab, 0), checkpoint_files(&lab).len()), (1, 1));
-        let refused = lab.inner.world.happenings.iter().skip(from).any(|happening| {
-            matches!(happening.what.news(), Some(ClusterNews::Answer { error: Some(5019), .. }))
+        let refused = lab.inner.world.events.iter().skip(from).any(|happening| {
+            matches!(
+                happening.kind.protocol_event(),
+                Some(ClusterProtocolEvent::Answer { error: Some(5019), .. })
+            )
         });
         assert!(refused && lab.state(APP) == ResourceState::Online, "asked of node {}", asked + 1);
         lab.ask(asked, Control::OfflineResource(APP));
@@ -210,7 +213,7 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
         assert_eq!([listed(&lab, 0), listed(&lab, 1)], [0, 0], "asked of node {}", asked + 1);
         assert_eq!(checkpoint_files(&lab), [""; 0], "asked of node {}", asked + 1);
         // A node that was down during the deletion does not bring the resource back.
-        lab.act(0, |world, kernel| world.kill(HostId(0), Death::PowerCut, kernel));
+        lab.act(0, |world, kernel| world.kill(HostId(0), StopKind::PowerCut, kernel));
         lab.run_for(60);
         lab.boot(0, SimDuration::from_secs(30));
         lab.run_for(120);
@@ -221,17 +224,11 @@ fn a_deleted_resource_leaves_neither_an_entry_of_its_checkpoints_nor_a_file() {
 
 /// Returns the event log IDs from either node, starting at event index `from`.
 fn logged(lab: &HandmadeWorld, from: usize) -> Vec<u16> {
-    let of = |what: &What| match what {
-        What::Logged(entry) => Some(entry.id),
+    let of = |what: &HostEventKind| match what {
+        HostEventKind::Logged(entry) => Some(entry.id),
         _ => None,
     };
-    lab.inner
-        .world
-        .happenings
-        .iter()
-        .skip(from)
-        .filter_map(|happening| of(&happening.what))
-        .collect()
+    lab.inner.world.events.iter().skip(from).filter_map(|happening| of(&happening.kind)).collect()
 }
 
 /// Applies `harm` to a data disk while its group is offline, then brings the group online. Returns
@@ -241,7 +238,7 @@ fn mount_after(harm: impl Fn(&mut HandmadeWorld, Signature)) -> (Vec<u16>, bool)
     lab.ask(0, Control::OfflineGroup(APP_GROUP));
     lab.run_for(30);
     harm(&mut lab, Signature(0xB0));
-    let from = lab.inner.world.happenings.iter().len();
+    let from = lab.inner.world.events.iter().len();
     lab.ask(0, Control::OnlineGroup(APP_GROUP));
     lab.run_for(240);
     let about_disks = |id: &u16| [1034, 1035, 1036, 1038, 1066].contains(id);

@@ -63,7 +63,7 @@ fn expect_added(added: &str, expected: &str) {
 }
 
 #[test]
-fn the_base_is_sound() {
+fn the_base_is_valid() {
     expect_added("", "no mistake");
 }
 
@@ -224,7 +224,7 @@ error: 3 nodes are more than NT 4.0 SP6 supports
 }
 
 #[test]
-fn nodes_that_are_none() {
+fn invalid_nodes() {
     expect_changed(
         &[(r#"nodes = ["node-1", "node-2"]"#, r#"nodes = ["node-1", "node-1", "nod-2"]"#)],
         r#""#,
@@ -917,7 +917,7 @@ error: disk `data` is already that of resource `data`
 }
 
 #[test]
-fn a_disk_that_is_none() {
+fn an_invalid_disk() {
     expect_added(
         r#"disk2 = { type = "physical-disk" }
 share = { type = "physical-disk", disk = "dta" }
@@ -1108,7 +1108,7 @@ error: a node would count as dead before its interfaces are lost
 }
 
 #[test]
-fn a_reg_text_with_mistakes() {
+fn a_reg_text_with_errors() {
     expect_changed(
         &[(r#"service.Inventory = {} }"#, r#"service.Inventory = {}, registry = "bad.reg" }"#)],
         r#""#,
@@ -1189,7 +1189,7 @@ error: unknown subnet `hart`
 }
 
 #[test]
-fn steps_on_things_that_are_none() {
+fn steps_with_unknown_targets() {
     expect_added(
         r#"
 [[step]]
@@ -1426,7 +1426,7 @@ error: a file-share needs the key `path`
 }
 
 #[test]
-fn faults_on_things_that_are_none() {
+fn faults_with_unknown_targets() {
     expect_added(
         r#"
 [[fault]]
@@ -1497,7 +1497,7 @@ error: unknown cluster `venus`
 }
 
 #[test]
-fn conditions_on_things_that_are_none() {
+fn conditions_with_unknown_targets() {
     expect_added(
         r#"
 [[expect]]
@@ -1575,7 +1575,7 @@ error: host `node-1` has no service `Stock`
 }
 
 #[test]
-fn many_mistakes_in_one_pass() {
+fn many_errors_in_one_pass() {
     expect_changed(
         &[
             (r#"profile = "w2k""#, r#"profile = "nt40""#),

@@ -34,7 +34,7 @@ fn figures<const N: usize>(file: &str, seed: u64, value: &VaryValue, names: [&st
         assert_eq!(expected.verdict, Verdict::Pass, "{}: {name}: {detail}", value.name);
     }
     names.map(|name| {
-        let found = result.measures.iter().find(|measure| measure.name == name);
+        let found = result.metrics.iter().find(|measure| measure.name == name);
         found.unwrap_or_else(|| panic!("{}: {name} is not measured", value.name)).max
     })
 }

@@ -5,7 +5,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
-use winstorm_scenario::metrics::{By, ExpectationResult, RunResult, Verdict};
+use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{load, load_file};
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =
@@ -66,17 +66,17 @@ fn set(at: &str, on: &str, limit: u32) -> String {
 }
 
 /// Returns the time, in seconds, of the last timeline entry that contains `what`.
-pub fn last_told(result: &RunResult, what: &str) -> f64 {
+pub fn last_reported(result: &RunResult, what: &str) -> f64 {
     let last = result.notable.iter().rfind(|moment| moment.what.contains(what));
-    last.unwrap_or_else(|| panic!("no `{what}` in\n{}", story(result))).at.as_secs_f64()
+    last.unwrap_or_else(|| panic!("no `{what}` in\n{}", timeline(result))).at.as_secs_f64()
 }
 
-fn story(result: &RunResult) -> String {
+fn timeline(result: &RunResult) -> String {
     result.notable.iter().map(|n| format!("{} {} {}\n", n.at, n.who, n.what)).collect()
 }
 
 #[test]
-fn who_owns_a_group_is_who_has_it_online_for_services_as_for_values() {
+fn the_owner_of_a_group_is_the_node_that_has_it_online_for_services_and_values() {
     let offline =
         step("00:10", "offline_group = \"stock\"") + &step("00:20", "online_group = \"stock\"");
     let always = |name: &str, condition: &str| {
@@ -110,12 +110,12 @@ fn a_group_without_resources_is_offline_and_says_why() {
     let result = run_with(&(emptied.concat() + goal));
     let detail = &expectation(&result, "it", Verdict::Fail).detail;
     assert!(detail.ends_with("stock has no resources, and such a group is offline"), "{detail}");
-    let told = story(&result);
+    let told = timeline(&result);
     assert!(told.contains("brought online; nothing comes of it: stock has no resources"), "{told}");
 }
 
 fn lost(result: &RunResult) -> f64 {
-    let measure = result.measures.iter().find(|m| m.name == "cluster.lost_changes");
+    let measure = result.metrics.iter().find(|m| m.name == "cluster.lost_changes");
     measure.expect("always counted").max
 }
 
@@ -123,17 +123,17 @@ fn lost(result: &RunResult) -> f64 {
 fn expectation<'a>(result: &'a RunResult, name: &str, verdict: Verdict) -> &'a ExpectationResult {
     let found = result.expectations.iter().find(|e| e.name == name);
     let found = found.unwrap_or_else(|| panic!("{name} is not among {:?}", result.expectations));
-    assert_eq!(found.verdict, verdict, "{found:?}\n{}", story(result));
+    assert_eq!(found.verdict, verdict, "{found:?}\n{}", timeline(result));
     found
 }
 
 #[test]
-fn a_loss_is_told_by_key_value_node_and_times_wherever_it_is_told() {
+fn a_loss_is_always_reported_with_key_value_node_and_times() {
     let file = Path::new("scenarios/cluster/offline-edit-lost.toml");
     let plan =
         load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run("offline", &Arc::new(plan), RunOptions::default()).expect("it holds together");
-    assert_eq!(lost(&result), 1.0, "{}", story(&result));
+    assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
     let limits = "[[expect]]\nalways = \"nothing is lost\"\nlost_changes = { at_most = 0 }\n\
                   [[expect]]\nalways = \"something is lost\"\nlost_changes = { at_least = 1 }\n";
     let edit = [
@@ -147,7 +147,7 @@ fn a_loss_is_told_by_key_value_node_and_times_wherever_it_is_told() {
     let text = r"Limit = 7 in Software\Inventory, changed on node-1 at 00:10:00.000; it is 1, as saved at 00:08:";
     let failed = expectation(&result, "nothing is lost", Verdict::Fail);
     assert!(failed.detail.contains(text), "{}", failed.detail);
-    assert!(story(&result).contains(&format!("node-1 loses {text}")), "{}", story(&result));
+    assert!(timeline(&result).contains(&format!("node-1 loses {text}")), "{}", timeline(&result));
 }
 
 // cluster rule: Q174070/edit-on-the-owner
@@ -158,10 +158,10 @@ fn an_edit_on_the_wrong_node_is_lost_when_that_one_takes_over() {
         step("00:20", "move_group = { group = \"stock\", to = \"node-2\" }"),
     ];
     let result = run_with(&steps.concat());
-    assert_eq!(lost(&result), 1.0, "{}", story(&result));
+    assert_eq!(lost(&result), 1.0, "{}", timeline(&result));
     // If the same edit is made on both nodes, nothing is lost.
     let result = run_with(&(set("00:09", "node-1", 7) + &steps.concat()));
-    assert_eq!(lost(&result), 0.0, "{}", story(&result));
+    assert_eq!(lost(&result), 0.0, "{}", timeline(&result));
 }
 
 #[test]
@@ -181,12 +181,12 @@ fn what_was_edited_while_the_key_was_on_no_list_is_not_lost() {
          registry_value = {{ on = \"owner-of stock\", {KEY}, value = \"Limit\", data = 7 }}\n"
     );
     let result = run_with(&(steps.concat() + &stays));
-    assert_eq!(lost(&result), 0.0, "{}", story(&result));
+    assert_eq!(lost(&result), 0.0, "{}", timeline(&result));
     expectation(&result, "it stays", Verdict::Pass);
 }
 
 #[test]
-fn what_a_new_checkpoint_saved_is_told_with_its_time() {
+fn a_new_checkpoint_is_reported_with_its_contents_and_time() {
     let checkpoint = format!("{{ resource = \"inventory\", {KEY} }}");
     let steps = [
         step("00:08", "offline_group = \"stock\""),
@@ -197,7 +197,7 @@ fn what_a_new_checkpoint_saved_is_told_with_its_time() {
         step("00:15", "online_group = \"stock\""),
     ];
     let result = run_with(&steps.concat());
-    let story = story(&result);
+    let story = timeline(&result);
     assert!(story.contains("it is 7, as saved at 00:12:00"), "{story}");
 }
 
@@ -214,7 +214,7 @@ fn a_fault_that_is_over_at_once_lasts_no_time() {
     assert_eq!(lasted, [0.0, 0.0, 60.0], "{:?}", result.faults);
     let spent = |label: &str| {
         let name = format!("fault.{label}.messages_spent");
-        result.measures.iter().any(|measure| measure.name == name)
+        result.metrics.iter().any(|measure| measure.name == name)
     };
     assert_eq!(["00-10", "00-11", "00-12"].map(spent), [false, false, true]);
 }
@@ -234,7 +234,7 @@ fn of_a_deleted_key_nothing_is_due_to_be_saved_and_its_checkpoint_brings_it_back
     let result = run_with(&(steps.concat() + &rules));
     expectation(&result, "no rule is broken", Verdict::Pass);
     expectation(&result, "it is back", Verdict::Pass);
-    let story = story(&result);
+    let story = timeline(&result);
     assert!(story.contains(r"cannot save Software\Inventory: it is not there"), "{story}");
     assert!(story.contains(r"loses the deletion of Software\Inventory on node-1 at "), "{story}");
 }
@@ -258,16 +258,16 @@ fn a_checkpoint_asked_for_elsewhere_has_the_owners_answer() {
     let refused = |key: &str| {
         let asked = format!("gets a checkpoint of {key}");
         let step = result.notable.iter().find(|moment| moment.what.contains(&asked));
-        step.unwrap_or_else(|| panic!("{}", story(&result))).what.contains("; refused: ")
+        step.unwrap_or_else(|| panic!("{}", timeline(&result))).what.contains("; refused: ")
     };
-    assert!(refused(r"Software\Spare"), "node-2 has no such key: {}", story(&result));
-    assert!(!refused(r"Software\Kept"), "{}", story(&result));
+    assert!(refused(r"Software\Spare"), "node-2 has no such key: {}", timeline(&result));
+    assert!(!refused(r"Software\Kept"), "{}", timeline(&result));
 }
 
 /// A group is online after one of its resources has been deleted, and a newly added resource
 /// counts.
 #[test]
-fn groups_are_judged_by_the_resources_they_have_now() {
+fn groups_are_evaluated_by_their_current_resources() {
     let steps = [
         step("00:08", "offline_resource = \"other\""),
         step("00:10", "delete_resource = \"other\""),
@@ -281,9 +281,9 @@ fn groups_are_judged_by_the_resources_they_have_now() {
     let result = run_with(&(steps.concat() + expect));
     expectation(&result, "online without it", Verdict::Pass);
     expectation(&result, "away for two minutes", Verdict::Pass);
-    let downtime = result.measures.iter().find(|m| m.name == "cluster.stock.downtime");
+    let downtime = result.metrics.iter().find(|m| m.name == "cluster.stock.downtime");
     let downtime = downtime.expect("it was away").max;
-    assert!((120.0..125.0).contains(&downtime), "{downtime}\n{}", story(&result));
+    assert!((120.0..125.0).contains(&downtime), "{downtime}\n{}", timeline(&result));
 }
 
 #[test]
@@ -315,7 +315,7 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
     let plan =
         load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run("four", &Arc::new(plan), RunOptions::default()).expect("it holds together");
-    let story = story(&result);
+    let story = timeline(&result);
     let mut rest = story.as_str();
     for line in [
         r"00:05:00.000 node-1 saves Software\Inventory: it is new on the list of inventory",
@@ -333,7 +333,7 @@ fn the_four_moments_of_a_checkpoint_are_in_the_timeline() {
 }
 
 #[test]
-fn a_group_that_stays_away_says_who_gave_up_and_why() {
+fn a_group_that_stays_down_reports_which_node_gave_up_and_why() {
     let steps =
         (10..30).map(|minute| step(&format!("00:{minute}"), "fail_resource = \"inventory\""));
     let expect = "[[expect]]\nalways = \"never long away\"\n\
@@ -349,11 +349,11 @@ fn a_group_that_stays_away_says_who_gave_up_and_why() {
     let failed = expectation(&result, "never long away", Verdict::Fail);
     let text = "gave up inventory: the FailoverThreshold of its group, 1 within 6h, is used up";
     assert!(failed.detail.contains("inventory has failed on node-"), "{}", failed.detail);
-    assert!(failed.detail.contains(text), "{}\n{}", failed.detail, story(&result));
+    assert!(failed.detail.contains(text), "{}\n{}", failed.detail, timeline(&result));
 }
 
 #[test]
-fn what_is_so_already_is_not_told_as_done() {
+fn a_step_without_effect_is_not_reported_as_done() {
     let cases = [
         ("06", "move_group = { group = \"stock\", to = \"node-1\" }", "stock is there already"),
         ("07", "online_group = \"stock\"", "stock is online already"),
@@ -379,7 +379,7 @@ fn what_is_so_already_is_not_told_as_done() {
         fault("35", "cable_pulled = \"node-2\""),
     ];
     let result = run_with(&(steps + &faults.concat()));
-    let told = result.notable.iter().filter(|moment| moment.by == By::Step);
+    let told = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let told: Vec<&str> = told.map(|moment| moment.what.as_str()).skip(1).collect();
     for ((_, what, why), told) in cases.iter().zip(&told) {
         let idle = told.split_once("; nothing comes of it: ").map_or("", |(_, why)| why);
@@ -393,15 +393,16 @@ fn what_is_so_already_is_not_told_as_done() {
 
 // cluster rule: disk/chkdsk
 #[test]
-fn a_dirty_volume_is_checked_by_who_takes_it() {
+fn a_dirty_volume_is_checked_by_its_new_owner() {
     let moves = step("00:20", "move_group = { group = \"cluster-group\", to = \"node-2\" }");
     let dirty = "[[fault]]\nat = \"00:10\"\ndirty_volume = \"quorum\"\n";
-    let checked = |result: &RunResult| story(result).contains("volume checked: chkdsk ends with");
+    let checked =
+        |result: &RunResult| timeline(result).contains("volume checked: chkdsk ends with");
     assert!(!checked(&run_with(&moves)));
     let result = run_with(&(moves + dirty));
     let order = ["owns Cluster Group", "volume checked", "Cluster Group is online"];
-    let [owned, check_ended, online] = order.map(|what| last_told(&result, what));
-    assert!(owned + 30.0 < check_ended && check_ended < online, "{}", story(&result));
+    let [owned, check_ended, online] = order.map(|what| last_reported(&result, what));
+    assert!(owned + 30.0 < check_ended && check_ended < online, "{}", timeline(&result));
 }
 
 #[test]
@@ -410,11 +411,11 @@ fn a_slow_disk_takes_its_time_for_a_checkpoint() {
     let slow = "[[fault]]\nat = \"00:09\"\nlasts = \"5min\"\n\
                 disk_slow = { disk = \"quorum\", factor = 500 }\n";
     let at_once = |result: &RunResult| {
-        story(result).contains(r"00:10:00.5") && story(result).contains("(Limit = 7)")
+        timeline(result).contains(r"00:10:00.5") && timeline(result).contains("(Limit = 7)")
     };
     assert!(at_once(&run_with(&change)));
     let result = run_with(&(change + slow));
-    assert!(!at_once(&result), "{}", story(&result));
+    assert!(!at_once(&result), "{}", timeline(&result));
 }
 
 // cluster rule: checkpoint/recovery
@@ -440,7 +441,7 @@ fn lost_checkpoints_are_made_anew_and_no_group_has_two_owners() {
 }
 
 #[test]
-fn what_must_never_be_so_during_a_fault_is_broken_by_one_of_its_times() {
+fn a_never_condition_during_a_fault_is_violated_by_any_occurrence() {
     // The first outage takes the group down; by the second, the group is already on the other node.
     let never = |length: &str| {
         let result = run_with(&format!(

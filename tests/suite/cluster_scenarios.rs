@@ -23,7 +23,7 @@ fn a_cluster_survives_a_power_cut_and_is_measured() {
         assert_eq!(expectation.verdict, Verdict::Pass, "{expectation:?}\n{story}");
     }
     let measure = |name: &str| {
-        let found = result.measures.iter().find(|m| m.name == name);
+        let found = result.metrics.iter().find(|m| m.name == name);
         found.unwrap_or_else(|| panic!("{name} is not measured")).clone()
     };
     assert!(measure("cluster.downtime").n >= 2, "{story}");
@@ -49,21 +49,21 @@ fn a_quorum_that_is_moved_in_the_middle_of_a_regroup_has_one_owner() {
     let until = Some(SimTime::ZERO + SimDuration::from_mins(16));
     let options = RunOptions { seed: Some(5), until, ..RunOptions::default() };
     let result = run("swarm-four-nodes.toml", &Arc::new(plan), options).expect("it holds together");
-    let broken = result.measures.iter().find(|m| m.name == "cluster.breaches");
+    let broken = result.metrics.iter().find(|m| m.name == "cluster.breaches");
     assert_eq!(broken.map(|m| m.max), Some(0.0));
 }
 
 /// A sweep can be tabulated by violated invariant, and by the documented defect that explains the
 /// violation.
 #[test]
-fn broken_rules_and_documented_faults_are_counted_one_by_one() {
+fn violations_and_documented_faults_are_counted_individually() {
     let file = Path::new("scenarios/cluster/split-brain-nt40.toml");
     let plan =
         load_file(&winstorm::plugins(), file, &[]).unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let options = RunOptions { seed: Some(1), ..RunOptions::default() };
     let result = run("split-brain-nt40.toml", &Arc::new(plan), options).expect("it runs");
     let counted = |prefix: &str| -> Vec<(String, f64)> {
-        let those = result.measures.iter().filter(|m| m.name.starts_with(prefix));
+        let those = result.metrics.iter().filter(|m| m.name.starts_with(prefix));
         those.map(|m| (m.name.clone(), m.max)).collect()
     };
     let all = counted("cluster.breaches")[0].1;
@@ -73,7 +73,7 @@ fn broken_rules_and_documented_faults_are_counted_one_by_one() {
     assert!(broken.iter().any(|(name, _)| name == "cluster.broken.one-writer"), "{broken:?}");
     assert_eq!(quirks, [("cluster.quirk.Q289863".to_string(), all)]);
 
-    let measures = run_file(&[]).measures;
+    let measures = run_file(&[]).metrics;
     let named = |part: &str| measures.iter().any(|m| m.name.contains(part));
     assert!(!named(".broken.") && !named(".quirk."), "what never happened is not measured");
 }
@@ -132,7 +132,7 @@ fn eight_nodes_and_in_a_study_twelve_form_and_survive_the_loss_of_one() {
             assert_eq!(expectation.verdict, Verdict::Pass, "{nodes} nodes: {expectation:?}");
         }
         let all: f64 = nodes.parse().expect("a number");
-        let count = |name: &str| result.measures.iter().find(|m| m.name == name).map(|m| m.max);
+        let count = |name: &str| result.metrics.iter().find(|m| m.name == name).map(|m| m.max);
         assert_eq!(count("cluster.formed"), Some(1.0), "one of {nodes} nodes forms");
         assert_eq!(
             count("cluster.joined"),

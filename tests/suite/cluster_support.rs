@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{ActorId, Event, Prefix, SimDuration, SimTime, Streams};
+use winstorm_base::{ActorId, Event, Prefix, RngFactory, SimDuration, SimTime};
 use winstorm_cluster::model::{ClusterSpec, ClusterWorld, ClusteredHost};
 use winstorm_cluster::{
     ClusterConfig, ClusterProfile, Control, DiskConfig, DiskId, GroupConfig, GroupId,
@@ -18,7 +18,7 @@ use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{MediumConfig, Network};
 use winstorm_sim::shared::{BusParams, SharedDiskSpec, Signature};
 use winstorm_sim::{
-    AdapterSpec, Happening, HardwareSpec, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec,
+    AdapterSpec, HardwareSpec, HostEvent, HostId, HostSpec, ProgramSpec, ProgramWrite, SystemSpec,
     World, kernel,
 };
 use winstorm_wire::NameError;
@@ -238,7 +238,7 @@ impl HandmadeWorld {
     /// Creates a powered-off cluster with a WINS server for its WINS resource, and a client that
     /// uses only that server.
     pub fn with_wins(config: ClusterConfig, seed: u64, wins: Option<WinsInstall>) -> HandmadeWorld {
-        let streams = Streams::new(seed);
+        let streams = RngFactory::new(seed);
         let mut kernel = Kernel::new();
         let nodes = config.nodes.len();
         let hosts: Vec<ActorId> = (0..nodes).map(|_| kernel.add_actor()).collect();
@@ -349,7 +349,10 @@ impl HandmadeWorld {
     /// Sends a control request to the cluster service on `host`.
     pub fn ask(&mut self, host: u32, control: Control) {
         self.act(host, |world, kernel| {
-            assert!(world.ask_cluster(HostId(host), 1, &control, kernel), "a service to ask");
+            assert!(
+                world.send_cluster_control(HostId(host), 1, &control, kernel),
+                "a service to ask"
+            );
         });
     }
 
@@ -384,11 +387,11 @@ impl HandmadeWorld {
 
     /// Returns the cluster's events, one per line.
     pub fn history(&self) -> String {
-        use winstorm_sim::What;
+        use winstorm_sim::HostEventKind;
         let mut lines = String::new();
-        for Happening { at, host, what } in self.inner.world.happenings.iter() {
+        for HostEvent { at, host, kind: what } in self.inner.world.events.iter() {
             let told = match what {
-                What::Told(_, news) => format!("{news:?}"),
+                HostEventKind::Protocol(_, news) => format!("{news:?}"),
                 what => format!("{what:?}"),
             };
             lines += &format!("{at} node {} {told}\n", host.0 + 1);

@@ -61,7 +61,7 @@ fn read(text: &str) -> Result<Plan, String> {
         .map_err(|mistakes| mistakes.to_string())
 }
 
-fn story(server: &str, added: &str) -> String {
+fn scenario_text(server: &str, added: &str) -> String {
     asking(server, server, added)
 }
 
@@ -76,8 +76,8 @@ fn passes(result: &RunResult) {
     }
 }
 
-fn measure(result: &RunResult, name: &str) -> Option<f64> {
-    result.measures.iter().find(|m| m.name == name).map(|m| m.max)
+fn metric(result: &RunResult, name: &str) -> Option<f64> {
+    result.metrics.iter().find(|m| m.name == name).map(|m| m.max)
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn it_is_named_by_address_network_name_group_and_resource() {
     for name in
         ["10.1.0.50", "NAMES", "names", "naming", "service", "naming/service", "mars/naming"]
     {
-        let plan = read(&story(name, "")).unwrap_or_else(|m| panic!("{name}: {m}"));
+        let plan = read(&scenario_text(name, "")).unwrap_or_else(|m| panic!("{name}: {m}"));
         let far = plan.host("far").expect("it is in the file");
         let partner = plan.wins_of(far).expect("it runs WINS").pull_from[0].host;
         assert_eq!(plan.server_address(partner), ADDRESS, "{name}");
@@ -93,16 +93,17 @@ fn it_is_named_by_address_network_name_group_and_resource() {
         let desk = plan.nbt_of(plan.host("desk").expect("it is in the file"));
         assert_eq!(desk.expect("it has NetBT").server_addresses, [ADDRESS], "{name}");
     }
-    let mistakes = read(&story("naminq", "")).expect_err("nobody is called that");
+    let mistakes = read(&scenario_text("naminq", "")).expect_err("nobody is called that");
     assert!(mistakes.contains("unknown host `naminq`"), "{mistakes}");
 }
 
 #[test]
 fn it_is_no_partner_of_itself_and_its_nodes_run_no_other() {
-    let own = story("names", "").replace("server = {}", "server = { partners = [\"naming\"] }");
+    let own =
+        scenario_text("names", "").replace("server = {}", "server = { partners = [\"naming\"] }");
     let mistakes = read(&own).expect_err("a server is its own partner");
     assert!(mistakes.contains("`names` cannot be its own partner"), "{mistakes}");
-    let second = story("names", "").replace("nbt = { servers = [\"far\"] }", "wins = true");
+    let second = scenario_text("names", "").replace("nbt = { servers = [\"far\"] }", "wins = true");
     let mistakes = read(&second).expect_err("a machine runs one WINS server");
     assert!(mistakes.contains("node `node-1` runs a WINS server of its own"), "{mistakes}");
 }
@@ -134,15 +135,15 @@ server_knows = { server = "far", name = "other", owner = "NAMES" }
 after = "00:25"
 within = "5min"
 "#;
-    let seen = lab::run(&story("10.1.0.50", added));
+    let seen = lab::run(&scenario_text("10.1.0.50", added));
     passes(&seen);
-    assert!(measure(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
+    assert!(metric(&seen, "server.names.pulls").is_some_and(|pulls| pulls > 0.0));
 }
 
 /// A lookup of a network name is evaluated like any other. While the resource is online, an answer
 /// is correct and no answer is a failure; while it is offline, the name is correctly absent.
 #[test]
-fn look_ups_of_network_names_are_judged() {
+fn lookups_of_network_names_are_evaluated() {
     let added = r#"
 [workload.asking.lookups]
 hosts = "desk"
@@ -156,15 +157,15 @@ at = "00:20"
 offline_group = "naming"
 "#;
     let whole = lab::run(&asking("far", "names", added));
-    assert!(measure(&whole, "lookup.success").is_some_and(|share| share == 100.0));
-    assert_eq!(measure(&whole, "loss.unresolved_time"), Some(0.0));
+    assert!(metric(&whole, "lookup.success").is_some_and(|share| share == 100.0));
+    assert_eq!(metric(&whole, "loss.unresolved_time"), Some(0.0));
     // A client that queries only its own subnet fails for as long as the name exists.
     let asked = "nbt = { servers = [\"far\"] }\n[host.other]";
     let deaf =
         asking("far", "names", added).replace(asked, "nbt = { node_type = \"B\" }\n[host.other]");
     let failing = lab::run(&deaf);
-    assert_eq!(measure(&failing, "lookup.success"), Some(0.0));
-    let unresolved = measure(&failing, "loss.unresolved_time").expect("look-ups were made");
+    assert_eq!(metric(&failing, "lookup.success"), Some(0.0));
+    let unresolved = metric(&failing, "loss.unresolved_time").expect("look-ups were made");
     assert!((590.0..1810.0).contains(&unresolved), "{unresolved} s");
 }
 
@@ -172,11 +173,11 @@ offline_group = "naming"
 #[test]
 fn its_service_is_started_and_stopped_by_its_cluster() {
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"NAMES\"\n";
-    let said = read(&story("10.1.0.50", step)).map(|_| ()).expect_err("refused");
+    let said = read(&scenario_text("10.1.0.50", step)).map(|_| ()).expect_err("refused");
     assert!(said.contains("the WINS server `names` is a resource of a cluster"), "{said}");
     assert!(said.contains("offline_resource"), "{said}");
     let step = "[[step]]\nat = \"10min\"\nstop_wins = \"far\"\n";
-    assert!(read(&story("10.1.0.50", step)).is_ok());
+    assert!(read(&scenario_text("10.1.0.50", step)).is_ok());
 }
 
 /// Each node has its own registry. The settings of the node on which the server was set up move

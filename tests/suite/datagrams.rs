@@ -50,7 +50,7 @@ fn a_lost_fragment_takes_the_other_along() {
 
 #[test]
 #[should_panic(expected = "no step sends such a datagram")]
-fn counting_what_nobody_sends_is_a_mistake() {
+fn counting_datagrams_that_are_never_sent_is_an_error() {
     let expect = "[[expect]]\nnever = 'none'\nreceived_datagrams = { hosts = 'b', to = '*' }";
     outcome(expect, &[TO_GROUP]);
 }

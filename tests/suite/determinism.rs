@@ -44,7 +44,7 @@ fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
     assert_eq!(first.digest, second.digest, "{what}, seed {seed}");
     assert_eq!(first.host_digests, second.host_digests, "{what}, seed {seed}");
     assert_eq!(first.events, second.events, "{what}, seed {seed}");
-    assert_eq!(first.measures, second.measures, "{what}, seed {seed}");
+    assert_eq!(first.metrics, second.metrics, "{what}, seed {seed}");
     assert_eq!(first.expectations, second.expectations, "{what}, seed {seed}");
     assert_eq!(first.notable, second.notable, "{what}, seed {seed}");
 }
@@ -81,7 +81,7 @@ impl Capture for Counting {
 }
 
 #[test]
-fn watching_changes_nothing() {
+fn instrumentation_changes_nothing() {
     let plan = main_job();
     let until = parse_moment("02:00").expect("a time of day");
     on_two_threads(&[1, 2], |&seed| {
@@ -186,7 +186,7 @@ impl kernel::Actors for PassingTheBall<'_> {
 }
 
 #[test]
-fn planted_state_from_outside_is_found_with_its_cause() {
+fn injected_external_state_is_found_with_its_cause() {
     let drift = AtomicU64::new(0);
     let run = || {
         let mut kernel = Kernel::new();

@@ -36,7 +36,7 @@ scopes = [
 "#;
 
 /// Returns `true` if a timeline entry for the host `who` contains `what`.
-fn tells(result: &RunResult, who: &str, what: &str) -> bool {
+fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
     result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
@@ -147,16 +147,19 @@ fn without_a_server_some_versions_give_themselves_an_address() {
         let served = format!("{SITES}{desk}");
         let dead = format!("{served}[[step]]\nat = \"1s\"\nshut_down = \"dhcp\"\n");
         let (served, dead) = (run(&served), run(&dead));
-        assert!(tells(&dead, "desk", "finds no DHCP server"), "{profile}");
-        assert_eq!(tells(&dead, "desk", "gives itself 169.254."), private, "{profile}");
+        assert!(timeline_has(&dead, "desk", "finds no DHCP server"), "{profile}");
+        assert_eq!(timeline_has(&dead, "desk", "gives itself 169.254."), private, "{profile}");
         assert_eq!(figure(&dead, "dhcp.hosts_without_address"), 1.0, "{profile}");
-        assert!(!tells(&served, "desk", "finds no") && !tells(&served, "desk", "gives itself"));
+        assert!(
+            !timeline_has(&served, "desk", "finds no")
+                && !timeline_has(&served, "desk", "gives itself")
+        );
         assert_eq!(figure(&served, "dhcp.hosts_without_address"), 0.0, "{profile}");
     }
 }
 
 #[test]
-fn an_address_is_given_back_at_shut_down_only_if_the_client_is_told_to() {
+fn an_address_is_released_at_shutdown_only_if_the_client_is_configured_to() {
     for (dhcp, gives_back) in [("true", false), ("{ release_at_shutdown = true }", true)] {
         let text = format!(
             "{SITES}[host.first]\non = \"north\"\nboot = \"1min\"\ndhcp = {dhcp}\n\
@@ -165,7 +168,7 @@ fn an_address_is_given_back_at_shut_down_only_if_the_client_is_told_to() {
         );
         // Both clients share a pool of one address.
         let result = run(&text.replace("10.1.0.50..10.1.0.149", "10.1.0.50..10.1.0.50"));
-        assert_eq!(tells(&result, "first", "gives 10.1.0.50 back"), gives_back);
+        assert_eq!(timeline_has(&result, "first", "gives 10.1.0.50 back"), gives_back);
         let left_out = if gives_back { 0.0 } else { 1.0 };
         assert_eq!(figure(&result, "dhcp.hosts_without_address"), left_out);
     }
@@ -185,7 +188,7 @@ fn a_renewal_brings_another_node_type() {
 }
 
 /// Returns a scenario's errors, or its warnings if it has no errors.
-fn said(text: &str) -> String {
+fn diagnostics(text: &str) -> String {
     match load(&winstorm::plugins(), "case.toml", text, &[], &|file| Err(format!("no file {file}")))
     {
         Ok(plan) => plan.notes.iter().map(|note| format!("{}\n", note.message)).collect(),
@@ -199,10 +202,10 @@ fn said(text: &str) -> String {
 fn expect(from: &str, to: &str, message: &str, marked: &str) {
     let client = "[host.desk]\non = \"north\"\ndhcp = true\n";
     let sound = format!("{SITES}{client}");
-    assert_eq!(said(&sound), "", "the base is sound");
+    assert_eq!(diagnostics(&sound), "", "the base is sound");
     let text = sound.replacen(from, to, 1);
     assert!(text != sound, "`{from}` is not there");
-    let found = said(&text);
+    let found = diagnostics(&text);
     assert!(found.contains(message), "{message}\n{found}");
     if marked.is_empty() {
         return;
@@ -215,7 +218,7 @@ fn expect(from: &str, to: &str, message: &str, marked: &str) {
 }
 
 #[test]
-fn mistakes_in_scopes_are_shown_where_they_are() {
+fn errors_in_scopes_are_shown_at_their_location() {
     let range = "range = \"10.1.0.50..10.1.0.149\"";
     let with = |more: &str| format!("{range}, {more}");
     for (to, message, marked) in [
@@ -282,7 +285,7 @@ fn what_concerns_a_host_without_the_service_is_refused() {
 }
 
 #[test]
-fn what_has_no_effect_or_a_bad_one_is_remarked() {
+fn ineffective_or_harmful_settings_cause_warnings() {
     let client = "dhcp = true\n";
     let second = "dhcp = true\n[host.dhcp-2]\non = \"north\"\n[host.dhcp-2.dhcp_server]\n\
                   scopes = [{ subnet = \"north\", range = \"10.1.0.100..10.1.0.199\" }]\n";
@@ -292,7 +295,7 @@ fn what_has_no_effect_or_a_bad_one_is_remarked() {
         "{SITES}{}",
         second.replace("dhcp = true", "").replace("range = \"10.1.0.100..10.1.0.199\"", split)
     );
-    assert_eq!(said(&apart), "", "each has its own");
+    assert_eq!(diagnostics(&apart), "", "each has its own");
     expect(
         "{ subnet = \"north\", range = \"10.1.0.50..10.1.0.149\" },",
         "",
@@ -302,7 +305,7 @@ fn what_has_no_effect_or_a_bad_one_is_remarked() {
     let far = "dhcp = true\n[host.far]\non = \"south\"\ndhcp = true\n";
     let deaf = format!("{SITES}[host.desk]\non = \"north\"\n{far}")
         .replace(", dhcp_relay = [\"dhcp\"]", "");
-    assert!(said(&deaf).contains("no DHCP server hears the clients of subnet `south`"));
+    assert!(diagnostics(&deaf).contains("no DHCP server hears the clients of subnet `south`"));
     expect(
         "range = \"10.1.0.50..10.1.0.149\"",
         "range = \"10.1.0.50..10.1.0.149\", reserve = { wins = \"10.1.0.60\" }",
@@ -480,10 +483,10 @@ fn without_a_split_scope_all_leases_run_out() {
 }
 
 #[test]
-fn what_would_serve_nobody_or_twice_is_told() {
+fn unused_or_duplicate_service_is_reported() {
     let told =
         |text: &str| match load(&winstorm::plugins(), "told", text, &[], &|_| Err(String::new())) {
-            Ok(plan) => plan.notes.iter().map(|note| &*note.shown).collect(),
+            Ok(plan) => plan.notes.iter().map(|note| &*note.rendered).collect(),
             Err(mistakes) => mistakes.to_string(),
         };
     let range = "range = \"10.1.0.50..10.1.0.149\"";

@@ -64,7 +64,7 @@ fn look_up(profile: &str, more: &str, name: &str) -> (String, f64) {
 /// Asserts that a lookup gives `wanted`, in the form `ADDRESS SECONDS`. Measured times include
 /// about 0.1 s of program startup.
 #[track_caller]
-fn comes_to(wanted: &str, profile: &str, more: &str, name: &str) {
+fn assert_lookup(wanted: &str, profile: &str, more: &str, name: &str) {
     let ((address, seconds), (found, took)) =
         (wanted.split_once(' ').unwrap(), look_up(profile, more, name));
     let slack = if profile == "samba" { 0.11 } else { 0.02 };
@@ -100,7 +100,7 @@ fn a_samba_host_takes_the_times_that_were_measured() {
             step("10min", &format!("shut_down = [{dead}]"))
         };
         for ((order, suffix), wanted) in programs.into_iter().zip(row) {
-            comes_to(
+            assert_lookup(
                 wanted,
                 "samba",
                 &format!("{WINS}{DNS}{order}{dies}"),
@@ -109,9 +109,14 @@ fn a_samba_host_takes_the_times_that_were_measured() {
         }
     }
     let silent = step("10min", "shut_down = 'dns'");
-    comes_to("- 5", "samba", &format!("{WINS}{DNS}dns.library = 'musl'{silent}"), "WONLY#00");
-    comes_to("- 3.1", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'"), "WONLY#00");
-    comes_to("- 120", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'{silent}"), "WONLY#00");
+    assert_lookup("- 5", "samba", &format!("{WINS}{DNS}dns.library = 'musl'{silent}"), "WONLY#00");
+    assert_lookup("- 3.1", "samba", &format!("{WINS}{DNS}dns.library = 'resolved'"), "WONLY#00");
+    assert_lookup(
+        "- 120",
+        "samba",
+        &format!("{WINS}{DNS}dns.library = 'resolved'{silent}"),
+        "WONLY#00",
+    );
 }
 
 #[test]
@@ -136,11 +141,11 @@ fn each_version_gives_a_silent_dns_server_its_time() {
     for (seconds, profiles) in times {
         profiles
             .split(' ')
-            .for_each(|it| comes_to(&format!("1 {seconds}"), it, &silent, "WONLY#00"));
+            .for_each(|it| assert_lookup(&format!("1 {seconds}"), it, &silent, "WONLY#00"));
     }
     let is_tried = |word| times.iter().any(|(_, all)| all.split(' ').any(|it| it == word));
-    assert!(LaterWindows::ALL.iter().all(|it| is_tried(it.word)));
-    comes_to("1 0", "xp", &silent, "WONLY#20");
+    assert!(LaterWindows::ALL.iter().all(|it| is_tried(it.keyword)));
+    assert_lookup("1 0", "xp", &silent, "WONLY#20");
 }
 
 #[test]
@@ -153,7 +158,7 @@ fn further_dns_servers_have_their_turn() {
         ("2 5", "samba", 1),
     ] {
         let before = String::from_iter((1..=silent).map(|n| format!("'10.1.0.20{n}', ")));
-        comes_to(wanted, profile, &DNS.replace("'dns'", &(before + "'dns'")), "DONLY#00");
+        assert_lookup(wanted, profile, &DNS.replace("'dns'", &(before + "'dns'")), "DONLY#00");
     }
 }
 
@@ -161,31 +166,31 @@ fn further_dns_servers_have_their_turn() {
 fn sources_are_asked_in_their_order() {
     let both = &format!("{WINS}{DNS}");
     let with = |more: &str| format!("{both}{more}");
-    comes_to(
+    assert_lookup(
         "7 0",
         "w11",
         &with("address = '10.2.0.7'\ndns.hosts_file = ['10.9.0.4 desk']"),
         "desk",
     );
-    comes_to("4 0", "w11", &with("dns.hosts_file = ['10.9.0.4 x both # old']"), "BOTH#20");
-    comes_to("2 0", "w11", both, "BOTH#20");
-    comes_to("1 0", "w11", both, "BOTH#03");
-    comes_to("1 0", "nt40", both, "BOTH#20");
-    comes_to("2 0", "nt40", both, "BOTH#00");
-    comes_to("1 0", "w11", both, "WONLY#20");
-    comes_to("1 0.2", "w11", &with("dns.netbios_last = true"), "WONLY#20");
-    comes_to("5 2.45", "w7", &with("nbt.lmhosts = ['10.9.0.5 OLD']"), "OLD#20");
-    comes_to("1 0", "w7", both, "A.B#00");
-    comes_to("- 0", "w11", both, "A.B#00");
-    comes_to("- 6.75", "w11", &with(&step("10min", "stop_wins = 'wins'")), "WONLY#20");
+    assert_lookup("4 0", "w11", &with("dns.hosts_file = ['10.9.0.4 x both # old']"), "BOTH#20");
+    assert_lookup("2 0", "w11", both, "BOTH#20");
+    assert_lookup("1 0", "w11", both, "BOTH#03");
+    assert_lookup("1 0", "nt40", both, "BOTH#20");
+    assert_lookup("2 0", "nt40", both, "BOTH#00");
+    assert_lookup("1 0", "w11", both, "WONLY#20");
+    assert_lookup("1 0.2", "w11", &with("dns.netbios_last = true"), "WONLY#20");
+    assert_lookup("5 2.45", "w7", &with("nbt.lmhosts = ['10.9.0.5 OLD']"), "OLD#20");
+    assert_lookup("1 0", "w7", both, "A.B#00");
+    assert_lookup("- 0", "w11", both, "A.B#00");
+    assert_lookup("- 6.75", "w11", &with(&step("10min", "stop_wins = 'wins'")), "WONLY#20");
 }
 
 #[test]
 fn a_domain_is_shortened_unless_there_is_a_search_list() {
     let deep = &DNS.replace("corp.", "x.y.z.corp.");
-    comes_to("2 0", "xp", deep, "DONLY#00");
-    comes_to("- 2.25", "nt40", deep, "DONLY#00");
-    comes_to("- 2.25", "xp", &format!("{DNS}dns.search = ['x.corp.example']"), "DONLY#00");
+    assert_lookup("2 0", "xp", deep, "DONLY#00");
+    assert_lookup("- 2.25", "nt40", deep, "DONLY#00");
+    assert_lookup("- 2.25", "xp", &format!("{DNS}dns.search = ['x.corp.example']"), "DONLY#00");
 }
 
 #[test]
@@ -200,7 +205,12 @@ fn neighbours_answer_without_netbios_but_not_beyond_a_router() {
             "on = '{}'\naddress = '10.{}.0.9'\nprofile = 'w11'\nnbt = false\ndns = {{ {keys} }}",
             on.0, on.1
         );
-        comes_to(wanted, "w11", &format!("nbt = false\ndns = true\n[host.peer]\n{peer}"), "peer");
+        assert_lookup(
+            wanted,
+            "w11",
+            &format!("nbt = false\ndns = true\n[host.peer]\n{peer}"),
+            "peer",
+        );
     }
 }
 
@@ -255,15 +265,15 @@ fn an_option_changes_in_one_scope_only() {
                 ),
             )
     };
-    comes_to("1 0", "xp", &story("servers"), "WONLY#20");
-    comes_to("- 2.25", "xp", &story("office"), "WONLY#20");
+    assert_lookup("1 0", "xp", &story("servers"), "WONLY#20");
+    assert_lookup("- 2.25", "xp", &story("office"), "WONLY#20");
 }
 
 #[test]
 fn servers_that_are_typed_in_count_at_once_and_after_a_restart() {
     let typed = step("2min", "set_wins_servers = { hosts = 'desk', servers = ['wins'] }");
-    comes_to("1 0", "xp", &typed, "WONLY#20");
-    comes_to(
+    assert_lookup("1 0", "xp", &typed, "WONLY#20");
+    assert_lookup(
         "1 0",
         "xp",
         &(typed + "[[fault]]\nat = '5min'\nlasts = '1min'\ncrash = 'desk'"),
@@ -278,8 +288,8 @@ fn an_update_reaches_a_server_of_the_zone_that_was_away() {
          [host.second]\non = 'servers'\nprofile = 'w2019'\nboot = '10min'\ndns_server.zones = [{{ name = 'corp.example' }}]"
     );
     let desk = DNS.replace("'dns'", "'second'");
-    comes_to("77 0", "w11", &(desk.clone() + &others), "files");
-    comes_to(
+    assert_lookup("77 0", "w11", &(desk.clone() + &others), "files");
+    assert_lookup(
         "- 2.25",
         "w11",
         &(desk + &others.replace("example' }", "example', dynamic_update = false }")),
@@ -306,11 +316,11 @@ fn an_alias_follows_its_host_and_dns_locates_only_the_own_domain() {
 
 #[test]
 fn global_names_go_first_unless_told_otherwise_and_a_loop_of_aliases_ends() {
-    comes_to("3 0", "w11", DNS, "CLASH#20");
+    assert_lookup("3 0", "w11", DNS, "CLASH#20");
     let text = with_desk("w11", DNS)
         .replace("dns_server.global", "dns_server.global_names_first = false\ndns_server.global");
     assert_eq!(found(&run(&(text + &asks("5min", "CLASH#20")))), "2");
-    comes_to("- 2.25", "w11", DNS, "A#20");
+    assert_lookup("- 2.25", "w11", DNS, "A#20");
 }
 
 #[test]

@@ -119,7 +119,7 @@ fn overrides_reach_the_entry_and_each_in_it() {
 }
 
 #[test]
-fn mistakes_inside_are_pointed_at() {
+fn nested_errors_are_located() {
     refused(
         "[[fault]]\neach_of = [{ at = \"1h\", crash = \"desk-1\" }, { at = \"3h\", crash = \"desk-2\" }]\n",
         "03:00:00.000 is after the end of the run",

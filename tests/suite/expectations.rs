@@ -8,7 +8,7 @@ use winstorm_scenario::metrics::Verdict;
 
 /// The faults and steps: wins-a goes down for half an hour at 1 h. At 2 h the file server moves to
 /// the south subnet, while a client keeps using its cached address.
-const STORY: &str = r#"
+const ACTIONS: &str = r#"
 [[fault]]
 label = "outage"
 at = "1h"
@@ -269,8 +269,8 @@ fn check(base: &str, cases: &[(Verdict, &str, &str)]) {
 }
 
 #[test]
-fn every_condition_is_judged_as_it_was() {
-    let story = STORY.replace("\"hosts-north\"", "\"north\"");
+fn every_condition_gets_the_expected_verdict() {
+    let story = ACTIONS.replace("\"hosts-north\"", "\"north\"");
     check(&format!("{SITES}\n{story}"), EXPECTATIONS);
 }
 
@@ -337,7 +337,7 @@ fn answers_that_never_were_right_are_wrong() {
 }
 
 #[test]
-fn rules_hold_or_are_broken_one_by_one() {
+fn invariants_hold_or_are_violated_individually() {
     use Verdict::{Fail, Pass};
     let planted = include_str!("../../scenarios/regressions/replica-overwrites-owner.toml");
     check(

@@ -1,7 +1,7 @@
 //! Checks that every kind of fault has its characteristic effect, by comparing each with the same
 //! scenario without it.
 
-use crate::cluster_says::{BASE as CLUSTER, last_told};
+use crate::cluster_says::{BASE as CLUSTER, last_reported};
 use crate::lab::{ONE_SERVER, SITES, count, figure, holds, run, run_seed, running_scenarios};
 use std::collections::BTreeSet;
 use winstorm_scenario::metrics::RunResult;
@@ -70,7 +70,7 @@ fn move_of_the_quorum(fault: &str) -> [f64; 2] {
     let moves =
         "[[step]]\nat = \"20min\"\nmove_group = { group = \"cluster-group\", to = \"node-2\" }";
     let (calm, hit) = without_and_with(&format!("{CLUSTER}{moves}"), fault);
-    [calm, hit].map(|result| last_told(&result, "Cluster Group is online"))
+    [calm, hit].map(|result| last_reported(&result, "Cluster Group is online"))
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
 }
 
 #[test]
-fn crash_leaves_a_record_of_somebody_who_is_gone() {
+fn crash_leaves_a_stale_record() {
     let (calm, hit) = without_and_with(SITES, "at = \"1h\"\ncrash = \"files\"");
     assert_eq!(figure(&calm, "lookup.ghost"), 0.0);
     assert!(figure(&hit, "lookup.ghost") > 500.0, "two hours of six desks");
@@ -464,7 +464,7 @@ fn one_half_and_some_of_a_set_are_hit() {
 }
 
 #[test]
-fn a_fault_leaves_the_chances_of_others_as_they_were() {
+fn a_fault_leaves_other_rng_streams_unchanged() {
     let first = "[[fault]]\nlabel = \"a\"\nbetween = \"01:00..02:00\"\ncrash = \"one of desk-*\"\n";
     let second =
         "[[fault]]\nlabel = \"b\"\nbetween = \"01:00..02:00\"\npause = \"one of desk-*\"\n";

@@ -29,7 +29,7 @@ fn domain(name: &str, before: &str, after: &str) -> RunResult {
 }
 
 #[test]
-fn a_name_that_nobody_provides_fails_in_every_measure() {
+fn a_name_without_a_holder_fails_in_every_metric() {
     for name in ["CORP#1C", "CORP#1B", "FALSE#20"] {
         let result = domain(name, "", "");
         assert_eq!(verdict(&result, "it is found"), Verdict::Fail, "{name}");
@@ -82,17 +82,17 @@ fn warnings(text: &str) -> String {
     plan.unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"))
         .notes
         .into_iter()
-        .map(|note| note.shown)
+        .map(|note| note.rendered)
         .collect()
 }
 
-fn mistakes(text: &str) -> String {
+fn errors(text: &str) -> String {
     let plan = load(&winstorm::plugins(), "figures", text, &[], &|_| Err("no file".into()));
     plan.expect_err("it is refused").to_string()
 }
 
 #[test]
-fn a_name_that_nobody_ever_holds_is_told_before_the_run() {
+fn a_name_that_is_never_held_is_reported_before_the_run() {
     let asks = |name: &str| DOMAIN.replace("{name}", name);
     let told = warnings(&asks("DEKS#20"));
     for part in ["note: nobody in this scenario ever holds `DEKS#20`", "figures:8:", "`DESK#20`?"] {
@@ -134,15 +134,15 @@ const REFUSED: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn a_measure_that_is_none_or_never_recorded_is_a_mistake() {
+fn an_unknown_or_unrecorded_metric_is_an_error() {
     let text = DOMAIN.replace("{name}", "wins");
     for (measure, said) in REFUSED {
         let told =
-            mistakes(&format!("{text}[[expect]]\nalways = \"it\"\nmeasure = {{ {measure} }}\n"));
+            errors(&format!("{text}[[expect]]\nalways = \"it\"\nmeasure = {{ {measure} }}\n"));
         assert!(told.contains(said) && told.contains("1 mistake in"), "{measure}:\n{told}");
     }
     let part = "[[expect]]\nalways = \"it\"\nfrom = \"5min\"\nmeasure = { name = \"net.packets\", at_most = 5 }\n";
-    assert!(mistakes(&(text + part)).contains("a measure is of the whole run"));
+    assert!(errors(&(text + part)).contains("a measure is of the whole run"));
 }
 
 /// Additions to a one-hour scenario that could never happen or be evaluated, each with the expected
@@ -176,7 +176,7 @@ const NEVER: &[(&str, &str)] = &[
 ];
 
 #[test]
-fn what_can_never_happen_or_be_judged_is_a_mistake() {
+fn what_can_never_happen_or_be_evaluated_is_an_error() {
     let text = DOMAIN.replace("{name}", "wins");
     for (more, said) in NEVER {
         let more = more.replace("databases = true", "hosts_resolve = { name = \"wins\" }");
@@ -185,7 +185,7 @@ fn what_can_never_happen_or_be_judged_is_a_mistake() {
             "" => format!("{text}{more}"),
             at => text.replacen(at, &format!("{more}{at}"), 1),
         };
-        let told = mistakes(&whole);
+        let told = errors(&whole);
         assert!(told.contains(said), "{more}:\n{told}");
     }
     let outlives = "[[fault]]\nat = \"50min\"\nlasts = \"30min\"\ncrash = \"wins\"\n";
@@ -206,7 +206,7 @@ fn a_goal_after_a_step_is_not_reached_by_what_the_step_takes_away() {
 }
 
 #[test]
-fn of_what_is_gone_it_is_said_that_it_is_gone() {
+fn what_is_gone_is_reported_as_gone() {
     let shipped =
         std::fs::read_to_string("scenarios/cluster/failover.toml").expect("it is shipped");
     let more = "[[step]]\nat = \"01:10\"\noffline_group = \"files\"\n\
@@ -259,9 +259,8 @@ fn an_event_whose_number_means_two_things_is_called_by_what_it_meant() {
 }
 
 #[test]
-fn events_stand_before_the_counters_of_each_server_where_a_summary_is_cut() {
+fn events_precede_per_server_counters_in_a_truncated_summary() {
     let result = run(include_str!("../../scenarios/kb/Q246568.toml"));
-    let first =
-        |start| result.measures.iter().position(|m| m.name.starts_with(start)).expect(start);
+    let first = |start| result.metrics.iter().position(|m| m.name.starts_with(start)).expect(start);
     assert!(first("events.") < first("server."));
 }

@@ -102,7 +102,7 @@ fn a_backup_replaces_only_a_backup_of_the_same_server() {
 }
 
 #[test]
-fn a_backup_that_cannot_be_written_is_told_at_the_start() {
+fn an_unwritable_backup_is_reported_at_startup() {
     let folder = Folder::new();
     for place in [folder.path().join("nowhere").join("copy"), folder.path().to_path_buf()] {
         let options = ["--backup", &text(&place)];

@@ -6,10 +6,10 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 use winstorm_base::SimDuration;
-use winstorm_import::facts::RemarkKind::{Guessed, LeftOut, NotUnderstood, Warning};
+use winstorm_import::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Warning};
 use winstorm_import::facts::SettingValue::{Flag, Number, Time};
-use winstorm_import::facts::{Export, MachineRef, OptionFacts, RemarkKind};
-use winstorm_import::formats::{Unreadable, read};
+use winstorm_import::facts::{Export, ExportWarningKind, MachineRef, OptionFacts};
+use winstorm_import::formats::{FormatError, read};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName};
 
@@ -37,12 +37,12 @@ fn text_of(name: &str) -> String {
 }
 
 /// Reads `text` under a file name that does not reveal its format.
-fn of(text: &str) -> Export {
+fn read_text(text: &str) -> Export {
     read("file", text.as_bytes()).unwrap()
 }
 
 fn sample(name: &str) -> Export {
-    of(&text_of(name))
+    read_text(&text_of(name))
 }
 
 fn ip(third: u8, fourth: u8) -> Ipv4Addr {
@@ -53,8 +53,8 @@ fn secs(count: u64) -> SimDuration {
     SimDuration::from_secs(count)
 }
 
-fn remarked(export: &Export, kind: RemarkKind) -> Vec<u32> {
-    export.remarks.iter().filter(|remark| remark.kind == kind).map(|r| r.at.line).collect()
+fn warning_lines(export: &Export, kind: ExportWarningKind) -> Vec<u32> {
+    export.warnings.iter().filter(|remark| remark.kind == kind).map(|r| r.at.line).collect()
 }
 
 fn records(export: &Export) -> Vec<String> {
@@ -80,10 +80,10 @@ fn winsdmp_in_both_radixes() {
     assert_eq!(export.records[0].owner, Some(ip(9, 1)));
     assert_eq!(export.records[0].expires.unwrap().secs(), 1_800_000_000);
     assert_eq!(export.records[2].expires, None);
-    let hexadecimal = of("10.7.9.1,\"A\",20,17,0,0,0,10,0,1,1,10.7.3.4,\n");
+    let hexadecimal = read_text("10.7.9.1,\"A\",20,17,0,0,0,10,0,1,1,10.7.3.4,\n");
     assert_eq!(records(&hexadecimal), ["A<20> Unique Active [10.7.3.4] v16"]);
-    let short = of("10.7.9.1,\"A\",32,17,3,0,0,10,0,1,2,10.7.3.4\n");
-    assert_eq!(remarked(&short, NotUnderstood), [1]);
+    let short = read_text("10.7.9.1,\"A\",32,17,3,0,0,10,0,1,2,10.7.3.4\n");
+    assert_eq!(warning_lines(&short, NotUnderstood), [1]);
     let padded = [b"10.7.9.1,\"AGENT", &[0xBE; 10][..], b"\",190,17,0,0,0,1,0,1,1,10.7.3.4\n"];
     assert_eq!(read("file", &padded.concat()).unwrap().records[0].name.as_bytes()[5..], [0xBE; 11]);
 }
@@ -113,9 +113,12 @@ fn netsh_wins_with_tags_positions_and_contexts() {
     let wanted =
         ["GLAZE<20> Unique Active static [10.7.3.50]", "SLIP<00> Unique Active [10.7.3.51]"];
     assert_eq!(records(&export), wanted);
-    assert_eq!((remarked(&export, Guessed), remarked(&export, LeftOut)), (vec![13], vec![15]));
-    let none = of("There are no more endpoints available from the endpoint mapper.\n");
-    assert!(none.remarks[0].why.starts_with("no WINS here"));
+    assert_eq!(
+        (warning_lines(&export, Guessed), warning_lines(&export, LeftOut)),
+        (vec![13], vec![15])
+    );
+    let none = read_text("There are no more endpoints available from the endpoint mapper.\n");
+    assert!(none.warnings[0].why.starts_with("no WINS here"));
 }
 
 #[test]
@@ -140,7 +143,7 @@ fn console_lists_with_any_separator() {
     for separator in [",", "\t", ";", "\",\""] {
         let quote = if separator.len() > 1 { "\"" } else { "" };
         let row = |row: &str| format!("{quote}{}{quote}\n", row.replace(',', separator));
-        let export = of(&text_of("console.csv").lines().map(row).collect::<String>());
+        let export = read_text(&text_of("console.csv").lines().map(row).collect::<String>());
         let wanted = [
             "MÜHLE<20> Multihomed Active static [10.7.3.45, 10.7.4.45] v163",
             "KILN4<00> Unique Released [10.7.3.44] v16",
@@ -149,7 +152,10 @@ fn console_lists_with_any_separator() {
         ];
         assert_eq!(records(&export)[..4], wanted);
         assert_eq!(export.records[4].name, NetbiosName::MSBROWSE);
-        assert_eq!((remarked(&export, Guessed), remarked(&export, Warning)), (vec![6], vec![0]));
+        assert_eq!(
+            (warning_lines(&export, Guessed), warning_lines(&export, Warning)),
+            (vec![6], vec![0])
+        );
     }
 }
 
@@ -166,7 +172,7 @@ fn wins_dat_as_nmbd_reads_it() {
     assert_eq!(records(&export), wanted);
     assert_eq!(export.records[3].node_type, Some(NodeType::B));
     assert_eq!(export.database_of, Some(MachineRef::Address(ip(9, 1))));
-    assert_eq!(remarked(&export, Warning), [0, 7, 8]);
+    assert_eq!(warning_lines(&export, Warning), [0, 7, 8]);
 }
 
 #[test]
@@ -198,8 +204,8 @@ fn a_database_that_samba_wrote_is_its_ldif_without_what_was_deleted() {
     let bytes = std::fs::read(folder.path().join("ldb")).unwrap();
     let export = read("file", &bytes).unwrap();
     assert_eq!(records(&export), records(&sample("wins.ldif")));
-    assert_eq!((export.servers[0].partners.len(), export.remarks), (1, vec![]));
-    assert_eq!(remarked(&read("file", &bytes[..41_000]).unwrap(), Warning), [0]);
+    assert_eq!((export.servers[0].partners.len(), export.warnings), (1, vec![]));
+    assert_eq!(warning_lines(&read("file", &bytes[..41_000]).unwrap(), Warning), [0]);
 }
 
 /// Builds a TDB file with one chain of one record, located at offset 176.
@@ -219,7 +225,7 @@ fn wins_tdb_knows_what_is_released_and_a_circle_ends() {
     for (next, warnings) in [(0, 0), (176, 1)] {
         let export = read("file", &tdb(next, &key, &value)).unwrap();
         assert_eq!(records(&export), ["KILN4<20> Unique Released [10.7.3.44]"]);
-        assert_eq!(export.remarks.len(), warnings);
+        assert_eq!(export.warnings.len(), warnings);
     }
 }
 
@@ -245,7 +251,7 @@ fn four_dhcp_servers_say_the_same() {
         let reserved = &server.reservations[0];
         assert_eq!((reserved.address, reserved.name.as_deref()), (ip(3, 110), Some("WHEEL7")));
         assert_eq!(reserved.options.node_type, Some(NodeType::P), "{name}");
-        let of_class = export.remarks.iter().filter(|remark| remark.why.contains("a class of"));
+        let of_class = export.warnings.iter().filter(|remark| remark.why.contains("a class of"));
         assert_eq!(of_class.count(), 1, "{name}");
         if !name.ends_with(".conf") {
             assert_eq!(scopes[0].excluded, [(ip(3, 120), ip(3, 129))], "{name}");
@@ -259,7 +265,7 @@ fn ranges_of_dnsmasq_share_a_scope_unless_they_overlap() {
     for (first, scopes) in [(30, 1), (15, 2)] {
         let text =
             format!("dhcp-range=a,10.7.3.10,10.7.3.20\ndhcp-range=b,10.7.3.{first},10.7.3.40");
-        assert_eq!(of(&text).dhcp[0].scopes.len(), scopes);
+        assert_eq!(read_text(&text).dhcp[0].scopes.len(), scopes);
     }
 }
 
@@ -267,7 +273,10 @@ fn ranges_of_dnsmasq_share_a_scope_unless_they_overlap() {
 fn only_a_server_is_warned_of_its_dns_proxy() {
     for (support, warned) in [("yes", vec![1]), ("no", vec![])] {
         assert_eq!(
-            remarked(&of(&format!("dns proxy = yes\nwins support = {support}")), Warning),
+            warning_lines(
+                &read_text(&format!("dns proxy = yes\nwins support = {support}")),
+                Warning
+            ),
             warned
         );
     }
@@ -290,13 +299,16 @@ fn lmhosts_of_windows_and_of_samba() {
     assert_eq!(names(&export)[..4], wanted);
     assert!(export.lmhosts[0].1.keywords.domain.is_some() && export.lmhosts[2].1.keywords.preload);
     assert_eq!(
-        (remarked(&export, Warning), remarked(&export, Guessed)),
+        (warning_lines(&export, Warning), warning_lines(&export, Guessed)),
         (vec![3, 5, 6, 8], vec![4])
     );
-    assert_eq!(names(&of("# no #PRE here\n10.7.3.44 KILN4#03")), ["KILN4<03> true"]);
-    assert_eq!(remarked(&of("10.7.9.5 ''POTTERY        \\0x1b'' #PRE"), NotUnderstood), [1]);
+    assert_eq!(names(&read_text("# no #PRE here\n10.7.3.44 KILN4#03")), ["KILN4<03> true"]);
+    assert_eq!(
+        warning_lines(&read_text("10.7.9.5 ''POTTERY        \\0x1b'' #PRE"), NotUnderstood),
+        [1]
+    );
     let example = read(r"C:\etc\LMHOSTS.SAM", b"10.7.3.4 A").unwrap();
-    assert!(example.lmhosts.is_empty() && example.remarks[0].why.contains("example"));
+    assert!(example.lmhosts.is_empty() && example.warnings[0].why.contains("example"));
 }
 
 #[test]
@@ -309,23 +321,25 @@ fn zones_and_their_wins_records() {
         zone.addresses.iter().map(|(at, name, ip)| (at.line, &**name, *ip)).collect();
     assert_eq!(hosts, [(9, "elder", ip(9, 5)), (10, "a", ip(3, 60)), (11, "a", ip(4, 60))]);
     assert_eq!((&*zone.aliases[0].1, &*zone.aliases[0].2), ("ledger", "elder.pottery.test"));
-    assert_eq!(remarked(&export, Warning), [6]);
+    assert_eq!(warning_lines(&export, Warning), [6]);
     let older = read("db.a.test", b"@ IN WINS LOCAL 2 900 10.7.9.1 10.7.9.2").unwrap();
-    assert_eq!((&*older.zones[0].name, remarked(&older, Guessed)), ("a.test", vec![1]));
+    assert_eq!((&*older.zones[0].name, warning_lines(&older, Guessed)), ("a.test", vec![1]));
     let bytes = "00000000 00000002 00000384 00000002 0A0709010A070902";
-    let transfer =
-        of(&format!("a.test. 9 IN SOA b.a.test. c 1\na.test. 0 IN TYPE65281 \\# 24 {bytes}"));
+    let transfer = read_text(&format!(
+        "a.test. 9 IN SOA b.a.test. c 1\na.test. 0 IN TYPE65281 \\# 24 {bytes}"
+    ));
     for export in [&export, &older, &transfer] {
         let wins = export.zones[0].wins.as_ref().unwrap();
         assert_eq!((wins.timeout, wins.cache), (Some(secs(2)), Some(secs(900))));
         assert_eq!(wins.servers, [ip(9, 1), ip(9, 2)]);
     }
-    let reverse = of("$ORIGIN 7.10.in-addr.arpa.\n@ 0 WINSR L2 C900 (a.test. )\n4.3 PTR b.a.test.");
-    assert_eq!((reverse.zones.len(), remarked(&reverse, Warning)), (0, vec![2]));
+    let reverse =
+        read_text("$ORIGIN 7.10.in-addr.arpa.\n@ 0 WINSR L2 C900 (a.test. )\n4.3 PTR b.a.test.");
+    assert_eq!((reverse.zones.len(), warning_lines(&reverse, Warning)), (0, vec![2]));
 }
 
 #[test]
-fn machines_in_their_own_words() {
+fn hosts_report_their_own_settings() {
     let [english, german] = &sample("ipconfig.txt").clients[..] else { panic!("two machines") };
     assert_eq!((english.name.as_deref(), english.by_dhcp), (Some("KILN4"), Some(false)));
     assert_eq!(english.addresses[0].1.unwrap().to_string(), "10.7.3.0/24");
@@ -348,7 +362,7 @@ fn machines_in_their_own_words() {
     );
     assert_eq!((samba.addresses.len(), samba.options.node_type), (1, Some(NodeType::M)));
     assert_eq!(samba.options.wins, Some(vec![ip(9, 1), ip(9, 2)]));
-    let server = &of("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
+    let server = &read_text("[global]\nwins support = Yes\nmax wins ttl = 86400").servers[0];
     assert_eq!(server.settings["renewal_interval"].1, Time(secs(86_400)));
 
     let [listed] = &sample("browse.dat").clients[..] else { panic!("one machine") };
@@ -361,7 +375,7 @@ fn machines_in_their_own_words() {
 #[test]
 fn every_encoding_gives_the_same_facts() {
     for (name, text) in samples() {
-        let (wanted, text) = (of(&text), text.replace('\n', "\r\n"));
+        let (wanted, text) = (read_text(&text), text.replace('\n', "\r\n"));
         let marked = format!("\u{FEFF}{text}");
         let mut all: Vec<Vec<u8>> = vec![
             marked.clone().into(),
@@ -374,25 +388,28 @@ fn every_encoding_gives_the_same_facts() {
         }
         for (encoding, bytes) in all.iter().enumerate() {
             let mut export = read("file", bytes).unwrap();
-            export.remarks.retain(|remark| !remark.why.contains("not Unicode"));
+            export.warnings.retain(|remark| !remark.why.contains("not Unicode"));
             assert_eq!(export, wanted, "{name} in encoding {encoding}");
         }
     }
 }
 
 #[test]
-fn a_strange_line_is_told_wherever_it_stands() {
+fn an_unknown_line_is_reported_at_any_position() {
     for (name, text) in samples() {
-        let whole = of(&text);
-        assert_eq!(remarked(&whole, NotUnderstood), [0; 0], "{name}");
+        let whole = read_text(&text);
+        assert_eq!(warning_lines(&whole, NotUnderstood), [0; 0], "{name}");
         // Skip positions within an entry, where the line would corrupt that entry, and between
         // tags, where text is valid XML.
         let lines: Vec<&str> = text.lines().collect();
         for at in (0..lines.len()).filter(|&at| !lines[at].starts_with([' ', '<'])) {
             let text = [&lines[..at], &["what \x1b[2J is this"], &lines[at..], &[""]].concat();
-            let export = of(&text.join("\n"));
-            assert!(remarked(&export, NotUnderstood).contains(&(at as u32 + 1)), "{name}:{at}");
-            assert!(export.remarks.iter().all(|remark| !remark.text.contains('\x1b')));
+            let export = read_text(&text.join("\n"));
+            assert!(
+                warning_lines(&export, NotUnderstood).contains(&(at as u32 + 1)),
+                "{name}:{at}"
+            );
+            assert!(export.warnings.iter().all(|remark| !remark.text.contains('\x1b')));
             assert_eq!(export.format, whole.format);
         }
     }
@@ -408,8 +425,8 @@ fn a_cut_file_keeps_its_beginning_and_says_so() {
         ("zone.dns", "10.7.9.1"),
     ] {
         let text = text_of(name);
-        let export = of(&text[..text.find(end).unwrap() + end.len()]);
-        assert!(export.remarks.iter().any(|remark| remark.why.contains(" cut")), "{name}");
+        let export = read_text(&text[..text.find(end).unwrap() + end.len()]);
+        assert!(export.warnings.iter().any(|remark| remark.why.contains(" cut")), "{name}");
         let scopes = export.dhcp.iter().flat_map(|server| &server.scopes).count();
         assert_eq!(export.records.len() + scopes + export.zones.len(), 1, "{name}");
     }
@@ -418,19 +435,19 @@ fn a_cut_file_keeps_its_beginning_and_says_so() {
 #[test]
 fn nesting_has_a_bound() {
     for (first, more) in [("<DHCPServer>", "<a b='/>'>"), ("option a 1;", "group {")] {
-        let export = of(&(first.to_string() + &more.repeat(40)));
-        assert!(export.remarks.iter().any(|remark| remark.why.contains("nested")), "{first}");
+        let export = read_text(&(first.to_string() + &more.repeat(40)));
+        assert!(export.warnings.iter().any(|remark| remark.why.contains("nested")), "{first}");
     }
 }
 
 #[test]
 fn what_cannot_be_read_gets_advice() {
     for (bytes, why, advice) in [
-        (&b"\0\0\0\0\xEF\xCD\xAB\x89"[..], Unreadable::Database, "winsdmp ADDRESS"),
-        (b"PK\x03\x04", Unreadable::Packed, "unpack"),
-        (&tdb(0, b"a", b"b"), Unreadable::OtherTdb, "ldbsearch"),
-        (b"# nothing\r\n", Unreadable::Empty, "only comments"),
-        (b"Dear all,\nWINS goes on Monday.\n", Unreadable::Unknown, "docs/formats.md"),
+        (&b"\0\0\0\0\xEF\xCD\xAB\x89"[..], FormatError::Database, "winsdmp ADDRESS"),
+        (b"PK\x03\x04", FormatError::Packed, "unpack"),
+        (&tdb(0, b"a", b"b"), FormatError::OtherTdb, "ldbsearch"),
+        (b"# nothing\r\n", FormatError::Empty, "only comments"),
+        (b"Dear all,\nWINS goes on Monday.\n", FormatError::Unknown, "docs/formats.md"),
     ] {
         assert_eq!(read("file", bytes), Err(why));
         assert!(why.to_string().contains(advice));

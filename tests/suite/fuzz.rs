@@ -22,7 +22,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::time::{Duration, Instant};
-use winstorm_base::{Stream, Streams};
+use winstorm_base::{RngFactory, RngStream};
 
 /// Number of inputs per target when no time is given; about a second each in a debug build.
 const BRIEF: u32 = 4_000;
@@ -62,7 +62,7 @@ impl Budget {
 
 /// Fuzzes a target. Returns the number of inputs run, the number kept, and the first failing input.
 fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<u8>>) {
-    let mut chance = Streams::new(seed).stream(&format!("fuzz/{}", target.name));
+    let mut chance = RngFactory::new(seed).stream(&format!("fuzz/{}", target.name));
     let mut corpus: Vec<Vec<u8>> = Vec::new();
     let mut known = BTreeSet::new();
     let mut inputs = 0;
@@ -77,7 +77,7 @@ fn fuzz(target: &Target, seed: u64, budget: &Budget) -> (u32, usize, Option<Vec<
     }
     while !budget.is_spent(inputs) {
         inputs += 1;
-        let pick = |chance: &mut Stream| {
+        let pick = |chance: &mut RngStream| {
             // Pick a recent input half of the time, because newly reached features may lead to
             // more.
             let all = corpus.len() as u64;
@@ -191,7 +191,7 @@ fn report(target: &Target, input: Vec<u8>) -> String {
 }
 
 #[test]
-fn nothing_breaks_what_must_hold() {
+fn no_input_violates_an_invariant() {
     let seed = number("WINSTORM_FUZZ_SEED").unwrap_or(1);
     let seconds = number("WINSTORM_FUZZ_SECONDS");
     println!("fuzzing with seed {seed}");
@@ -247,7 +247,7 @@ fn once_more() {
 
 /// Checks that the fuzzer finds and shrinks two bugs injected into a list decoder.
 #[test]
-fn planted_mistakes_are_found_and_made_small() {
+fn injected_bugs_are_found_and_shrunk() {
     fn panics(data: &[u8], features: &mut Features) {
         features.reach(1, u64::from(data.first() == Some(&0x12)));
         features.size(2, data.len());
@@ -279,7 +279,7 @@ fn the_same_seed_makes_the_same_inputs() {
     let target = &TARGETS[0];
     let runs = [5, 5, 6].map(|seed| {
         let (_, kept, _) = fuzz(target, seed, &Budget::Inputs(1_500));
-        let mut chance = Streams::new(seed).stream("x");
+        let mut chance = RngFactory::new(seed).stream("x");
         let input = (target.seeds)().remove(0);
         (kept, mutate::mutate(&input, &input, false, &mut chance))
     });

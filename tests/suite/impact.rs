@@ -48,7 +48,7 @@ fn impact(text: &str) -> Impact {
 }
 
 #[test]
-fn each_harm_is_told_in_the_order_of_urgency() {
+fn each_harm_is_reported_in_order_of_urgency() {
     let result = run(OFFICE);
     let findings = result.impact.as_ref().unwrap().findings();
     let told =
@@ -76,7 +76,7 @@ fn each_harm_is_told_in_the_order_of_urgency() {
 }
 
 #[test]
-fn asking_changes_no_run_and_what_has_healed_cuts_nobody_off() {
+fn the_report_changes_no_run_and_a_healed_fault_cuts_off_no_host() {
     assert_eq!(run(OFFICE).digest, run(&OFFICE.replace("impact =", "#")).digest);
     let healed = impact(&format!("{OFFICE}[[step]]\nat = '35min'\nstart_wins = 'wins'"));
     assert_eq!((healed.cut_off, healed.slowed, healed.findings()[0].0), (0, 6, Interrupted));
@@ -93,7 +93,7 @@ fn of_several_runs_the_worst_counts_and_one_that_asked_settles_it() {
         impact(OFFICE),
         impact(&OFFICE.replace("stop_wins", "reload_cache").replace("3000d", "1min")),
     ];
-    let all = Impact::of_all(runs.iter()).unwrap();
+    let all = Impact::worst_of(runs.iter()).unwrap();
     assert_eq!(
         (all.cut_off, all.names_lost(), all.findings().last().unwrap().0),
         (6, 4, FailedBefore)
@@ -101,9 +101,9 @@ fn of_several_runs_the_worst_counts_and_one_that_asked_settles_it() {
 }
 
 #[test]
-fn without_a_look_up_since_nothing_is_measured() {
+fn nothing_is_measured_without_a_later_lookup() {
     let result = run(&OFFICE.replace("from = '5min'", "until = '15min'"));
-    assert!(result.measures.iter().all(|it| !it.name.starts_with("impact.")));
+    assert!(result.metrics.iter().all(|it| !it.name.starts_with("impact.")));
     assert!(result.impact.unwrap().findings().iter().all(|(harm, _)| *harm == NotAsked));
 }
 
@@ -117,7 +117,10 @@ fn a_name_that_was_never_found_proves_nothing_and_a_run_that_ends_too_soon_says_
 }
 
 /// Returns the impact of the steps in `more` on four clients that look up `name` every minute.
-fn desks(name: &str, more: &str) -> Vec<(winstorm_scenario::metrics::impact::ImpactKind, u64)> {
+fn impact_on_clients(
+    name: &str,
+    more: &str,
+) -> Vec<(winstorm_scenario::metrics::impact::ImpactKind, u64)> {
     let network = OFFICE
         .split("workload")
         .next()
@@ -132,30 +135,36 @@ fn desks(name: &str, more: &str) -> Vec<(winstorm_scenario::metrics::impact::Imp
 }
 
 #[test]
-fn what_a_run_cannot_know_is_not_called_well() {
+fn what_a_run_cannot_know_is_not_reported_as_unaffected() {
     let step = |what: &str| format!("[[step]]\nat = '20min'\n{what}\n");
     let (stop, open) = (&step("stop_wins = 'wins'"), [(NotAsked, 4)]);
-    assert_eq!(desks("'files'", stop), open, "caches answer to the end");
-    assert_eq!(desks("'files', cache = false", stop), []);
-    assert_eq!(desks("'old', cache = false", &step("shut_down = 'old'").replace("20", "25")), open);
+    assert_eq!(impact_on_clients("'files'", stop), open, "caches answer to the end");
+    assert_eq!(impact_on_clients("'files', cache = false", stop), []);
+    assert_eq!(
+        impact_on_clients("'old', cache = false", &step("shut_down = 'old'").replace("20", "25")),
+        open
+    );
     let dhcp = "host.dhcp = { on = 'office', dhcp_server.scopes = [{ subnet = 'office', range = '10.2.0.99' }] }\n";
     let option = step("set_dhcp_options = { server = 'dhcp', wins = [] }");
-    assert_eq!(desks("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
+    assert_eq!(impact_on_clients("'old'", &[dhcp, &option].concat()), open, "nobody has renewed");
 }
 
 #[test]
-fn a_name_is_judged_by_its_machine_and_a_host_by_its_own_past() {
+fn a_name_is_evaluated_by_its_host_and_a_host_by_its_own_history() {
     let step = |at: &str, what: &str| format!("[[step]]\nat = '{at}'\n{what}\n");
     let sql = "host.db = { on = 'servers', profile = 'xp', names = ['SQL#20'], nbt.servers = ['wins'] }\n".to_string();
     assert_eq!(
-        desks("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
+        impact_on_clients("'SQL#20'", &(sql.clone() + &step("20min", "netbios_off = 'db'"))),
         [(NotFound, 4)]
     );
     let moves = step("20min", "roam = { host = 'db', to = 'office' }");
-    assert_eq!(desks("'SQL#20'", &(sql + &moves)), [(Interrupted, 4)]);
+    assert_eq!(impact_on_clients("'SQL#20'", &(sql + &moves)), [(Interrupted, 4)]);
     let never = step("1min", "set_wins_servers = { hosts = 'desk-1', servers = [] }");
-    assert_eq!(desks("'old'", &never), [(FailedBefore, 1)]);
-    assert_eq!(desks("'old'", &(never + &step("20min", "stop_wins = 'wins'"))), [(NotFound, 3)]);
+    assert_eq!(impact_on_clients("'old'", &never), [(FailedBefore, 1)]);
+    assert_eq!(
+        impact_on_clients("'old'", &(never + &step("20min", "stop_wins = 'wins'"))),
+        [(NotFound, 3)]
+    );
 }
 
 #[test]
@@ -201,7 +210,7 @@ fn a_sweep_ends_in_the_table_and_its_parts_give_the_same() {
 }
 
 #[test]
-fn every_way_of_every_plan_and_story_ends_as_it_says_and_not_all_alike() {
+fn every_variant_of_every_retirement_scenario_has_its_stated_outcome_and_they_differ() {
     let mut files = shipped_scenarios();
     files.retain(|path| path.starts_with("scenarios/retire"));
     let stories =
@@ -217,7 +226,7 @@ fn every_way_of_every_plan_and_story_ends_as_it_says_and_not_all_alike() {
             )
             .unwrap();
             assert!(
-                !result.only_asks() && result.verdict() == Verdict::Pass,
+                !result.is_impact_only() && result.verdict() == Verdict::Pass,
                 "{path:?} {way}: {:?}",
                 result.expectations
             );

@@ -6,7 +6,7 @@ mod evidence;
 mod templates;
 
 use crate::lab;
-use crate::made_up::MadeUp;
+use crate::made_up::SyntheticCapture;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use winstorm_scenario::metrics::RunResult;
 use winstorm_sim::World;
 
 /// Maps each name to whether it is static, and its addresses.
-type Held = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
+type RecordsByName = BTreeMap<String, (bool, BTreeSet<Ipv4Addr>)>;
 
 const DHCP: &str = "option netbios-name-servers 10.1.0.2, 10.1.0.3; default-lease-time 691200;
 option domain-name-servers 10.1.0.2; option domain-name \"corp.example\";
@@ -45,7 +45,7 @@ fn dump(name: &str, records: &str) -> Export {
 fn captured(mut pcap: &[u8]) -> Vec<Export> {
     let mut digest = TrafficDigest::default();
     digest.capture("c.pcap", &mut pcap).expect("a capture");
-    Export::of_traffic(&digest.finish())
+    Export::from_traffic(&digest.finish())
 }
 
 fn office() -> Vec<Export> {
@@ -63,23 +63,26 @@ fn office() -> Vec<Export> {
 }
 
 fn scenario(exports: &[Export]) -> String {
-    ImportedScenario::of(exports, &[]).toml
+    ImportedScenario::from_exports(exports, &[]).toml
 }
 
 /// Removes the line wrapping from comments.
-fn flowing(text: &str) -> String {
+fn unwrap_comments(text: &str) -> String {
     Vec::from_iter(text.split_whitespace().filter(|word| *word != "#")).join(" ")
 }
 
 #[track_caller]
-fn says(text: &str, parts: &[&str]) {
+fn assert_contains_all(text: &str, parts: &[&str]) {
     parts.iter().for_each(|part| {
-        assert!(flowing(text).contains(&flowing(part)), "`{part}` is not in\n{text}")
+        assert!(
+            unwrap_comments(text).contains(&unwrap_comments(part)),
+            "`{part}` is not in\n{text}"
+        )
     });
 }
 
 /// Returns each server's records at the time the plans begin.
-fn databases(text: &str) -> BTreeMap<Ipv4Addr, Held> {
+fn databases(text: &str) -> BTreeMap<Ipv4Addr, RecordsByName> {
     let (plan, mut all) = (lab::plan(text), BTreeMap::new());
     let mut look = |world: &World| {
         for host in plan.host_refs().map(|host| world.host(host.id())) {
@@ -110,7 +113,7 @@ fn with_plan(text: &str, name: &str) -> RunResult {
 fn the_first_screen_has_sites_servers_and_odd_machines() {
     let text = scenario(&office());
     let screen = Vec::from_iter(text.lines().take(24)).join("\n");
-    says(
+    assert_contains_all(
         &screen,
         &[
             "10.2.0.0/24 3 machines, 3 by DHCP",
@@ -119,7 +122,7 @@ fn the_first_screen_has_sites_servers_and_odd_machines() {
             "4711: not a valid host name in DNS",
         ],
     );
-    says(
+    assert_contains_all(
         &text,
         &[
             "[host.\"pc{01..02,07}\"]",
@@ -133,7 +136,7 @@ fn the_first_screen_has_sites_servers_and_odd_machines() {
 #[test]
 fn both_servers_come_to_hold_just_the_records() {
     let exports = office();
-    let live = Held::from_iter(
+    let live = RecordsByName::from_iter(
         exports[0]
             .records
             .iter()
@@ -169,7 +172,7 @@ fn contradictions_name_both_sources() {
     let other = dump("b.txt", "10.9.0.2 FILES 32 10.1.0.8\n10.9.0.2 TILL 0 10.2.0.150");
     let dhcp = file("branch.conf", &DHCP.replace("10.1.0.3", "10.9.0.2"));
     let text = scenario(&[office(), vec![other, dhcp]].concat());
-    says(
+    assert_contains_all(
         &text,
         &[
             "FILES<20>: 10.1.0.9 by a.txt:4 (taken), but 10.1.0.8 by b.txt:1",
@@ -193,7 +196,7 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
     ];
     let script = lines.map(|it| format!("netsh wins server 10.1.0.2 {it}\n")).concat();
     let text = scenario(&[office(), vec![file("s.txt", &script)]].concat());
-    says(
+    assert_contains_all(
         &text,
         &[
             "renewal_interval = \"1d\"",
@@ -209,13 +212,13 @@ fn timers_and_partners_are_taken_and_other_lines_are_listed() {
 
 #[test]
 fn a_capture_gives_the_demand_without_its_noise() {
-    let mut made = MadeUp::default();
+    let mut made = SyntheticCapture::default();
     made.register(20, "DESK#00").wins(20, "RARE#20", &[31]);
     for _ in 0..5 {
         made.wait(120_000).wins(20, "FILES#20", &[30]).wins(20, "WPAD#00", &[]);
     }
     let text = scenario(&captured(&made.pcap()));
-    says(
+    assert_contains_all(
         &text,
         &[
             "hosts = [\"desk\"] names = [\"FILES#20\"] every = \"2min\"",
@@ -230,7 +233,7 @@ fn a_capture_gives_the_demand_without_its_noise() {
 fn a_full_subnet_leaves_room_for_its_router() {
     let records = String::from_iter((1..=254).map(|n| format!("10.1.0.2 PC{n} 32 10.2.0.{n}\n")));
     let text = scenario(&[dump("a.txt", &records)]);
-    says(&text, &["\"10.2.0.0/23\"", "address = [\"10.2.0.1..10.2.0.254\"]"]);
+    assert_contains_all(&text, &["\"10.2.0.0/23\"", "address = [\"10.2.0.1..10.2.0.254\"]"]);
 }
 
 #[test]
@@ -239,16 +242,22 @@ fn a_second_address_in_a_group_is_marked() {
     export.records[0].kind = winstorm_netbios::wins::NameKind::Multihomed;
     export.records.iter_mut().for_each(|it| it.addresses.push(Ipv4Addr::new(10, 2, 0, 5)));
     let text = scenario(&[export]);
-    says(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);
+    assert_contains_all(&text, &["Records that differ (1)", "in groups: CORP<1C>"]);
     assert_eq!(databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)]["DC<20>"].1.len(), 2);
 }
 
 #[test]
 fn that_a_server_runs_which_never_answered_is_a_guess() {
-    let is_doubted = |net: &mut MadeUp| {
-        let exports = Export::of_traffic(&crate::audit::seen(&[&net.pcap()]));
-        ImportedScenario::of(&exports, &[]).toml.contains("that never answered is taken to run")
+    let is_doubted = |net: &mut SyntheticCapture| {
+        let exports = Export::from_traffic(&crate::audit::seen(&[&net.pcap()]));
+        ImportedScenario::from_exports(&exports, &[])
+            .toml
+            .contains("that never answered is taken to run")
     };
-    assert!(is_doubted(MadeUp::default().query((10, 137), crate::made_up::WINS, "ERP#20")));
-    assert!(!is_doubted(MadeUp::default().wins(10, "ERP#20", &[5])));
+    assert!(is_doubted(SyntheticCapture::default().query(
+        (10, 137),
+        crate::made_up::WINS,
+        "ERP#20"
+    )));
+    assert!(!is_doubted(SyntheticCapture::default().wins(10, "ERP#20", &[5])));
 }

@@ -46,7 +46,7 @@ fn lines(reasons: &Value) -> String {
 }
 
 #[track_caller]
-fn says(text: &str, parts: &[&str]) {
+fn assert_contains_all(text: &str, parts: &[&str]) {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     parts.iter().for_each(|part| assert!(text.contains(part), "no `{part}` in: {text}"));
 }
@@ -64,15 +64,21 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
     let why = json(&["why"], &[OUTAGE, FINDS]);
     let brief = lines(&why["brief"]);
     assert_eq!(brief.lines().count(), 3, "{brief}");
-    says(&brief, &["desk gives up its look-up of FILES<20>", "deadline expired", "which is lost"]);
-    says(
+    assert_contains_all(
+        &brief,
+        &["desk gives up its look-up of FILES<20>", "deadline expired", "which is lost"],
+    );
+    assert_contains_all(
         brief.lines().last().expect("three"),
         &["fault", "wins", "for 5 min", "without it this does not fail"],
     );
     assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
     let full = lines(&json(&["why", "--full"], &[OUTAGE, FINDS])["chain"]);
-    says(&full, &["printer", "this fails without it too", "wins registers FILES<20>"]);
-    says(
+    assert_contains_all(
+        &full,
+        &["printer", "this fails without it too", "wins registers FILES<20>"],
+    );
+    assert_contains_all(
         &ask(1, &["run"], &[OUTAGE, FINDS]),
         &brief.lines().chain(["winstorm why"]).collect::<Vec<_>>(),
     );
@@ -83,7 +89,7 @@ fn a_message_that_is_late_says_how_late() {
     let pause = r#"fault = [{ at = "11min 59s", lasts = "2s", pause = "wins" }]"#;
     let quick = r#"expect = [{ always = "it is quick", measure = { name = "lookup.time", at_most = "500ms" } }]"#;
     let why = json(&["why"], &[pause, quick]);
-    says(
+    assert_contains_all(
         &lines(&why["brief"]),
         &["a query for FILES<20>, which takes 1s", "without it this does not fail"],
     );
@@ -99,11 +105,11 @@ fn a_goal_says_what_it_was_waiting_for() {
     let goal = r#"expect = [{ goal = "known", server_knows = { server = "wins", name = "printer" }, within = "5min" }]"#;
     let apart = r#"fault = [{ at = "10s", lasts = "9min", partition = ["wins", "printer"] }]"#;
     let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
-    says(
+    assert_contains_all(
         brief.lines().next().expect("a line"),
         &["the goal is waiting for", "wins", "PRINTER<20>"],
     );
-    says(&brief, &["partition", "without it this does not fail"]);
+    assert_contains_all(&brief, &["partition", "without it this does not fail"]);
 }
 
 #[test]
@@ -122,9 +128,9 @@ fn the_nearest_run_lacks_the_one_fault_that_matters() {
         )
     };
     assert!(only(0).starts_with("fault power_cut wins"), "{}", only(0));
-    says(&only(0), &["desk gives up"]);
-    says(&only(1), &["desk finds FILES<20>"]);
-    says(
+    assert_contains_all(&only(0), &["desk gives up"]);
+    assert_contains_all(&only(1), &["desk finds FILES<20>"]);
+    assert_contains_all(
         &ask(0, &["diff"], &[OUTAGE, FINDS]),
         &["PASS the same seed without this fault", " < ", " > "],
     );
@@ -196,25 +202,31 @@ fn a_fork_keeps_the_past_and_draws_the_future_anew() {
 #[test]
 fn a_seed_that_passes_and_a_scenario_that_always_fails_are_said_to() {
     for command in ["why", "diff", "when"] {
-        says(&ask(1, &[command], &[FINDS]), &["seed 1 does not fail", "--until-failure"]);
+        assert_contains_all(
+            &ask(1, &[command], &[FINDS]),
+            &["seed 1 does not fail", "--until-failure"],
+        );
     }
     let never = [
         OUTAGE,
         r#"expect = [{ always = "quiet", measure = { name = "net.packets", at_least = 9999 } }]"#,
     ];
-    says(&ask(0, &["why"], &never), &["in the same way without any fault"]);
-    says(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);
-    says(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
-    says(&ask(2, &["why", "--failure", "loud"], &never), &["what fails is `quiet`"]);
-    says(&ask(2, &["diff", "--with", "1"], &never), &["the same run"]);
+    assert_contains_all(&ask(0, &["why"], &never), &["in the same way without any fault"]);
+    assert_contains_all(&ask(1, &["diff"], &never), &["no run passes", "100 other seeds"]);
+    assert_contains_all(&ask(1, &["when", "--tries", "3"], &never), &["certain from the start"]);
+    assert_contains_all(&ask(2, &["why", "--failure", "loud"], &never), &["what fails is `quiet`"]);
+    assert_contains_all(&ask(2, &["diff", "--with", "1"], &never), &["the same run"]);
 }
 
 #[test]
 fn show_has_the_state_of_its_moment() {
     let at = |time| json(&["show", "--at", time], &[OUTAGE]);
     let (before, during, after) = (at("00:09"), at("00:10:30"), at("00:15"));
-    says(&before["tables"]["WINS records"].to_string(), &["FILES<20>", "active"]);
-    says(&before["tables"]["names held"].to_string(), &["DESK<00>", "registered with wins"]);
+    assert_contains_all(&before["tables"]["WINS records"].to_string(), &["FILES<20>", "active"]);
+    assert_contains_all(
+        &before["tables"]["names held"].to_string(),
+        &["DESK<00>", "registered with wins"],
+    );
     assert_eq!(before["tables"]["queues"][0]["changes"], "0");
     assert!(
         during["tables"]["WINS records"].is_null()
@@ -223,14 +235,14 @@ fn show_has_the_state_of_its_moment() {
     let faults = [before, during, after].map(|state| state["faults"].to_string());
     assert_eq!(faults, ["[]", r#"["power_cut wins"]"#, r#"["power_cut printer"]"#]);
     assert!(!ask(0, &["show", "--host", "desk"], &[]).contains("printer"));
-    says(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `desk`"]);
-    says(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20min"]);
+    assert_contains_all(&ask(2, &["show", "--host", "dsk"], &[]), &["did you mean `desk`"]);
+    assert_contains_all(&ask(2, &["show", "--at", "09:05"], &[]), &["the run ends after 20min"]);
     for (scenario, parts) in [
         ("cluster/crash-loses-last-change", &["cluster groups", "count online", "Count = "]),
         ("dhcp/server-dies", &["leases given", "leases held", "renews"]),
         ("browser/master-dies", &["master browser", "browse lists", "announcement"]),
     ] {
-        says(
+        assert_contains_all(
             &stdout(&expect_code(
                 0,
                 &["show", &format!("scenarios/{scenario}.toml"), "--at", "9min"],
@@ -244,15 +256,18 @@ fn show_has_the_state_of_its_moment() {
 fn a_fault_that_found_nothing_to_do_is_not_blamed_nor_a_step_that_only_asks() {
     let twice = OUTAGE.replace("power_cut = \"printer\"", "crash = \"wins\"");
     let why = json(&["why", "--full"], &[&twice, FINDS]);
-    says(&lines(&why["brief"]), &["wins loses power"]);
-    says(&lines(&why["chain"]), &["off already", "without it there is nothing to judge"]);
+    assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
+    assert_contains_all(
+        &lines(&why["chain"]),
+        &["off already", "without it there is nothing to judge"],
+    );
 }
 
 #[test]
 fn the_next_command_is_about_the_same_failure() {
     let early = r#"[{ goal = "early", server_knows = { server = "wins", name = "desk" }, within = "9s" }, {"#;
     let both = FINDS.replace("[{", early);
-    says(
+    assert_contains_all(
         &ask(0, &["why", "--failure", "finds"], &[OUTAGE, &both]),
         &["--seed 1 --failure='the desk finds files'"],
     );
@@ -260,7 +275,7 @@ fn the_next_command_is_about_the_same_failure() {
 }
 
 #[test]
-fn a_fault_of_the_network_is_told_with_the_message_that_it_stopped() {
+fn a_network_fault_is_reported_with_the_message_that_it_stopped() {
     let pull = r#"
 host.hub = { on = "office", wins = { partners = ["spoke"], pull_interval = "10min" } }
 host.spoke = { on = "office", wins = { partners = ["hub"], pull_interval = "10min" } }
@@ -269,11 +284,14 @@ host.user = { on = "office", nbt = { servers = ["spoke"], node_type = "P" } }
 workload.day.lookups = { hosts = "user", names = "new", every = "20s", from = "15min" }
 fault = [{ at = "9min", lasts = "4min", partition = ["hub", "spoke"] }]
 expect = [{ goal = "known", server_knows = { server = "spoke", name = "new" }, within = "18min" }]"#;
-    says(&lines(&json(&["why"], &[pull])["brief"]), &["connect to port 42, which is lost"]);
+    assert_contains_all(
+        &lines(&json(&["why"], &[pull])["brief"]),
+        &["connect to port 42, which is lost"],
+    );
 }
 
 #[test]
-fn a_slow_failover_is_told_by_what_the_survivor_does_and_its_page_has_the_outage() {
+fn a_slow_failover_is_explained_by_the_survivors_actions_and_its_page_shows_the_outage() {
     let cluster = r#"
 host."node-{1..2}" = { on = "office", profile = "w2k", service.Orders.starts_in = "1s" }
 fault = [{ at = "9min", power_cut = "owner of sales" }]
@@ -286,7 +304,7 @@ address = "10.1.0.40"
 disk.quorum.letter = "Q"
 group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#;
     let why = json(&["why"], &[cluster]);
-    says(
+    assert_contains_all(
         &lines(&why["chain"]),
         &["the deadline for a heartbeat has expired", "breaks the reservations"],
     );
@@ -311,6 +329,6 @@ fn the_harm_of_an_article_is_named() {
             text["kb"]["harm"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
         let command = ["why", &file].into_iter().chain(harm.flat_map(|set| ["--set", set]));
         let output = stdout(&expect_code(0, &Vec::from_iter(command)));
-        says(output.split("backwards").next().expect("three lines"), &[said]);
+        assert_contains_all(output.split("backwards").next().expect("three lines"), &[said]);
     }
 }

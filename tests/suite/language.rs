@@ -4,18 +4,18 @@
 use std::path::Path;
 use winstorm::plugins;
 use winstorm_scenario::grammar::{Kind, Spec};
-use winstorm_scenario::language::{Lead, SCENARIO, all_tables, lead, synonyms};
-use winstorm_scenario::metrics::catalogue::event_in_words;
+use winstorm_scenario::language::{AliasTarget, SCENARIO, all_tables, resolve_alias, synonyms};
+use winstorm_scenario::metrics::catalogue::describe_event;
 use winstorm_scenario::{explain, load_file, schema};
 use winstorm_sim::LogEntry;
 
 #[test]
-fn every_other_word_leads_to_what_exists() {
+fn every_alias_resolves_to_an_existing_key() {
     let plugins = plugins();
     let vocabulary = plugins.vocabulary();
     let all = all_tables(vocabulary);
     let is_word = |kind: &Kind, word: &str| match kind {
-        Kind::Word(words) => words.contains(&word),
+        Kind::Keyword(words) => words.contains(&word),
         _ => false,
     };
     for (words, keys) in synonyms(vocabulary) {
@@ -30,7 +30,7 @@ fn every_other_word_leads_to_what_exists() {
 }
 
 #[test]
-fn a_word_leads_to_a_key_of_the_table_in_which_it_stands() {
+fn an_alias_resolves_to_a_key_of_its_own_table() {
     let plugins = plugins();
     let vocabulary = plugins.vocabulary();
     let all = all_tables(vocabulary);
@@ -95,10 +95,10 @@ fn a_word_leads_to_a_key_of_the_table_in_which_it_stands() {
     ];
     for (place, word, wanted) in cases {
         let spec = all.iter().find(|table| table.what == place).expect(place);
-        let found = match lead(vocabulary, word, spec) {
-            Some(Lead::Here(key)) => key.name.to_string(),
-            Some(Lead::Inside(table, key)) => format!("{table}.{}", key.name),
-            Some(Lead::Elsewhere(key, tables)) => format!("{key} of {}", tables[0]),
+        let found = match resolve_alias(vocabulary, word, spec) {
+            Some(AliasTarget::Here(key)) => key.name.to_string(),
+            Some(AliasTarget::Inside(table, key)) => format!("{table}.{}", key.name),
+            Some(AliasTarget::Elsewhere(key, tables)) => format!("{key} of {}", tables[0]),
             None => "nothing".to_string(),
         };
         assert_eq!(found, wanted, "`{word}` in {place}");
@@ -148,8 +148,8 @@ fn every_event_that_can_be_logged_has_a_sentence() {
     let plugins = plugins();
     let catalogue = plugins.catalogue();
     let all = catalogue.events();
-    let event_in_words = |id| event_in_words(id, all);
-    for &LogEntry { id, words, .. } in all {
+    let event_in_words = |id| describe_event(id, all);
+    for &LogEntry { id, message: words, .. } in all {
         assert!(words.len() > 10 && event_in_words(id.into()).contains(words), "{id}");
     }
     for id in [26, 1024, 4224, 4319, 4320, 7023] {
@@ -159,7 +159,7 @@ fn every_event_that_can_be_logged_has_a_sentence() {
 }
 
 #[test]
-fn each_measure_is_there_once_and_found_by_its_own_name() {
+fn each_metric_is_unique_and_found_by_its_own_name() {
     let plugins = plugins();
     let catalogue = plugins.catalogue();
     let mut names: Vec<&str> = catalogue.metrics().map(|definition| definition.name).collect();
@@ -179,15 +179,15 @@ fn each_measure_is_there_once_and_found_by_its_own_name() {
     }
     assert_eq!(catalogue.find("lookup.tiem"), None);
     for printed in ["loss unresolved time", "outage: recover time", "cluster group: downtime"] {
-        assert!(catalogue.printed(printed).next().is_some(), "{printed}");
+        assert!(catalogue.find_by_printed_name(printed).next().is_some(), "{printed}");
     }
     for other in ["lookup tiem", "recover time of"] {
-        assert!(catalogue.printed(other).next().is_none(), "{other}");
+        assert!(catalogue.find_by_printed_name(other).next().is_none(), "{other}");
     }
 }
 
 #[test]
-fn the_smallest_scenario_in_words() {
+fn explains_the_smallest_scenario() {
     let plan = load_file(&plugins(), Path::new("scenarios/basics/two-hosts.toml"), &[]).unwrap();
     insta::assert_snapshot!(explain(&plan), @r"
     two hosts and a WINS server

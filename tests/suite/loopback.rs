@@ -19,7 +19,7 @@ use winstorm_wire::name_service::{Opcode, Rcode, peek};
 const REFUSED: (Opcode, Rcode) = (Opcode::Registration, Rcode::Active);
 
 /// Returns the opcode and response code of a response, or `None` for a request.
-fn gist(bytes: &[u8]) -> Option<(Opcode, Rcode)> {
+fn response_codes(bytes: &[u8]) -> Option<(Opcode, Rcode)> {
     let (_, flags) = peek(bytes)?;
     flags.is_response().then(|| (flags.opcode(), flags.rcode()))
 }
@@ -43,7 +43,11 @@ fn the_host_answers_for_its_own_names_and_defends_them() {
     let folder = Folder::new();
     let server = Server::start(address(4), &folder, &["--name", "OURSRV", "--workgroup", "HOME"]);
     let client = Client::new(address(5), &server);
-    assert_eq!(gist(&client.first_answer("OURSRV", 0x20)), Some(REFUSED), "no WACK comes first");
+    assert_eq!(
+        response_codes(&client.first_answer("OURSRV", 0x20)),
+        Some(REFUSED),
+        "no WACK comes first"
+    );
     assert_eq!(client.query("OURSRV", 0x20), Some(vec![server.address]));
     assert_eq!(client.refresh("OURSRV", 0x20), Rcode::Active);
     assert_eq!(client.release("OURSRV", 0x20), Rcode::Active);
@@ -59,7 +63,7 @@ fn a_simulated_host_refuses_its_own_name_at_once_as_a_served_one_does() {
     struct Answers(Sender<Option<(Opcode, Rcode)>>);
     impl Capture for Answers {
         fn frame(&mut self, frame: &Frame<'_>) {
-            self.0.send(gist(frame.payload)).expect("the test listens");
+            self.0.send(response_codes(frame.payload)).expect("the test listens");
         }
     }
     let objections = |name: &str| {
@@ -109,7 +113,7 @@ fn a_restart_keeps_every_name_whatever_ended_the_run() {
 }
 
 #[test]
-fn what_a_strict_server_answered_survives_its_violent_end() {
+fn what_a_strict_server_acknowledged_survives_a_kill() {
     let folder = Folder::new();
     let server = Server::start(address(11), &folder, &[]);
     let client = Client::new(address(12), &server);
@@ -138,7 +142,7 @@ fn a_second_server_on_one_store_and_one_on_a_taken_port_refuse() {
 }
 
 #[test]
-fn mistakes_are_refused_before_anything_is_opened() {
+fn invalid_settings_are_rejected_before_anything_is_opened() {
     let folder = Folder::new();
     let own = address(15);
     let text = own.to_string();
@@ -163,7 +167,7 @@ fn mistakes_are_refused_before_anything_is_opened() {
 }
 
 #[test]
-fn bad_lines_of_static_mappings_are_told_and_left_out_whatever_is_wrong_with_them() {
+fn every_kind_of_bad_static_mapping_line_is_reported_and_skipped() {
     let folder = Folder::new();
     let file = folder.path().join("lmhosts");
     let bad =
@@ -317,7 +321,7 @@ fn a_lost_database_comes_back_from_a_partner_and_what_was_entered_meanwhile_reac
 }
 
 #[test]
-fn a_program_hears_of_every_change() {
+fn the_hook_runs_for_every_change() {
     let folder = Folder::new();
     let heard = folder.path().join("heard");
     let script = folder.script(&format!("echo \"$@\" >> {}", heard.display()));
@@ -370,11 +374,11 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
     let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
     let said = expect_exit(4, &["replay", &shown, "--store", &nowhere].map(String::from));
     assert!(said.contains("the same answers") && said.contains(&nowhere), "{said}");
-    planted_changes_are_noticed(&folder, &fs::read(&recording).expect("the recording"));
+    injected_changes_are_detected(&folder, &fs::read(&recording).expect("the recording"));
 }
 
 /// Checks that single-byte changes throughout a recording are detected.
-fn planted_changes_are_noticed(folder: &Folder, recording: &[u8]) {
+fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
     let path = folder.path().join("changed");
     let shown = path.display().to_string();
     for part in 1..20 {

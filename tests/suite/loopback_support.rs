@@ -19,8 +19,8 @@ const NAME_PORT: u16 = 21_137;
 const REPLICATION_PORT: u16 = 21_042;
 /// Maximum number of polls while waiting. At ten milliseconds each, this allows a minute on a busy
 /// machine.
-const LOOKS_MAX: u32 = 6000;
-const LOOK: Duration = Duration::from_millis(10);
+const POLLS_MAX: u32 = 6000;
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum number of times that a client sends a request, a second apart.
 const TRIES: u32 = 20;
 
@@ -50,11 +50,11 @@ pub fn expect_exit(code: i32, arguments: &[String]) -> String {
 
 /// Polls until `happened` returns `true`. Panics on timeout.
 pub fn wait_for(what: &str, mut happened: impl FnMut() -> bool) {
-    for _ in 0..LOOKS_MAX {
+    for _ in 0..POLLS_MAX {
         if happened() {
             return;
         }
-        std::thread::sleep(LOOK);
+        std::thread::sleep(POLL_INTERVAL);
     }
     panic!("waited in vain for {what}");
 }
@@ -119,7 +119,7 @@ impl Server {
     pub fn start_with(address: Ipv4Addr, folder: &Folder, options: &[String]) -> Server {
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
         let mut server = Server::spawn(address, folder, &options);
-        server.says("serving as");
+        server.wait_for_log("serving as");
         server
     }
 
@@ -145,7 +145,7 @@ impl Server {
     }
 
     /// Waits until the server's log contains `words`.
-    pub fn says(&mut self, words: &str) {
+    pub fn wait_for_log(&mut self, words: &str) {
         wait_for(words, || {
             let ended = self.child.try_wait().expect("a child").is_some();
             assert!(!ended, "it ended: {:?}", self.log());

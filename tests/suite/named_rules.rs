@@ -14,9 +14,9 @@ fn office(story: &str, expected: &str) -> String {
 }
 
 /// Returns the first violated invariant and a description of the violation.
-fn broken(story: &str, expected: &str) -> Option<String> {
-    let breach = run(&office(story, expected)).first_failure()?.breach.clone()?;
-    Some(format!("{}: {}", breach.rule.unwrap_or_default(), breach.what))
+fn first_violation(story: &str, expected: &str) -> Option<String> {
+    let breach = run(&office(story, expected)).first_failure()?.violation.clone()?;
+    Some(format!("{}: {}", breach.invariant.unwrap_or_default(), breach.description))
 }
 
 /// Two B nodes want the same name, and the first does not defend it.
@@ -27,29 +27,29 @@ step = [{ at = '00:10', register = { host = 'second', name = 'FIRST#20' } }]
 ";
 
 #[test]
-fn only_the_rules_that_are_asked_for_count_and_only_in_their_time() {
+fn only_requested_invariants_count_and_only_in_their_period() {
     let said = "unique-on-subnet: second holds FIRST<20>, and so does its neighbour first";
-    assert_eq!(broken(QUIET, ALL).as_deref(), Some(said));
-    assert_eq!(broken(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(), Some(said));
-    assert_eq!(broken(QUIET, "rules_hold = ['granted-only']"), None);
-    assert_eq!(broken(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
+    assert_eq!(first_violation(QUIET, ALL).as_deref(), Some(said));
+    assert_eq!(first_violation(QUIET, "rules_hold = ['unique-on-subnet']").as_deref(), Some(said));
+    assert_eq!(first_violation(QUIET, "rules_hold = ['granted-only']"), None);
+    assert_eq!(first_violation(QUIET, "rules_hold = true\nfrom = '00:11'"), None);
 }
 
 #[test]
-fn judging_changes_no_run() {
+fn invariant_checking_changes_no_run() {
     let [with, without] = [ALL, "registered = {}"].map(|expected| run(&office(QUIET, expected)));
     assert_eq!(with.digest, without.digest);
 }
 
 #[test]
-fn who_cannot_hear_a_claim_need_not_object() {
+fn a_host_that_cannot_receive_a_claim_need_not_object() {
     for fault in [
         "pause = 'first'",
         "partition = ['first', 'second']",
         "loss = { on = 'lan', odds = '99%' }",
     ] {
         let story = format!("{QUIET}fault = [{{ at = '00:09', lasts = '2min', {fault} }}]");
-        assert_eq!(broken(&story, ALL), None, "{fault}");
+        assert_eq!(first_violation(&story, ALL), None, "{fault}");
     }
 }
 
@@ -65,11 +65,11 @@ fn a_server_that_is_wiped_while_it_is_off_owes_nothing() {
         on = 'lan'
         wins = { commit = 'strict' }
         dhcp_server = { wins = ['server'], scopes = [{ subnet = 'lan', range = '10.1.0.100..10.1.0.120' }] }";
-    assert_eq!(broken(story, ALL), None);
+    assert_eq!(first_violation(story, ALL), None);
 }
 
 #[test]
-fn rules_that_are_unknown_or_about_nothing_here_are_refused() {
+fn unknown_or_inapplicable_invariants_are_rejected() {
     for (rules, said) in [
         ("['lease-keeps']", "unknown rule `lease-keeps`"),
         ("['lease-kept']", "nothing that the rule `lease-kept` is about"),
@@ -85,10 +85,11 @@ fn rules_that_are_unknown_or_about_nothing_here_are_refused() {
 }
 
 #[test]
-fn every_rule_is_documented() {
+fn every_invariant_is_documented() {
     let page = include_str!("../../docs/rules.md");
-    let books = winstorm::plugins().iter().flat_map(|protocol| protocol.watching.rule_books);
-    for rule in books.flat_map(|book| book.rules) {
-        assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.says)), "{rule:?}");
+    let books =
+        winstorm::plugins().iter().flat_map(|protocol| protocol.instrumentation.invariant_sets);
+    for rule in books.flat_map(|book| book.invariants) {
+        assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.description)), "{rule:?}");
     }
 }

@@ -20,13 +20,13 @@ fn with_rule(effect: RuleEffect) -> (TwoSites, RuleId) {
     let mut net = TwoSites::new(1, wan());
     let (begin, end) = (at_ms(20), at_ms(70));
     let rule = net.lab.world.network.add_rule(Rule { name: "rule".into(), begin, end, effect });
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     (net, rule)
 }
 
 fn impair(scope: RuleScope, how: Impairment) -> (TwoSites, RuleId) {
-    with_rule(RuleEffect::Impair { scope, how })
+    with_rule(RuleEffect::Impair { scope, impairment: how })
 }
 
 fn acted(net: &TwoSites, rule: RuleId) -> u64 {
@@ -40,10 +40,10 @@ fn acted(net: &TwoSites, rule: RuleId) -> u64 {
 #[test]
 fn nothing_breaks_without_faults() {
     let mut net = TwoSites::new(1, wan());
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert_eq!(net.lab.numbers(net.hosts[3]), (0..100).collect::<Vec<_>>());
-    assert_eq!(net.lab.world.heard[0].0, at_ms(20) + ms(2) / 5, "two subnets and the link");
+    assert_eq!(net.lab.world.received[0].0, at_ms(20) + ms(2) / 5, "two subnets and the link");
     assert_eq!(net.lab.world.network.totals().dropped_total(), 0);
 }
 
@@ -71,10 +71,10 @@ fn loss_on_a_subnet_and_on_everything() {
 fn loss_on_one_host_spares_the_others() {
     let mut net = TwoSites::new(1, wan());
     let host = net.lab.world.network.interface(net.hosts[3]).2;
-    let effect = RuleEffect::Impair { scope: RuleScope::Host(host), how: Impairment::Loss(ALWAYS) };
+    let effect = RuleEffect::Impair { scope: RuleScope::Host(host), impairment: Impairment::Loss(ALWAYS) };
     let (begin, end) = (SimTime::ZERO, SimTime::MAX);
     net.lab.world.network.add_rule(Rule { name: "deaf".into(), begin, end, effect });
-    net.hundred();
+    net.send_hundred();
     let (from, to) = (net.hosts[0], net.hosts[4]);
     net.lab.stream(SimTime::ZERO, ms(1), from, to, 10);
     net.lab.run();
@@ -85,7 +85,7 @@ fn loss_on_one_host_spares_the_others() {
 fn delay() {
     let (net, rule) = impair(RuleScope::Link(net_link()), Impairment::Delay(ms(500), ms(600)));
     assert_eq!(acted(&net, rule), 50);
-    let late: Vec<_> = net.lab.world.heard.iter().filter(|h| h.0 >= at_ms(520)).collect();
+    let late: Vec<_> = net.lab.world.received.iter().filter(|h| h.0 >= at_ms(520)).collect();
     assert_eq!(late.len(), 50);
     assert!(late.iter().all(|h| (20..70).contains(&h.2)));
 }
@@ -152,11 +152,11 @@ fn a_partition_of_hosts_cuts_unicast_and_broadcast() {
 #[test]
 fn a_rule_can_be_ended_early() {
     let mut net = TwoSites::new(1, wan());
-    let effect = RuleEffect::Impair { scope: RuleScope::Everything, how: Impairment::Loss(ALWAYS) };
+    let effect = RuleEffect::Impair { scope: RuleScope::Everything, impairment: Impairment::Loss(ALWAYS) };
     let (begin, end) = (SimTime::ZERO, SimTime::MAX);
     let id = net.lab.world.network.add_rule(Rule { name: "rule".into(), begin, end, effect });
     net.lab.at(at_ms(50), move |network, _| network.end_rule(id, at_ms(50)));
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert_eq!(net.lab.count(net.hosts[3]), 50);
 }
@@ -167,7 +167,7 @@ fn a_link_that_goes_down_loses_what_is_on_it() {
     let wan = net.wan;
     net.lab.at(at_ms(50), move |network, _| network.set_link_up(wan, false, at_ms(50)));
     net.lab.at(at_ms(60), move |network, _| network.set_link_up(wan, true, at_ms(60)));
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     let lost: Vec<u32> = (0..100).filter(|n| !net.lab.numbers(net.hosts[3]).contains(n)).collect();
     // The link loses the 20 ms of traffic in flight, and ten more packets find no route.
@@ -179,7 +179,7 @@ fn a_link_that_goes_down_loses_what_is_on_it() {
 #[test]
 fn a_router_that_goes_down_stops_its_traffic() {
     let mut net = TwoSites::new(1, wan());
-    net.hundred();
+    net.send_hundred();
     let router = net.routers[1];
     net.lab.at(at_ms(50), move |network, _| network.set_router_up(router, false));
     net.lab.run();
@@ -199,31 +199,31 @@ fn a_subnet_that_goes_down_is_silent() {
 }
 
 #[test]
-fn an_interface_that_goes_down_neither_sends_nor_hears() {
+fn an_interface_that_goes_down_neither_sends_nor_receives() {
     let mut net = TwoSites::new(1, wan());
     let (near, far) = (net.hosts[0], net.hosts[3]);
     net.lab.at(at_ms(50), move |network, _| network.set_interface_up(near, false));
     net.lab.at(at_ms(40), move |network, _| network.set_interface_up(far, false));
     net.lab.at(at_ms(45), move |network, _| network.set_interface_up(far, true));
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert_eq!(net.lab.count(far), 45);
     assert_eq!(net.dropped(DropCause::InterfaceDown), 55);
 }
 
 #[test]
-fn the_odds_of_a_link_bite() {
+fn the_fault_probabilities_of_a_link_take_effect() {
     let mut net = TwoSites::new(1, MediumConfig { loss: HALF, ..wan() });
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert!((30..70).contains(&net.forward().dropped(DropCause::Loss)));
     let mut net = TwoSites::new(1, MediumConfig { duplicate: ALWAYS, ..wan() });
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert_eq!(net.lab.count(net.hosts[3]), 200);
     let config = MediumConfig { reorder: HALF, reorder_extra: ms(5), ..wan() };
     let mut net = TwoSites::new(1, config);
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert!(net.forward().reordered > 20 && !net.lab.numbers(net.hosts[3]).is_sorted());
 }
@@ -231,14 +231,14 @@ fn the_odds_of_a_link_bite() {
 #[test]
 fn a_range_of_delays_reorders_and_jitter_does_not() {
     let mut net = TwoSites::new(1, MediumConfig { delay: (ms(20), ms(40)), ..wan() });
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert!(!net.lab.numbers(net.hosts[3]).is_sorted());
     let mut net = TwoSites::new(1, MediumConfig { jitter: ms(20), ..wan() });
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     assert!(net.lab.numbers(net.hosts[3]).is_sorted());
-    let spread = net.lab.world.heard.iter().filter(|h| h.0 > at_ms(30) + ms(u64::from(h.2)));
+    let spread = net.lab.world.received.iter().filter(|h| h.0 > at_ms(30) + ms(u64::from(h.2)));
     assert!(spread.count() > 30);
 }
 
@@ -248,28 +248,28 @@ fn a_slow_link_queues_and_drops_the_tail() {
     // every millisecond.
     let slow = MediumConfig { bandwidth_bits_per_s: Some(62_400), queue_bytes_max: 780, ..wan() };
     let mut net = TwoSites::new(1, slow);
-    net.hundred();
+    net.send_hundred();
     net.lab.run();
     let dropped = net.forward().dropped(DropCause::QueueFull);
     assert_eq!(net.lab.count(net.hosts[3]) as u64, 100 - dropped);
     assert!((79..=81).contains(&dropped), "{dropped}");
     assert!(net.forward().queue_bytes_peak <= 780 && net.forward().queue_bytes_peak > 700);
-    let times: Vec<_> = net.lab.world.heard.iter().map(|h| h.0).collect();
+    let times: Vec<_> = net.lab.world.received.iter().map(|h| h.0).collect();
     assert!(times.windows(2).all(|w| w[1].since(w[0]) >= ms(10)), "one each 10 ms");
 }
 
 #[test]
-fn a_fault_leaves_the_chance_of_others_alone() {
+fn a_fault_leaves_other_rng_streams_unchanged() {
     let lossy = MediumConfig { loss: HALF, ..wan() };
     let run = |with_rule: bool| {
         let mut net = TwoSites::with(7, lossy, MediumConfig::default(), RouterConfig::default());
         if with_rule {
             let how = Impairment::Duplicate(HALF);
-            let effect = RuleEffect::Impair { scope: RuleScope::Subnet(south()), how };
+            let effect = RuleEffect::Impair { scope: RuleScope::Subnet(south()), impairment: how };
             let (begin, end) = (SimTime::ZERO, SimTime::MAX);
             net.lab.world.network.add_rule(Rule { name: "echo".into(), begin, end, effect });
         }
-        net.hundred();
+        net.send_hundred();
         net.lab.run();
         let mut numbers = net.lab.numbers(net.hosts[3]);
         numbers.dedup();

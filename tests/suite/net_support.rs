@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
-use winstorm_base::{ActorId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams};
+use winstorm_base::{ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_sim::kernel::{Actors, Kernel};
 use winstorm_sim::net::{
     Capture, Delivery, DropCause, Frame, InterfaceId, LinkId, MediumConfig, MediumCounters,
@@ -12,14 +12,14 @@ use winstorm_sim::net::{
 };
 
 /// A received datagram: the time, the receiver, and the first four bytes as a number.
-pub type Heard = (SimTime, ActorId, u32);
+pub type Received = (SimTime, ActorId, u32);
 
 type Action = Box<dyn FnMut(&mut Network, &mut Kernel)>;
 
 /// The network, the script and the datagrams received so far.
 pub struct Net {
     pub network: Network,
-    pub heard: Vec<Heard>,
+    pub received: Vec<Received>,
     actions: Vec<Option<Action>>,
     director: ActorId,
 }
@@ -53,15 +53,15 @@ impl Actors for Net {
             Some(Delivery::Unicast { host, packet, .. }) => {
                 assert_eq!(host, event.target);
                 let number = number(self.network.packet(packet).payload);
-                self.heard.push((event.time, host, number));
+                self.received.push((event.time, host, number));
                 self.network.release(packet);
             }
             Some(Delivery::Broadcast { packet, .. }) => {
                 let number = number(self.network.packet(packet).payload);
-                for i in 0..self.network.interfaces() as u32 {
-                    if self.network.hears(packet, InterfaceId(i), event.time) {
+                for i in 0..self.network.interface_count() as u32 {
+                    if self.network.receives_broadcast(packet, InterfaceId(i), event.time) {
                         let host = self.network.interface(InterfaceId(i)).2;
-                        self.heard.push((event.time, host, number));
+                        self.received.push((event.time, host, number));
                     }
                 }
                 self.network.release(packet);
@@ -79,8 +79,8 @@ impl Lab {
     pub fn new(seed: u64) -> Lab {
         let mut kernel = Kernel::new();
         let director = kernel.add_actor();
-        let network = Network::new(Streams::new(seed));
-        let world = Net { network, heard: Vec::new(), actions: Vec::new(), director };
+        let network = Network::new(RngFactory::new(seed));
+        let world = Net { network, received: Vec::new(), actions: Vec::new(), director };
         Lab { world, kernel }
     }
 
@@ -156,7 +156,7 @@ impl Lab {
     /// Returns the numbers of the datagrams that `host` received, in order.
     pub fn numbers(&self, host: InterfaceId) -> Vec<u32> {
         let actor = self.world.network.interface(host).2;
-        self.world.heard.iter().filter(|h| h.1 == actor).map(|h| h.2).collect()
+        self.world.received.iter().filter(|h| h.1 == actor).map(|h| h.2).collect()
     }
 
     pub fn count(&self, host: InterfaceId) -> usize {
@@ -183,7 +183,7 @@ impl TwoSites {
     }
 
     /// Sends a hundred datagrams from north to south, one per millisecond.
-    pub fn hundred(&mut self) {
+    pub fn send_hundred(&mut self) {
         let (from, to) = (self.hosts[0], self.hosts[3]);
         self.lab.stream(SimTime::ZERO, ms(1), from, to, 100);
     }

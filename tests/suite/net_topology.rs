@@ -48,7 +48,7 @@ fn routes_follow_the_links_that_are_up() {
     lab.at(at_ms(300), move |network, _| network.set_link_up(ac, true, at_ms(300)));
     lab.send(at_ms(300), hosts[0], to, 4);
     lab.run();
-    let times: Vec<_> = lab.world.heard.iter().map(|h| (h.2, h.0)).collect();
+    let times: Vec<_> = lab.world.received.iter().map(|h| (h.2, h.0)).collect();
     assert_eq!(times, [(1, at_ms(22)), (2, at_ms(127)), (4, at_ms(322))]);
     assert_eq!(lab.world.network.totals().dropped(DropCause::NoRoute), 1);
 }
@@ -67,7 +67,7 @@ fn a_subnet_with_two_routers_is_a_way_through() {
     lab.stream(at_ms(10), ms(1), hosts[1], hosts[0], 1);
     lab.stream(at_ms(20), ms(1), hosts[1], hosts[2], 1);
     lab.run();
-    let times: Vec<_> = lab.world.heard.iter().map(|h| h.0).collect();
+    let times: Vec<_> = lab.world.received.iter().map(|h| h.0).collect();
     assert_eq!(times, [at_ms(3), at_ms(12), at_ms(22)]);
 }
 
@@ -85,7 +85,7 @@ fn broadcasts_stay_in_their_subnet() {
 }
 
 #[test]
-fn routers_forward_broadcasts_when_told_to() {
+fn routers_forward_broadcasts_when_configured_to() {
     let router = RouterConfig { forward_broadcasts: true, directed_broadcasts: true };
     let wan = MediumConfig::fixed(ms(20));
     let mut net = TwoSites::with(1, wan, MediumConfig::fixed(ms(1)), router);
@@ -114,7 +114,7 @@ fn the_time_to_live_runs_out() {
 }
 
 #[test]
-fn packets_to_nobody_are_counted() {
+fn packets_to_unused_addresses_are_counted() {
     let mut net = TwoSites::new(1, MediumConfig::fixed(ms(20)));
     for (n, to) in
         [[10, 1, 0, 77], [10, 2, 0, 77], [10, 2, 0, 1], [10, 9, 0, 1]].into_iter().enumerate()
@@ -122,20 +122,20 @@ fn packets_to_nobody_are_counted() {
         net.lab.send(at_ms(0), net.hosts[0], to.into(), n as u32);
     }
     net.lab.run();
-    assert!(net.lab.world.heard.is_empty());
+    assert!(net.lab.world.received.is_empty());
     assert_eq!((net.dropped(DropCause::NoHost), net.dropped(DropCause::NoRoute)), (3, 1));
 }
 
 #[test]
-fn a_host_hears_itself_without_the_network() {
+fn a_host_reaches_itself_without_the_network() {
     let mut net = TwoSites::new(1, MediumConfig::fixed(ms(20)));
     let subnet = net.subnets[0];
     net.lab.world.network.set_subnet_up(subnet, false, SimTime::ZERO);
     let own = net.lab.world.network.interface(net.hosts[0]).1;
     net.lab.send(at_ms(0), net.hosts[0], own, 5);
     net.lab.run();
-    assert_eq!(net.lab.world.heard.len(), 1);
-    assert_eq!(net.lab.world.heard[0].0, at_ms(0));
+    assert_eq!(net.lab.world.received.len(), 1);
+    assert_eq!(net.lab.world.received[0].0, at_ms(0));
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn a_host_with_two_interfaces_reaches_its_own_other_address() {
     net.lab.send(at_ms(1), net.hosts[3], [10, 2, 0, 50].into(), 6);
     net.lab.run();
     assert_eq!(net.lab.numbers(second), [5, 6]);
-    assert_eq!(net.lab.world.heard[0].0, at_ms(0));
+    assert_eq!(net.lab.world.received[0].0, at_ms(0));
 }
 
 #[test]
@@ -175,8 +175,8 @@ fn an_interface_roams() {
 }
 
 #[test]
-fn mistakes_in_a_description_are_values() {
-    let mut network = Network::new(winstorm_base::Streams::new(1));
+fn errors_in_a_description_are_values() {
+    let mut network = Network::new(winstorm_base::RngFactory::new(1));
     let prefix = |a: [u8; 4], bits| Prefix::new(a.into(), bits).unwrap();
     let config = MediumConfig::default();
     let a = network.add_subnet("a", ActorId(0), prefix([10, 1, 0, 0], 24), config).unwrap();
@@ -237,7 +237,7 @@ fn busy(seed: u64, watched: bool, word: u32) -> (u64, (u64, u64)) {
     if watched {
         net.lab.world.network.set_capture(Some(Box::new(counter.clone())));
     }
-    net.hundred();
+    net.send_hundred();
     let (to, back) = (net.lab.world.network.interface(net.hosts[0]).1, net.hosts[4]);
     net.lab.send(at_ms(3), back, to, word);
     net.lab.send(at_ms(4), back, Ipv4Addr::BROADCAST, 1);
@@ -249,7 +249,7 @@ fn busy(seed: u64, watched: bool, word: u32) -> (u64, (u64, u64)) {
 }
 
 #[test]
-fn digests_know_seeds_and_bytes_and_no_watcher() {
+fn digests_depend_on_seeds_and_bytes_but_not_on_captures() {
     let (digest, _) = busy(1, false, 1);
     assert_eq!(busy(1, false, 1).0, digest);
     let (watched, seen) = busy(1, true, 1);

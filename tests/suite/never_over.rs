@@ -3,7 +3,7 @@
 //! whatever other faults occur.
 
 use crate::lab::{count, figure, run, verdict};
-use winstorm_report::{Extras, Style};
+use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with two sites that share no router, in which `remote` can find the file server only
@@ -40,7 +40,7 @@ fn apart(more: &[String]) -> RunResult {
 }
 
 #[test]
-fn who_never_resolves_again_counts_to_the_end() {
+fn a_host_that_never_resolves_again_counts_to_the_end() {
     let out = |at| fault("out", at, "power_cut = \"wins\"");
     for measure in ["fault.out.unresolved_time", "name.unresolved_time", "fault.out.recover_time"] {
         let result = apart(&[out("1h"), at_most(measure, "50min")]);
@@ -51,12 +51,12 @@ fn who_never_resolves_again_counts_to_the_end() {
     assert_eq!(verdict(&result, "it"), Verdict::NotJudged, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; 1 pair had not recovered when the run ended"), "{detail}");
-    let said = winstorm_report::text(&result, &Extras::default(), Style::PLAIN);
+    let said = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
     assert!(said.contains("not recovered 1 pair"), "{said}");
     assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
     assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
-    let said = winstorm_report::text(&back, &Extras::default(), Style::PLAIN);
+    let said = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
     assert!(said.contains("recover time") && !said.contains("not recovered"), "{said}");
 }
 
@@ -64,7 +64,7 @@ fn who_never_resolves_again_counts_to_the_end() {
 fn another_fault_takes_nothing_away() {
     let first = fault("first", "1h", "lasts = \"30min\"\npower_cut = \"wins\"");
     let of_first = |result: &RunResult| -> Vec<(String, f64)> {
-        let own = result.measures.iter().filter(|m| m.name.starts_with("fault.first."));
+        let own = result.metrics.iter().filter(|m| m.name.starts_with("fault.first."));
         let about = own.filter(|m| !m.name.ends_with("messages_spent"));
         // Round off the millisecond differences that the other faults cause.
         about.map(|m| (m.name.clone(), m.max.round())).collect()

@@ -36,7 +36,7 @@ fn notes(more: &str, overrides: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn a_key_without_what_it_is_about_is_remarked() {
+fn a_key_without_its_prerequisite_causes_a_warning() {
     assert_eq!(notes("", &[]), [""; 0]);
     for (set, key) in [
         ("subnet.office={ network = \"10.0.0.0/24\", queue = \"1KB\" }", "queue"),
@@ -74,7 +74,7 @@ fn a_key_without_what_it_is_about_is_remarked() {
 }
 
 #[test]
-fn lines_of_a_host_table_that_say_nothing_are_remarked_and_bad_ones_counted() {
+fn ineffective_host_table_lines_cause_warnings_and_bad_ones_are_counted() {
     let import = ["host.wins.wins={ lmhosts = \"table\" }"];
     let table = "10.0.0.21 BOX\n10.0.0.22 BOX\n10.0.0.23 DC1 #PRE #dom:CORP\n";
     let plan = office_with("", &import, table).expect("a scenario");
@@ -87,7 +87,7 @@ fn lines_of_a_host_table_that_say_nothing_are_remarked_and_bad_ones_counted() {
 }
 
 #[test]
-fn one_mistake_has_one_message_and_hides_no_other() {
+fn one_error_has_one_message_and_hides_no_other() {
     let expect = |kind: &str, more: &str| format!("[[expect]]\n{kind} = \"it\"\n{more}\n");
     let late = expect("always", "registered = { hosts = \"desk\" }\nfrom = \"3h\"");
     let event = expect("never", "event_logged = { id = 99999 }");
@@ -119,7 +119,7 @@ fn a_message_leads_to_what_was_meant() {
 }
 
 #[test]
-fn a_change_of_the_cluster_registry_is_told_in_words() {
+fn a_change_of_the_cluster_registry_is_described() {
     let cluster = r#"
 host."node-{1..2}" = { on = "office", also_on = "far", profile = "w2k" }
 [cluster.mars]
@@ -140,7 +140,7 @@ cluster_registry = { key = 'Software\X', value = "Limit", data = 5 }
 }
 
 #[test]
-fn what_dns_cannot_use_is_remarked_or_refused() {
+fn what_dns_cannot_use_causes_a_warning_or_an_error() {
     let host = |keys: &str| format!("host.x = {{ on = 'office', {keys} }}\n");
     let zone = |keys: &str| host(&format!("dns_server.zones = [{{ name = 'a.example', {keys} }}]"));
     let step = |what: &str| zone("ttl = '1h'") + &format!("[[step]]\nat = '1h'\n{what}");

@@ -512,7 +512,7 @@ const CASES: &[(&str, &str, &str)] = &[
 ];
 
 #[test]
-fn one_root_mistake_brings_one_message() {
+fn one_root_error_produces_one_message() {
     assert!(load(&winstorm::plugins(), "case.toml", EVERYTHING, &[], &read_file).is_ok());
     let mut wrong = String::new();
     for (from, to, message) in CASES {
@@ -531,7 +531,7 @@ fn one_root_mistake_brings_one_message() {
 }
 
 #[test]
-fn mistakes_that_have_nothing_to_do_with_each_other_are_all_told() {
+fn unrelated_errors_are_all_reported() {
     let text = EVERYTHING
         .replacen(
             "addresses = { office = \"10.1.0.1\" }",
@@ -552,7 +552,7 @@ fn mistakes_that_have_nothing_to_do_with_each_other_are_all_told() {
 }
 
 #[test]
-fn a_name_that_nothing_has_is_told_once_with_all_its_places() {
+fn an_undefined_name_is_reported_once_with_all_its_locations() {
     let text = EVERYTHING.replace("\"wins-b\"", "\"wins-bb\"");
     let found = load(&winstorm::plugins(), "case.toml", &text, &[], &read_file)
         .expect_err("a mistake")

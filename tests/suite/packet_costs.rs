@@ -36,7 +36,7 @@ step = [{{ at = "4min", lookup = {{ host = "desk-*", name = "files" }} }}]
 
 /// Returns the counts caused by ten additional clients, which excludes the traffic of the other
 /// hosts.
-fn of_ten_desks(nbt: &str) -> [u64; 2] {
+fn counts_for_ten_clients(nbt: &str) -> [u64; 2] {
     let (few, many) = (counts(2, nbt), counts(12, nbt));
     [many[0] - few[0], many[1] - few[1]]
 }
@@ -45,12 +45,12 @@ fn of_ten_desks(nbt: &str) -> [u64; 2] {
 fn a_packet_enters_the_world_once_a_hop_and_is_decoded_once() {
     // Six requests and their answers, each over two subnets.
     let packets = 10 * 6 * 2;
-    assert_eq!(of_ten_desks("{ servers = [\"wins\"] }"), [packets * 2, packets]);
+    assert_eq!(counts_for_ten_clients("{ servers = [\"wins\"] }"), [packets * 2, packets]);
 }
 
 #[test]
-fn a_broadcast_is_one_event_and_only_whom_it_concerns_decodes_it() {
+fn a_broadcast_is_one_event_and_only_concerned_hosts_decode_it() {
     // The three registration requests and the overwrite demand for each name concern no host. The
     // query and its response concern one host each.
-    assert_eq!(of_ten_desks("{ node_type = \"B\" }"), [10 * (5 * 4 + 2), 10 * 2]);
+    assert_eq!(counts_for_ten_clients("{ node_type = \"B\" }"), [10 * (5 * 4 + 2), 10 * 2]);
 }

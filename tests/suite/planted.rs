@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
-use winstorm_explore::{Inquest, RunOptions, run};
+use winstorm_explore::{Diagnosis, RunOptions, run};
 use winstorm_scenario::metrics::{RunResult, Verdict, mentions};
 use winstorm_scenario::{Plan, load_file, schema};
 
@@ -88,17 +88,18 @@ fn there_are_twenty_in_all_protocols_and_each_swarm_serves_five() {
 }
 
 #[test]
-fn each_is_found_by_its_rule() {
+fn each_is_found_by_its_invariant() {
     on_two_threads(&Vec::from_iter(catalogue()), |(name, it)| {
         let (_, result) = run_with(name, &it.scenario, it.seed);
-        let rule =
-            result.first_failure().and_then(|failure| failure.breach.as_ref()?.rule.as_ref());
+        let rule = result
+            .first_failure()
+            .and_then(|failure| failure.violation.as_ref()?.invariant.as_ref());
         assert_eq!(rule, Some(&it.rule), "{name}, seed {}", it.seed);
     });
 }
 
 #[test]
-fn the_same_seeds_pass_with_nothing_planted() {
+fn the_same_seeds_pass_without_injected_bugs() {
     let runs = BTreeSet::from_iter(catalogue().into_values().map(|it| (it.scenario, it.seed)));
     on_two_threads(&Vec::from_iter(runs), |(scenario, seed)| {
         let (_, result) = run_with("nothing", scenario, *seed);
@@ -112,10 +113,11 @@ fn why_names_three_quarters_in_its_three_lines() {
     let missed = on_two_threads(&all, |(name, it)| {
         let (plan, result) = run_with(name, &it.scenario, it.seed);
         let failure = result.first_failure().unwrap_or_else(|| panic!("{name} is not found"));
-        let inquest = Inquest::new(&plan, &result, failure, &|| false).expect("it has failed");
+        let inquest = Diagnosis::new(&plan, &result, failure, &|| false).expect("it has failed");
         let brief = inquest.why().expect("the run can be repeated").brief;
-        let lines =
-            String::from_iter(brief.iter().take(3).map(|it| format!("  {} {}\n", it.who, it.says)));
+        let lines = String::from_iter(
+            brief.iter().take(3).map(|it| format!("  {} {}\n", it.who, it.description)),
+        );
         let wanted = format!("{name}: {}, {}, {:?}", it.host, it.object, it.step);
         (!it.is_named_in(&lines)).then(|| format!("{wanted} are not all in\n{lines}"))
     });
@@ -130,7 +132,7 @@ fn files_below(path: PathBuf) -> Vec<PathBuf> {
 }
 
 #[test]
-fn who_judges_explains_or_serves_knows_nothing_of_them() {
+fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let blind = ["src/explore/", "src/serve/", "narrator", "witness", "/rules", "/watch"];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
@@ -172,7 +174,7 @@ fn the_page_is_current() {
 /// A violated invariant fails a scenario even if the scenario does not ask for it, so authors need
 /// not know the invariants.
 #[test]
-fn a_broken_rule_fails_a_scenario_that_does_not_ask_for_it() {
+fn a_violation_fails_a_scenario_that_does_not_ask_for_it() {
     let it = &catalogue()["late-rearm"];
     assert!(!fs::read_to_string(&it.scenario).expect("it is there").contains("violation"));
     for (planted, code) in [("nothing", 0), ("late-rearm", 1)] {

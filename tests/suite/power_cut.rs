@@ -2,7 +2,7 @@
 //! database must open, contain exactly a prefix of the commits, and never reuse a version ID.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, StoreOp,
     VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
@@ -104,8 +104,8 @@ fn every_write_and_sync_of_a_scripted_run() {
             let disk = Disk::new(DiskParams::default());
             disk.stop_after(stop);
             let (models, acknowledged, now) = run(&disk, COMMITS);
-            let mut chance = Streams::new(seed).stream(&format!("cut/{stop}"));
-            let report = disk.lose(how, now, &mut chance);
+            let mut chance = RngFactory::new(seed).stream(&format!("cut/{stop}"));
+            let report = disk.apply_loss(how, now, &mut chance);
             torn += report.torn;
             let store = WinsStore::open(disk.open(FILE)).unwrap_or_else(|error| {
                 panic!("stopped after {stop}, seed {seed}, {report:?}: {error}")
@@ -127,11 +127,11 @@ fn a_cut_during_recovery_is_recovered_too() {
     let disk = Disk::new(DiskParams::default());
     disk.stop_after(40);
     let (models, acknowledged, now) = run(&disk, 6);
-    disk.lose(DiskLoss::PowerCut, now, &mut Streams::new(1).stream("first"));
+    disk.apply_loss(DiskLoss::PowerCut, now, &mut RngFactory::new(1).stream("first"));
     for stop in 0..12 {
         disk.stop_after(stop);
         drop(WinsStore::open(disk.open(FILE)));
-        disk.lose(DiskLoss::PowerCut, now, &mut Streams::new(stop).stream("again"));
+        disk.apply_loss(DiskLoss::PowerCut, now, &mut RngFactory::new(stop).stream("again"));
     }
     let loaded = WinsStore::open(disk.open(FILE)).unwrap().load().unwrap();
     let held = Model { records: loaded.records, reserve: loaded.reserve };
@@ -201,7 +201,7 @@ fn configured(commit: CommitMode) -> WinsServer {
     let address = Ipv4Addr::new(10, 0, 0, 1);
     let profile = WinsProfile { commit, ..WinsProfile::default() };
     let config = WinsConfig { address, profile, partners: Vec::new() };
-    WinsServer::new(config, Streams::new(1).stream("host/wins/wins"))
+    WinsServer::new(config, RngFactory::new(1).stream("host/wins/wins"))
 }
 
 impl Host {
@@ -292,8 +292,8 @@ fn every_write_and_sync_of_a_real_server() {
                 let disk = Disk::new(DiskParams::default());
                 disk.stop_after(stop);
                 let (answered, last, now) = serve(&disk, mode);
-                let mut chance = Streams::new(seed).stream(&format!("cut/{stop}"));
-                disk.lose(DiskLoss::PowerCut, now, &mut chance);
+                let mut chance = RngFactory::new(seed).stream(&format!("cut/{stop}"));
+                disk.apply_loss(DiskLoss::PowerCut, now, &mut chance);
                 let mut host = Host::boot(&disk, mode, now).expect("the database opens");
                 let names = &host.server.core().names;
                 let missing = answered

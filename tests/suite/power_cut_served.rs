@@ -16,11 +16,11 @@
 mod judge;
 mod short_journal;
 
-use judge::{judge, judge_left};
+use judge::{check_power_cut, check_recovery};
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
     RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
@@ -37,7 +37,7 @@ const STATICS: &[u8] = b"10.3.0.1 FIXED-1\n10.3.0.2 FIXED-2\n10.3.0.3 FIXED-3 #D
 
 /// The bug injected into the server under test.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Planted {
+enum InjectedBug {
     Nothing,
     /// Responses do not wait for their commit.
     AnswerFirst,
@@ -52,7 +52,7 @@ struct Setup {
     /// The options of a journaled store, as in a served database, or `None` for a single simulated
     /// file.
     journal: Option<StoreOptions>,
-    planted: Planted,
+    injected_bug: InjectedBug,
     /// The number of commits after which the disk is full.
     full_after: Option<usize>,
 }
@@ -64,7 +64,12 @@ impl Setup {
             cache_bytes: 1 << 16,
             ..StoreOptions::default()
         };
-        Setup { commit, journal: Some(options), planted: Planted::Nothing, full_after: None }
+        Setup {
+            commit,
+            journal: Some(options),
+            injected_bug: InjectedBug::Nothing,
+            full_after: None,
+        }
     }
 }
 
@@ -79,7 +84,7 @@ struct History {
 
 /// A positive response waiting for its commit: the name, and the index of its state at the time of
 /// the response.
-type Held = (NetbiosName, usize);
+type HeldResponse = (NetbiosName, usize);
 
 struct World {
     setup: Setup,
@@ -90,20 +95,20 @@ struct World {
     now: SimTime,
     partner_tickets: u64,
     /// Stream data and closures in flight, each with its destination server.
-    carried: VecDeque<(usize, Carried)>,
+    in_flight: VecDeque<(usize, Delivery)>,
     ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
     accepted: u32,
     histories: BTreeMap<NetbiosName, History>,
-    held: Vec<Held>,
+    held: Vec<HeldResponse>,
     /// The highest version assigned so far.
-    given_out: VersionId,
+    highest_version: VersionId,
     backups: usize,
     commits: usize,
     /// A checkpoint that runs concurrently with the next commit.
-    moving: Option<StoreCheckpoint>,
+    running_checkpoint: Option<StoreCheckpoint>,
 }
 
-enum Carried {
+enum Delivery {
     Opened(StreamId, Ipv4Addr),
     Connected(StreamId),
     Data(StreamId, Vec<u8>),
@@ -143,23 +148,23 @@ fn name(text: &str) -> NetbiosName {
 
 impl World {
     fn new(setup: Setup, disk: &Disk) -> Option<World> {
-        let partner = WinsServer::new(config(PARTNER, setup.commit), chance(PARTNER));
+        let partner = WinsServer::new(config(PARTNER, setup.commit), rng(PARTNER));
         let mut world = World {
             setup,
             disk: disk.clone(),
             store: open(disk, setup).ok()?,
-            servers: [WinsServer::new(config(SUBJECT, setup.commit), chance(SUBJECT)), partner],
+            servers: [WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT)), partner],
             now: SimTime::ZERO + SimDuration::from_secs(1),
             partner_tickets: 0,
-            carried: VecDeque::new(),
+            in_flight: VecDeque::new(),
             ends: BTreeMap::new(),
             accepted: 0,
             histories: BTreeMap::new(),
             held: Vec::new(),
-            given_out: VersionId::ZERO,
+            highest_version: VersionId::ZERO,
             backups: 0,
             commits: 0,
-            moving: None,
+            running_checkpoint: None,
         };
         world.input(1, WinsInput::Start);
         world.start_subject()?;
@@ -170,7 +175,7 @@ impl World {
     fn start_subject(&mut self) -> Option<()> {
         let loaded = self.store.load().ok()?;
         self.submit();
-        self.servers[0] = WinsServer::new(config(SUBJECT, self.setup.commit), chance(SUBJECT));
+        self.servers[0] = WinsServer::new(config(SUBJECT, self.setup.commit), rng(SUBJECT));
         self.servers[0].load(loaded);
         self.input(0, WinsInput::Start);
         self.commit()
@@ -209,7 +214,7 @@ impl World {
             match *item {
                 WinsOutput::Store(op) if server == 0 => {
                     let reserve = matches!(op, StoreOp::ReserveVersions { .. });
-                    if !(reserve && self.setup.planted == Planted::ReserveForgotten) {
+                    if !(reserve && self.setup.injected_bug == InjectedBug::ReserveForgotten) {
                         self.store.apply(&op, &out);
                     }
                     stored += 1;
@@ -230,19 +235,19 @@ impl World {
                     self.ends.insert((server, stream), (peer, end));
                     self.ends.insert((peer, end), (server, stream));
                     let from = if server == 0 { SUBJECT } else { PARTNER };
-                    self.carried.push_back((peer, Carried::Opened(end, from)));
-                    self.carried.push_back((server, Carried::Connected(stream)));
+                    self.in_flight.push_back((peer, Delivery::Opened(end, from)));
+                    self.in_flight.push_back((server, Delivery::Connected(stream)));
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     if let Some(&(peer, end)) = self.ends.get(&(server, stream)) {
                         let bytes = out.bytes(bytes).to_vec();
-                        self.carried.push_back((peer, Carried::Data(end, bytes)));
+                        self.in_flight.push_back((peer, Delivery::Data(end, bytes)));
                     }
                 }
                 WinsOutput::StreamClose { stream } => {
                     if let Some((peer, end)) = self.ends.remove(&(server, stream)) {
                         self.ends.remove(&(peer, end));
-                        self.carried.push_back((peer, Carried::Closed(end)));
+                        self.in_flight.push_back((peer, Delivery::Closed(end)));
                     }
                 }
             }
@@ -252,14 +257,14 @@ impl World {
             let ticket = self.partner_tickets;
             self.input(1, WinsInput::Durable { ticket });
         }
-        if server == 0 && stored > 0 && self.setup.planted == Planted::ReserveForgotten {
+        if server == 0 && stored > 0 && self.setup.injected_bug == InjectedBug::ReserveForgotten {
             self.input(0, WinsInput::Durable { ticket: u64::MAX });
         }
     }
 
     /// Appends each changed record of the server under test to its history.
     fn remember(&mut self) {
-        self.given_out = self.given_out.max(self.servers[0].core().own_maximum());
+        self.highest_version = self.highest_version.max(self.servers[0].core().own_maximum());
         let table = &self.servers[0].core().names;
         for record in table.iter() {
             self.histories
@@ -288,7 +293,7 @@ impl World {
         let Some((name, _)) = packet.answer.and_then(|answer| answer.name) else { return };
         let state = self.histories.get(&name).map_or(0, |history| history.states.len() - 1);
         let strict = self.setup.commit == CommitMode::Strict;
-        if after_commit && self.setup.planted != Planted::AnswerFirst {
+        if after_commit && self.setup.injected_bug != InjectedBug::AnswerFirst {
             self.held.push((name, state));
         } else if strict {
             self.promise(name, state);
@@ -306,13 +311,13 @@ impl World {
             self.input(1, WinsInput::StreamClosed { stream: StreamId(n) });
             self.input(1, WinsInput::StreamClosed { stream: StreamId(StreamId::OUTGOING.0 + n) });
         });
-        self.carried.clear();
+        self.in_flight.clear();
         self.ends.clear();
     }
 
     /// Kills and restarts the server process, while the host keeps running.
     fn kill_and_start(&mut self) -> Option<()> {
-        self.moving = None;
+        self.running_checkpoint = None;
         self.disk.program_stopped();
         self.store = open(&self.disk, self.setup).ok()?;
         self.break_streams();
@@ -335,13 +340,13 @@ impl World {
             self.disk.set_full(true);
         }
         // Mirror the behavior of the served database's thread.
-        if let Some(checkpoint) = self.moving.take() {
+        if let Some(checkpoint) = self.running_checkpoint.take() {
             checkpoint.run().ok()?;
             self.store.end_checkpoint(checkpoint);
             self.submit();
         }
         if self.store.checkpoint_due() {
-            self.moving = self.store.begin_checkpoint();
+            self.running_checkpoint = self.store.begin_checkpoint();
         }
         Some(())
     }
@@ -358,18 +363,18 @@ impl World {
     /// Delivers everything in flight, committing after every `each` deliveries.
     fn settle(&mut self, each: usize) -> Option<()> {
         for round in 0.. {
-            let Some((server, what)) = self.carried.pop_front() else { break };
+            let Some((server, what)) = self.in_flight.pop_front() else { break };
             match what {
-                Carried::Opened(stream, peer) => {
+                Delivery::Opened(stream, peer) => {
                     self.input(server, WinsInput::StreamOpened { stream, peer });
                 }
-                Carried::Connected(stream) => {
+                Delivery::Connected(stream) => {
                     self.input(server, WinsInput::StreamConnected { stream });
                 }
-                Carried::Data(stream, bytes) => {
+                Delivery::Data(stream, bytes) => {
                     self.input(server, WinsInput::StreamData { stream, bytes: &bytes });
                 }
-                Carried::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
+                Delivery::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
             }
             if round % each == 0 {
                 self.commit()?;
@@ -478,14 +483,14 @@ impl World {
     }
 }
 
-fn chance(address: Ipv4Addr) -> winstorm_base::Stream {
-    Streams::new(1).stream(&format!("host/{address}/wins"))
+fn rng(address: Ipv4Addr) -> winstorm_base::RngStream {
+    RngFactory::new(1).stream(&format!("host/{address}/wins"))
 }
 
 /// The state needed to continue a run after the power cut.
-struct Left {
+struct RunState {
     histories: BTreeMap<NetbiosName, History>,
-    given_out: VersionId,
+    highest_version: VersionId,
     backups: usize,
     now: SimTime,
     partner: WinsServer,
@@ -495,14 +500,24 @@ struct Left {
 
 /// Runs the day until it ends or the disk stops, then closes the database as far as possible. The
 /// `bool` is `true` if the day was completed.
-fn run(setup: Setup, disk: &Disk) -> Option<(Left, bool)> {
+fn run(setup: Setup, disk: &Disk) -> Option<(RunState, bool)> {
     let mut world = World::new(setup, disk)?;
     let whole = world.day().is_some();
-    let World { histories, given_out, backups, now, partner_tickets, commits, .. } = world;
+    let World {
+        histories, highest_version: given_out, backups, now, partner_tickets, commits, ..
+    } = world;
     let [_, partner] = world.servers;
-    drop(world.moving);
+    drop(world.running_checkpoint);
     let closed = world.store.close().is_ok();
-    let left = Left { histories, given_out, backups, now, partner, partner_tickets, commits };
+    let left = RunState {
+        histories,
+        highest_version: given_out,
+        backups,
+        now,
+        partner,
+        partner_tickets,
+        commits,
+    };
     Some((left, whole && closed))
 }
 
@@ -523,7 +538,7 @@ fn every_cut(setup: Setup, seeds: std::ops::Range<u64>) {
     assert!(operations > 150, "{operations}");
     for stop in 0..=operations {
         for seed in seeds.clone() {
-            let verdict = judge(setup, stop, seed);
+            let verdict = check_power_cut(setup, stop, seed);
             assert_eq!(verdict, Ok(()), "{setup:?}, stopped after {stop}, seed {seed}");
         }
     }
@@ -546,12 +561,15 @@ fn every_write_and_sync_of_a_simulated_servers_day() {
 }
 
 #[test]
-fn planted_faults_are_found() {
-    for (planted, complaint) in
-        [(Planted::AnswerFirst, "was promised as"), (Planted::ReserveForgotten, "is used again")]
-    {
-        let setup = Setup { planted, ..Setup::served(CommitMode::Strict) };
-        let found = (0..operations(setup)).step_by(3).find_map(|stop| judge(setup, stop, 1).err());
+fn injected_bugs_are_found() {
+    for (planted, complaint) in [
+        (InjectedBug::AnswerFirst, "was promised as"),
+        (InjectedBug::ReserveForgotten, "is used again"),
+    ] {
+        let setup = Setup { injected_bug: planted, ..Setup::served(CommitMode::Strict) };
+        let found = (0..operations(setup))
+            .step_by(3)
+            .find_map(|stop| check_power_cut(setup, stop, 1).err());
         let found = found.unwrap_or_default();
         assert!(found.contains(complaint), "{planted:?}: {found:?}");
     }

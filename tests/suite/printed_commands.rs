@@ -40,7 +40,7 @@ fn paste(place: &Path, line: &str) -> Output {
     Command::new("sh").args(["-c", line]).current_dir(place).env("PATH", path).output().expect("sh")
 }
 
-fn said(output: &Output) -> String {
+fn output_text(output: &Output) -> String {
     let texts = [&output.stdout, &output.stderr].map(|text| String::from_utf8_lossy(text));
     texts.concat()
 }
@@ -60,7 +60,7 @@ fn commands(text: &str) -> Vec<String> {
 fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
     let (_folder, place) = office();
     let digest = |output: &Output| {
-        let said = said(output);
+        let said = output_text(output);
         let at = said.find("digest ").unwrap_or_else(|| panic!("{said}")) + 7;
         said[at..at + 16].to_string()
     };
@@ -68,13 +68,17 @@ fn a_run_and_a_failure_are_repeated_by_the_line_that_says_so() {
         &place,
         "winstorm run './-my office.toml' --seed 5 --until 1min30s --set 'vary.design=as it is'",
     );
-    let [again] = &commands(&said(&first))[..] else { panic!("{}", said(&first)) };
+    let [again] = &commands(&output_text(&first))[..] else { panic!("{}", output_text(&first)) };
     let second = paste(&place, again);
-    assert_eq!(digest(&first), digest(&second), "{again}: {}", said(&second));
+    assert_eq!(digest(&first), digest(&second), "{again}: {}", output_text(&second));
     let sweep = paste(&place, "winstorm sweep './-my office.toml' --seeds 1..2 --out swept");
-    assert_eq!(sweep.status.code(), Some(1), "{}", said(&sweep));
-    assert!(said(&sweep).contains("2 of 2 runs (100 %), first with seed 1"), "{}", said(&sweep));
-    for again in commands(&said(&sweep)) {
+    assert_eq!(sweep.status.code(), Some(1), "{}", output_text(&sweep));
+    assert!(
+        output_text(&sweep).contains("2 of 2 runs (100 %), first with seed 1"),
+        "{}",
+        output_text(&sweep)
+    );
+    for again in commands(&output_text(&sweep)) {
         let code = if again.starts_with("winstorm why") { 0 } else { 1 };
         assert_eq!(paste(&place, &again).status.code(), Some(code), "{again}");
     }
@@ -85,7 +89,7 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     let (_folder, place) = office();
     let sweep = "winstorm sweep './-my office.toml' --seeds 1..3 --vary 'design=as it is'";
     let whole = paste(&place, &format!("{sweep} --out 'in one'"));
-    assert_eq!(whole.status.code(), Some(0), "{}", said(&whole));
+    assert_eq!(whole.status.code(), Some(0), "{}", output_text(&whole));
     for part in [1, 3] {
         paste(&place, &format!("{sweep} --shard {part}/3 --out 'k {part}'"));
     }
@@ -93,18 +97,22 @@ fn what_parts_lack_is_made_and_put_together_by_the_lines_that_say_so() {
     // failed.
     for parts in ["'k 1'", "'k 1' 'k 3'"] {
         let put = paste(&place, &format!("winstorm chart {parts} --out together"));
-        let said = said(&put);
+        let said = output_text(&put);
         assert!(said.starts_with("NOT JUDGED") && said.contains("of 3 runs"), "{said}");
         assert_eq!(put.status.code(), Some(5), "{said}");
     }
     let put = paste(&place, "winstorm chart 'k 1' 'k 3' --out together");
-    let lines = commands(&said(&put));
-    let [part, chart] = &lines[..] else { panic!("{}", said(&put)) };
+    let lines = commands(&output_text(&put));
+    let [part, chart] = &lines[..] else { panic!("{}", output_text(&put)) };
     let made = paste(&place, part);
-    assert_eq!(made.status.code(), Some(0), "{part}: {}", said(&made));
-    assert!(said(&made).contains("1 run of 3 min"), "only what was missing: {}", said(&made));
+    assert_eq!(made.status.code(), Some(0), "{part}: {}", output_text(&made));
+    assert!(
+        output_text(&made).contains("1 run of 3 min"),
+        "only what was missing: {}",
+        output_text(&made)
+    );
     let put = paste(&place, chart);
-    assert_eq!(put.status.code(), Some(0), "{chart}: {}", said(&put));
+    assert_eq!(put.status.code(), Some(0), "{chart}: {}", output_text(&put));
     let table = |folder: &str| fs::read(place.join(folder).join("runs.csv")).expect("a table");
     assert_eq!(table("in one"), table("together"));
 }
@@ -139,8 +147,10 @@ fn a_sweep_that_was_cut_off_goes_on_by_the_line_that_says_so() {
         sweep("1..3", "cut off"),
         paste(&place, "winstorm run './-my office.toml' --out 'cut off'"),
     ] {
-        assert_eq!(other.status.code(), Some(2), "{}", said(&other));
-        let [command] = &commands(&said(&other))[..] else { panic!("{}", said(&other)) };
+        assert_eq!(other.status.code(), Some(2), "{}", output_text(&other));
+        let [command] = &commands(&output_text(&other))[..] else {
+            panic!("{}", output_text(&other))
+        };
         assert!(command.contains("--seeds 1..2 --out 'cut off'"), "{command}");
     }
 }

@@ -13,7 +13,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
-use winstorm_report::{Extras, Style, charts, text};
+use winstorm_report::{Style, SummaryExtras, charts, text};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{load_file, load_sweep};
 
@@ -28,7 +28,7 @@ fn printed(file: &str, sections: &[&str]) -> String {
         .unwrap_or_else(|mistakes| panic!("{mistakes}"));
     let result = run(file, &Arc::new(plan), RunOptions::default()).expect("a world");
     check_images(Path::new(file).file_stem().expect("a name").to_str().expect("text"), &result);
-    let all = text(&result, &Extras::default(), Style::PLAIN);
+    let all = text(&result, &SummaryExtras::default(), Style::PLAIN);
     let mut parts = all.split("\n\n").map(str::trim_end);
     let head = parts.next().expect("the verdict").to_string();
     let wanted = |part: &&str| sections.contains(&part.lines().next().unwrap_or_default());
@@ -104,7 +104,7 @@ fn imported(plan: &str) -> String {
 }
 
 /// Returns the expected contents of the block below `marker`.
-fn right(marker: &str) -> String {
+fn expected_block(marker: &str) -> String {
     if let Some(file) = marker.strip_prefix("file: ") {
         return std::fs::read_to_string(file).expect(file);
     }
@@ -162,7 +162,7 @@ fn readme_shows_what_its_commands_print() {
             let body: Vec<&str> = lines.by_ref().take_while(|line| *line != "```").collect();
             let is_command = |line: &&str| COMMANDS.iter().any(|word| line.starts_with(word));
             match marker.take() {
-                Some(marker) => out.push_str(&right(marker)),
+                Some(marker) => out.push_str(&expected_block(marker)),
                 None => {
                     let shown = line == "```" && !body.iter().all(is_command);
                     assert!(!shown, "nobody keeps this output in {README} true: {body:#?}");

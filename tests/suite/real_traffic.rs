@@ -9,8 +9,8 @@ mod habits;
 mod meaning;
 mod ours;
 
-use crate::captures_of_scenarios::tshark_is_there;
-use meaning::{Meaning, Read};
+use crate::captures_of_scenarios::tshark_is_installed;
+use meaning::{Dissection, Read};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -19,25 +19,25 @@ use winstorm_browser::wire::datagram;
 use winstorm_import::traffic::{TcpFlow, read_capture};
 use winstorm_netbios::wire::replication;
 use winstorm_netbios::wire::replication::FrameReader;
-use winstorm_wire::{Captured, name_service};
+use winstorm_wire::{SniffedPacket, name_service};
 
 const FOLDER: &str = "WINSTORM_CAPTURES";
 /// The tshark filter for the packets that winstorm decodes.
 const FILTER: &str = "(udp.port == 137 || udp.port == 138 || tcp.port == 42) && !icmp";
 
 /// The number of occurrences of each note, by port.
-type Remarks = BTreeMap<(u16, String), usize>;
+type NoteCounts = BTreeMap<(u16, String), usize>;
 
 /// Prints a skip notice directly to standard error, because the harness hides the output of passing
 /// tests.
-fn say_skipped(what: &str) {
+fn print_skipped(what: &str) {
     let _ = std::io::stderr().write_all(format!("SKIPPED: {what}\n").as_bytes());
 }
 
 /// Returns the capture files, or none if no directory is configured.
 fn captures() -> Vec<PathBuf> {
     let Some(folder) = std::env::var_os(FOLDER) else {
-        say_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
+        print_skipped(&format!("no real traffic was read: {FOLDER} names no folder of captures"));
         return Vec::new();
     };
     let files = crate::tidy::files(&[&folder.to_string_lossy()], &[".pcap", ".pcapng"]);
@@ -45,17 +45,17 @@ fn captures() -> Vec<PathBuf> {
     files
 }
 
-fn packets_of(path: &Path) -> Vec<Captured<'static>> {
+fn packets_of(path: &Path) -> Vec<SniffedPacket<'static>> {
     let (mut file, mut all) = (std::fs::File::open(path).expect("a file"), Vec::new());
     let end = read_capture(&mut file, &mut |packet| {
-        all.push(Captured { payload: packet.payload.to_vec().into(), ..packet })
+        all.push(SniffedPacket { payload: packet.payload.to_vec().into(), ..packet })
     });
     assert!(end.as_ref().is_ok_and(|end| !end.is_broken), "{}: {end:?}", path.display());
     all
 }
 
 /// Decodes a capture and compares the result with tshark's. Returns the problems found.
-fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
+fn check(path: &Path, remarks: &mut NoteCounts) -> Vec<String> {
     let (mut wrong, mut meanings) = (Vec::new(), BTreeMap::new());
     let mut streams: BTreeMap<_, (TcpFlow, FrameReader)> = BTreeMap::new();
     for packet in packets_of(path) {
@@ -64,7 +64,7 @@ fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
             None => &[name_service::PORT, datagram::PORT],
         };
         let Some(&port) = ports.iter().find(|&&port| packet.has_port(port)) else { continue };
-        let mut meaning = Meaning::default();
+        let mut meaning = Dissection::default();
         let read = match packet.tcp {
             Some(place) => {
                 let (flow, frames) = streams.entry((packet.from, packet.to)).or_default();
@@ -75,13 +75,13 @@ fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
             None => meaning.name_service(&packet.payload),
         };
         match read {
-            Err(error) if packet.is_cut => {
-                meaning.remark(true, &format!("cut by the capture: {error}"))
+            Err(error) if packet.is_truncated => {
+                meaning.note_if(true, &format!("cut by the capture: {error}"))
             }
             Err(error) => wrong.push(format!("packet {}: {error}", packet.number)),
             Ok(()) => {}
         }
-        for remark in meaning.remarks.drain(..).chain(["all packets".into()]) {
+        for remark in meaning.notes.drain(..).chain(["all packets".into()]) {
             *remarks.entry((port, remark)).or_default() += 1;
         }
         meanings.insert(packet.number, meaning);
@@ -92,7 +92,7 @@ fn check(path: &Path, remarks: &mut Remarks) -> Vec<String> {
     wrong.iter().map(|what| format!("{}: {what}", path.display())).collect()
 }
 
-fn read_messages(frames: &mut FrameReader, meaning: &mut Meaning) -> Read {
+fn read_messages(frames: &mut FrameReader, meaning: &mut Dissection) -> Read {
     while let Some(frame) = frames.next_frame()? {
         meaning.replication(frame)?;
     }
@@ -100,9 +100,9 @@ fn read_messages(frames: &mut FrameReader, meaning: &mut Meaning) -> Read {
 }
 
 /// Returns the differences between tshark's packets and values and `ours`.
-fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
-    if !tshark_is_there() {
-        say_skipped("tshark is not installed, no second opinion was heard");
+fn differences(path: &Path, mut ours: BTreeMap<u64, Dissection>) -> Vec<String> {
+    if !tshark_is_installed() {
+        print_skipped("tshark is not installed, no second opinion was heard");
         return Vec::new();
     }
     let fields: BTreeSet<&str> = ours.values().flat_map(|one| one.fields.keys().copied()).collect();
@@ -116,7 +116,7 @@ fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
     for packet in &theirs {
         let values = |field: &str| -> Vec<String> {
             let all = packet["_source"]["layers"][field].as_array().into_iter().flatten();
-            all.filter_map(|value| value.as_str()).map(plain).collect()
+            all.filter_map(|value| value.as_str()).map(normalize).collect()
         };
         let number = values("frame.number")[0].parse().expect("a number");
         let Some(meaning) = ours.remove(&number) else {
@@ -136,7 +136,7 @@ fn differences(path: &Path, mut ours: BTreeMap<u64, Meaning>) -> Vec<String> {
 
 /// Normalizes a tshark value: numbers become decimal, and names lose the description of their
 /// suffix.
-fn plain(value: &str) -> String {
+fn normalize(value: &str) -> String {
     match value.strip_prefix("0x").and_then(|digits| u64::from_str_radix(digits, 16).ok()) {
         Some(number) => number.to_string(),
         None => value.find("> (").map_or(value, |end| &value[..=end]).to_string(),
@@ -146,7 +146,7 @@ fn plain(value: &str) -> String {
 #[test]
 fn every_packet_decodes_to_its_meaning_and_encodes_to_the_same_bytes() {
     let files = captures();
-    let mut remarks = Remarks::new();
+    let mut remarks = NoteCounts::new();
     let wrong: Vec<String> = files.iter().flat_map(|file| check(file, &mut remarks)).collect();
     assert_eq!(remarks.is_empty(), files.is_empty(), "no packet of these ports");
     println!("\n| port | in {} captures | count |\n| --- | --- | --- |", files.len());
@@ -176,7 +176,7 @@ fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
             pcap_file::pcap::PcapPacket::new(Default::default(), frame.len() as u32, &frame);
         writer.write_packet(&packet).expect("a packet");
     }
-    let wrong = check(file.path(), &mut Remarks::new());
+    let wrong = check(file.path(), &mut NoteCounts::new());
     let damage =
         format!("packet {}: the datagram says it has 207 bytes and has 86", payloads.len());
     assert!(wrong.len() == 1 && wrong[0].ends_with(&damage), "{wrong:#?}");

@@ -57,7 +57,7 @@ impl Folder {
         Arc::new(plan.unwrap_or_else(|mistakes| panic!("{mistakes}")))
     }
 
-    fn mistakes(&self) -> String {
+    fn errors(&self) -> String {
         load_file(&winstorm::plugins(), &self.0.path().join("case.toml"), &[])
             .expect_err("mistakes")
             .to_string()
@@ -148,7 +148,7 @@ fn a_server_without_settings_of_its_own_follows_its_registry_too() {
 }
 
 #[test]
-fn values_that_cannot_be_used_are_told_in_their_line() {
+fn unusable_values_are_reported_with_their_line() {
     let text = format!(
         "REGEDIT4\n\n[{PARAMETERS}]\n\"RefreshInterval\"=\"2400\"\n\"DbFileNm\"=\"C:\\\\wins.mdb\"\n\
          \"VerifyIntervall\"=dword:1\n\
@@ -171,7 +171,7 @@ fn values_that_cannot_be_used_are_told_in_their_line() {
     // Values in the file have the same limits as the scenario's own keys.
     let text = format!("REGEDIT4\n[{PARAMETERS}]\n\"RefreshInterval\"=dword:00000001\n");
     let folder = Folder::new(&server("a.reg", ""), &[("a.reg", text.as_bytes())]);
-    let mistakes = folder.mistakes();
+    let mistakes = folder.errors();
     assert!(
         mistakes.contains("`RefreshInterval` is 1s, below its minimum of 40min\n  a.reg:3:1\n")
     );
@@ -308,7 +308,7 @@ fn a_registry_can_be_taken_elsewhere_after_a_run() {
 }
 
 #[test]
-fn what_a_step_writes_is_held_against_the_same_limits() {
+fn what_a_step_writes_is_checked_against_the_same_limits() {
     let netbt = r"System\CurrentControlSet\Services\NetBT\Parameters";
     let wins = r"System\CurrentControlSet\Services\Wins\Parameters";
     let set = |key: &str, value: &str, data: &str| {
@@ -341,7 +341,7 @@ fn what_a_step_writes_is_held_against_the_same_limits() {
 /// A value that no service reads is reported where a file or a step writes it, together with the
 /// location where it would take effect.
 #[test]
-fn names_that_no_service_reads_are_told_wherever_they_stand() {
+fn names_that_no_service_reads_are_reported_wherever_they_appear() {
     let root = r"HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\Wins";
     let text = format!(
         "REGEDIT4\n[{root}]\n\"Start\"=dword:4\n\"Description\"=\"names\"\n[{root}\\Security]\n\"Security\"=hex:01\n\
@@ -393,7 +393,7 @@ fn names_that_no_service_reads_are_told_wherever_they_stand() {
             "31: what is set for the service Wins has no effect",
         ]
     );
-    let hints: String = plan.notes.iter().map(|note| note.shown.as_str()).collect();
+    let hints: String = plan.notes.iter().map(|note| note.rendered.as_str()).collect();
     assert!(hints.contains(r"it belongs in `Partners\Push\<address>`"), "{hints}");
     assert!(hints.contains("did you mean `Parameters`?"), "{hints}");
 }

@@ -17,14 +17,14 @@ pub fn failure_of(plan: &Arc<Plan>, seed: u64) -> Option<String> {
 }
 
 /// Returns `text` with its lists of injected bugs emptied.
-fn weeded(text: &str) -> String {
+fn without_injected_bugs(text: &str) -> String {
     let mut parts = text.split("planted = [");
     let first = parts.next().unwrap_or_default().to_string();
     parts.fold(first, |all, part| all + "planted = [" + &part[part.find(']').expect("a list")..])
 }
 
 #[test]
-fn each_passes_and_fails_only_by_what_is_planted() {
+fn each_fails_only_with_its_injected_bug() {
     let entries = std::fs::read_dir(REGRESSIONS).expect("the folder is there");
     let paths = entries.map(|entry| entry.expect("an entry").path());
     let paths =
@@ -38,7 +38,7 @@ fn each_passes_and_fails_only_by_what_is_planted() {
         let plan = Arc::new(
             load_file(&winstorm::plugins(), &path, &[]).unwrap_or_else(|all| panic!("{all}")),
         );
-        let sound = Some(weeded(&text)).filter(|weeded| *weeded != text);
+        let sound = Some(without_injected_bugs(&text)).filter(|weeded| *weeded != text);
         let sound = sound.map(|text| {
             Arc::new(
                 load(&winstorm::plugins(), "weeded", &text, &[], &read)

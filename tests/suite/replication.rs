@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::{
     NameKind, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState, StreamId,
     VersionId, WinsConfig, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsVersion,
@@ -18,7 +18,7 @@ const INTERVAL: SimDuration = SimDuration::from_mins(30);
 
 /// A message in flight to a server.
 #[derive(Clone, Debug)]
-enum Carried {
+enum Delivery {
     Opened(StreamId, Ipv4Addr),
     Connected(StreamId),
     Refused(StreamId),
@@ -35,7 +35,7 @@ struct Lan {
     down: Vec<bool>,
     durable: Vec<u64>,
     /// Messages in flight, keyed by due time and send order.
-    carried: BTreeMap<(SimTime, u64), (usize, Carried)>,
+    in_flight: BTreeMap<(SimTime, u64), (usize, Delivery)>,
     sent: u64,
     /// Maps each end of a stream to its other end, both as (server, stream ID).
     ends: BTreeMap<(usize, StreamId), (usize, StreamId)>,
@@ -70,7 +70,7 @@ impl Lan {
             servers: Vec::new(),
             down: vec![false; count],
             durable: vec![0; count],
-            carried: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             sent: 0,
             ends: BTreeMap::new(),
             accepted: 0,
@@ -89,7 +89,7 @@ impl Lan {
                 profile: profile.clone(),
                 partners: partners.collect(),
             };
-            let chance = Streams::new(1).stream(&format!("host/{server}/wins"));
+            let chance = RngFactory::new(1).stream(&format!("host/{server}/wins"));
             lan.servers.push(WinsServer::new(config, chance));
         }
         // Stagger the starts, as in reality: servers that pull in lockstep would exchange lists
@@ -112,9 +112,9 @@ impl Lan {
         self.outputs(server, out);
     }
 
-    fn send(&mut self, to: usize, what: Carried) {
+    fn send(&mut self, to: usize, what: Delivery) {
         self.sent += 1;
-        self.carried.insert((self.now + DELAY, self.sent), (to, what));
+        self.in_flight.insert((self.now + DELAY, self.sent), (to, what));
     }
 
     fn outputs(&mut self, server: usize, out: Outbox<WinsOutput>) {
@@ -128,14 +128,14 @@ impl Lan {
                 WinsOutput::Connect { stream, to } => {
                     let peer = (0..self.servers.len()).find(|&s| address(s) == *to.ip());
                     match peer.filter(|&peer| !self.down[peer]) {
-                        None => self.send(server, Carried::Refused(stream)),
+                        None => self.send(server, Delivery::Refused(stream)),
                         Some(peer) => {
                             self.accepted += 1;
                             let accepted = StreamId(self.accepted);
                             self.ends.insert((server, stream), (peer, accepted));
                             self.ends.insert((peer, accepted), (server, stream));
-                            self.send(peer, Carried::Opened(accepted, address(server)));
-                            self.send(server, Carried::Connected(stream));
+                            self.send(peer, Delivery::Opened(accepted, address(server)));
+                            self.send(server, Delivery::Connected(stream));
                         }
                     }
                 }
@@ -144,7 +144,7 @@ impl Lan {
                         // Split at arbitrary points, so that the receiver must reassemble the
                         // message.
                         for piece in out.bytes(bytes).chunks(1000) {
-                            self.send(peer, Carried::Data(end, piece.to_vec()));
+                            self.send(peer, Delivery::Data(end, piece.to_vec()));
                         }
                     }
                 }
@@ -152,7 +152,7 @@ impl Lan {
                 WinsOutput::StreamClose { stream } => {
                     if let Some((peer, end)) = self.ends.remove(&(server, stream)) {
                         self.ends.remove(&(peer, end));
-                        self.send(peer, Carried::Closed(end));
+                        self.send(peer, Delivery::Closed(end));
                     }
                 }
             }
@@ -183,20 +183,20 @@ impl Lan {
                 &entries,
                 &mut answer,
             );
-            self.send(server, Carried::Datagram(to, answer));
+            self.send(server, Delivery::Datagram(to, answer));
         }
     }
 
     fn run_until(&mut self, end: SimTime) {
         loop {
-            let carried = self.carried.keys().next().map(|&(at, _)| at);
+            let carried = self.in_flight.keys().next().map(|&(at, _)| at);
             let deadlines = (0..self.servers.len()).filter(|&s| !self.down[s]);
             let deadline = deadlines.filter_map(|s| self.servers[s].next_deadline()).min();
             let next = carried.into_iter().chain(deadline).min();
             let Some(next) = next.filter(|&next| next <= end) else { break };
             self.now = next.max(self.now);
             if carried == Some(next) {
-                let (_, (server, what)) = self.carried.pop_first().unwrap();
+                let (_, (server, what)) = self.in_flight.pop_first().unwrap();
                 if !self.down[server] {
                     self.deliver(server, what);
                 }
@@ -214,18 +214,20 @@ impl Lan {
         self.now = end;
     }
 
-    fn deliver(&mut self, server: usize, what: Carried) {
+    fn deliver(&mut self, server: usize, what: Delivery) {
         match what {
-            Carried::Opened(stream, peer) => {
+            Delivery::Opened(stream, peer) => {
                 self.input(server, WinsInput::StreamOpened { stream, peer });
             }
-            Carried::Connected(stream) => self.input(server, WinsInput::StreamConnected { stream }),
-            Carried::Refused(stream) => self.input(server, WinsInput::StreamRefused { stream }),
-            Carried::Data(stream, bytes) => {
+            Delivery::Connected(stream) => {
+                self.input(server, WinsInput::StreamConnected { stream })
+            }
+            Delivery::Refused(stream) => self.input(server, WinsInput::StreamRefused { stream }),
+            Delivery::Data(stream, bytes) => {
                 self.input(server, WinsInput::StreamData { stream, bytes: &bytes });
             }
-            Carried::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
-            Carried::Datagram(from, bytes) => {
+            Delivery::Closed(stream) => self.input(server, WinsInput::StreamClosed { stream }),
+            Delivery::Datagram(from, bytes) => {
                 self.input(server, WinsInput::Datagram { from, bytes: &bytes });
             }
         }
@@ -404,7 +406,7 @@ fn a_release_is_seen_by_partners_only_when_it_has_become_a_tombstone() {
 }
 
 #[test]
-fn a_name_claimed_twice_stays_with_the_living_holder() {
+fn a_name_claimed_twice_stays_with_the_responding_holder() {
     let mut lan = Lan::new(2, &[(0, 1)], &w2k());
     lan.run_for(SimDuration::from_mins(1));
     lan.register(0, name("TWICE"), 1);
@@ -489,7 +491,7 @@ fn strangers_are_refused_and_a_dead_partner_is_retried() {
     let ends: Vec<_> = lan.ends.keys().copied().collect();
     for (server, stream) in ends {
         lan.ends.remove(&(server, stream));
-        lan.send(server, Carried::Closed(stream));
+        lan.send(server, Delivery::Closed(stream));
     }
     lan.run_for(INTERVAL * 2);
     assert_eq!(lan.holds(1, name("LATE")), [client(1)]);
@@ -505,7 +507,7 @@ fn an_emptied_server_gets_its_own_records_back_and_counts_on() {
     let version = lan.record(1, name("OLD")).unwrap().version;
     let partners = lan.servers[0].replication().partners().to_vec();
     let config = WinsConfig { address: address(0), profile: w2k(), partners };
-    lan.servers[0] = WinsServer::new(config, Streams::new(2).stream("again"));
+    lan.servers[0] = WinsServer::new(config, RngFactory::new(2).stream("again"));
     lan.durable[0] = 0;
     lan.input(0, WinsInput::Start);
     lan.run_for(SimDuration::from_mins(2));
@@ -519,7 +521,7 @@ fn an_emptied_server_gets_its_own_records_back_and_counts_on() {
 #[test]
 fn databases_converge() {
     for seed in 0..40 {
-        let mut chance = Streams::new(seed).stream("work");
+        let mut chance = RngFactory::new(seed).stream("work");
         // A departing controller does not raise the version, so the lists are not guaranteed to
         // agree in that case.
         let leavers = seed % 4 < 2;
@@ -550,7 +552,7 @@ fn databases_converge() {
     }
 }
 
-fn work(lan: &mut Lan, controllers: NetbiosName, leavers: bool, chance: &mut Stream) {
+fn work(lan: &mut Lan, controllers: NetbiosName, leavers: bool, chance: &mut RngStream) {
     let (server, n) = (chance.below(3) as usize, chance.below(6) as u8);
     match chance.below(6) {
         0..=2 => lan.register(server, name(&format!("N{n}")), n),

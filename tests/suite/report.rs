@@ -5,13 +5,16 @@ mod sample;
 use std::io::Write;
 use std::path::Path;
 use winstorm_base::SimDuration;
-use winstorm_report::{Extras, Folder, Style};
+use winstorm_report::{Folder, Style, SummaryExtras};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
 
 #[test]
 fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
-    let extras =
-        Extras { wall_s: Some(1.2), files: vec!["out/report.html".into()], ..Extras::default() };
+    let extras = SummaryExtras {
+        wall_s: Some(1.2),
+        files: vec!["out/report.html".into()],
+        ..SummaryExtras::default()
+    };
     let text = winstorm_report::text(&sample::failover(), &extras, Style::PLAIN);
     insta::assert_snapshot!(text, @r"
     FAIL  WINS primary failover · seed 1 · 24 h simulated in 1.2 s · digest 001a2b3c4d5e6f70
@@ -48,7 +51,7 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
 fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_characters() {
     for width in [60, 80, 100] {
         let style = Style { colour: false, width };
-        let text = winstorm_report::text(&sample::failover(), &Extras::default(), style);
+        let text = winstorm_report::text(&sample::failover(), &SummaryExtras::default(), style);
         // Commands are exempt, because a wrapped command cannot be pasted.
         for line in text.lines().filter(|line| !line.starts_with("again")) {
             assert!(line.chars().count() <= width, "{width}: {line}");
@@ -57,7 +60,7 @@ fn no_line_of_the_summary_is_wider_than_asked_and_plain_text_has_no_control_char
     }
     let coloured = winstorm_report::text(
         &sample::failover(),
-        &Extras::default(),
+        &SummaryExtras::default(),
         Style { colour: true, ..Style::PLAIN },
     );
     assert!(coloured.starts_with("\u{1b}[1;31mFAIL"));
@@ -70,7 +73,7 @@ fn hostile_names_cannot_reach_the_terminal_the_shell_or_the_page() {
     run.scenario = "a b'; rm -rf x.toml".into();
     run.overrides = vec!["host.wins-a.wins={ pull = 1 }".into()];
     run.faults[0].name = "</svg><b>&".into();
-    let text = winstorm_report::text(&run, &Extras::default(), Style::PLAIN);
+    let text = winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN);
     assert!(!text.contains('\u{1b}'));
     let again = r"again  winstorm run 'a b'\''; rm -rf x.toml' --seed 1 --set 'host.wins-a.wins={ pull = 1 }'";
     assert!(text.contains(again), "{text}");
@@ -173,7 +176,8 @@ fn odd_runs_are_drawn_without_panics() {
     };
     let mut run = RunResult { sim_time: SimDuration::ZERO, ..RunResult::default() };
     assert!(winstorm_report::charts(&run).is_empty());
-    let _ = winstorm_report::text(&run, &Extras::default(), Style { colour: true, width: 1 });
+    let _ =
+        winstorm_report::text(&run, &SummaryExtras::default(), Style { colour: true, width: 1 });
     run.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
     run.series.push(odd(vec![(0.0, 0.0)], false));
     run.series.extend((0..40).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
@@ -282,23 +286,23 @@ fn a_read_only_folder_is_an_error_and_gets_no_file() {
 
 /// A 64 KB file system that is unmounted on drop. Creating it fails if the user may not mount one.
 #[cfg(target_os = "linux")]
-struct Small(tempfile::TempDir);
+struct SmallFileSystem(tempfile::TempDir);
 
 #[cfg(target_os = "linux")]
-impl Small {
-    fn mount() -> Option<Small> {
+impl SmallFileSystem {
+    fn mount() -> Option<SmallFileSystem> {
         let dir = tempfile::tempdir().ok()?;
         let mount = std::process::Command::new("mount")
             .args(["-t", "tmpfs", "-o", "size=64k", "tmpfs"])
             .arg(dir.path())
             .output()
             .ok()?;
-        mount.status.success().then_some(Small(dir))
+        mount.status.success().then_some(SmallFileSystem(dir))
     }
 }
 
 #[cfg(target_os = "linux")]
-impl Drop for Small {
+impl Drop for SmallFileSystem {
     fn drop(&mut self) {
         let _ = std::process::Command::new("umount").arg(self.0.path()).status();
     }
@@ -307,7 +311,7 @@ impl Drop for Small {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones() {
-    let Some(small) = Small::mount() else {
+    let Some(small) = SmallFileSystem::mount() else {
         eprintln!("skipped: this user may not mount a small file system");
         return;
     };
@@ -343,7 +347,7 @@ fn a_pending_file_appears_only_when_committed() {
 }
 
 #[test]
-fn the_timeline_tells_faults_and_moments_in_order() {
+fn the_timeline_lists_faults_and_events_in_order() {
     insta::assert_snapshot!(winstorm_report::timeline(&sample::failover()), @r"
     00:00:30      desk-1   first name registered
     09:00:00      fault    power cut of wins-a: begins
@@ -360,6 +364,7 @@ fn the_verdict_of_a_run_is_the_worst_of_its_expectations() {
     assert_eq!(run.verdict(), Verdict::Fail);
     run.expectations.retain(|e| e.verdict != Verdict::Fail);
     assert!(
-        winstorm_report::text(&run, &Extras::default(), Style::PLAIN).starts_with("NOT JUDGED  ")
+        winstorm_report::text(&run, &SummaryExtras::default(), Style::PLAIN)
+            .starts_with("NOT JUDGED  ")
     );
 }

@@ -5,7 +5,7 @@ use crate::lab;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, run};
-use winstorm_report::{Extras, Style};
+use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{SMALL, load_file};
 
@@ -13,15 +13,16 @@ fn result(file: &str, overrides: &[&str], is_alone: bool) -> RunResult {
     let overrides = Vec::from_iter(overrides.iter().map(|it| it.to_string()));
     let plan = load_file(&winstorm::plugins(), Path::new(file), &overrides)
         .unwrap_or_else(|why| panic!("{why}"));
-    run(file, &Arc::new(plan), RunOptions { is_alone, ..RunOptions::default() }).expect("a world")
+    run(file, &Arc::new(plan), RunOptions { has_spare_core: is_alone, ..RunOptions::default() })
+        .expect("a world")
 }
 
 fn summary(result: &RunResult) -> String {
-    winstorm_report::text(result, &Extras::default(), Style::PLAIN)
+    winstorm_report::text(result, &SummaryExtras::default(), Style::PLAIN)
 }
 
 #[test]
-fn a_second_thread_changes_no_digest_verdict_figure_or_line() {
+fn a_second_thread_changes_no_digest_verdict_metric_or_line() {
     // Cover collectors that are never queried, that a condition queries constantly, and that write
     // to the timeline.
     for (file, overrides) in [
@@ -51,7 +52,7 @@ fn the_summary_says_that_servers_are_overloaded() {
     };
     assert!(!remarks("vary.servers=of-today").contains("remarks"));
     // At full size, burst handling keeps the queues short.
-    let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).remarks.concat();
+    let burst = result("scenarios/storms/power-return.toml", &[SMALL], false).warnings.concat();
     assert!(
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst handling"),
         "{burst}"
@@ -77,7 +78,7 @@ host.desk = {{ on = "lan", boot_takes = "25s", nbt.servers = ["wins"] }}
         ))
     };
     let (quick, slow) = (with("10ms"), with("10s"));
-    assert!(quick.remarks.is_empty() && lab::figure(&quick, "wins.waits_for_version") == 0.0);
+    assert!(quick.warnings.is_empty() && lab::figure(&quick, "wins.waits_for_version") == 0.0);
     assert!(lab::figure(&slow, "wins.waits_for_version") > 0.0);
     assert!(summary(&slow).contains("wins: out of version ids until"), "{}", summary(&slow));
     assert!(winstorm_report::json(&slow, None).contains("out of version ids"));

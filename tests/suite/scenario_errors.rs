@@ -53,7 +53,7 @@ fn expect_added(added: &str, expected: &str) {
 }
 
 #[test]
-fn a_service_of_hosts_that_could_not_be_made_is_no_further_mistake() {
+fn a_service_on_invalid_hosts_causes_no_further_error() {
     for name in ["office", "'pc-{2..1}'"] {
         let text = format!("{BASE}host.{name} = {{ on = 'office', dhcp = true }}");
         assert_eq!(
@@ -65,7 +65,7 @@ fn a_service_of_hosts_that_could_not_be_made_is_no_further_mistake() {
 
 #[cfg(unix)]
 #[test]
-fn a_file_without_an_end_is_a_mistake() {
+fn an_endless_file_is_an_error() {
     let said = |path: &std::path::Path| {
         load_file(&winstorm::plugins(), path, &[]).expect_err("no plan").to_string()
     };
@@ -85,7 +85,7 @@ fn a_file_without_an_end_is_a_mistake() {
 }
 
 #[test]
-fn labels_that_measures_cannot_tell_apart_are_refused() {
+fn labels_that_metrics_cannot_distinguish_are_rejected() {
     let fault =
         |label: &str| format!("[[fault]]\nlabel = \"{label}\"\nat = \"1h\"\ncrash = \"wins-a\"\n");
     let step = "[[step]]\nlabel = \"POWER cut\"\nat = \"2h\"\nboot = \"wins-a\"\n";
@@ -108,7 +108,7 @@ fn labels_that_measures_cannot_tell_apart_are_refused() {
 }
 
 #[test]
-fn the_base_is_sound() {
+fn the_base_is_valid() {
     expect(BASE, &[], "no mistake");
 }
 
@@ -518,7 +518,7 @@ error: unknown domain `crop`
 }
 
 #[test]
-fn unknown_word() {
+fn unknown_keyword() {
     expect_added(
         r#"[host.pc]
 on = "office"
@@ -1220,7 +1220,7 @@ error: `wins-a` cannot reach `wins-b`
 }
 
 #[test]
-fn five_mistakes_in_one_pass() {
+fn five_errors_in_one_pass() {
     expect(
         r#"title = "five"
 durration = "1h"

@@ -21,7 +21,7 @@ fn every_shipped_scenario_loads() {
         }
         let plan = load_file(&winstorm::plugins(), &path, &[])
             .unwrap_or_else(|mistakes| panic!("\n{mistakes}\n"));
-        assert!(!plan.story.is_empty(), "{} tells no story", path.display());
+        assert!(!plan.opening_comment.is_empty(), "{} tells no story", path.display());
         assert!(!plan.expects.is_empty(), "{} expects nothing", path.display());
     }
 }
@@ -53,7 +53,7 @@ fn quoted_articles(text: &str) -> BTreeSet<&str> {
 
 /// An exemption would have no effect if it cited an article that no invariant ever reports.
 #[test]
-fn breaches_are_excused_by_articles_that_rules_name() {
+fn violations_are_excused_only_by_articles_that_invariants_name() {
     let read = |path: &Path| std::fs::read_to_string(path).expect("a file of text");
     let rules = ["invariants", "oracles"]
         .map(|file| read(Path::new(&format!("src/cluster/world/watch/{file}.rs"))))

@@ -78,12 +78,12 @@ fn examine(
             let digests = [result.digest, again.digest];
             wrong.push(format!("{name} ran differently the second time: {digests:016x?}"));
         }
-        if again.measures != result.measures || again.expectations != result.expectations {
+        if again.metrics != result.metrics || again.expectations != result.expectations {
             wrong.push(format!("{name} was measured differently the second time"));
         }
     }
     let mut recorded = BTreeSet::new();
-    for measure in &result.measures {
+    for measure in &result.metrics {
         match winstorm::plugins().catalogue().find(&measure.name) {
             Some(definition) if definition.unit == measure.unit => {
                 recorded.insert(definition.name);

@@ -157,7 +157,7 @@ fn old_clients_take_an_address_of_another_subnet_for_a_near_one() {
 
 /// A scenario with a two-adapter WINS server, and a client configured with the second adapter's
 /// address.
-const TWO_DOORS: &str = r#"
+const TWO_ADAPTERS: &str = r#"
 title = "a WINS server with two cards"
 duration = "1h"
 subnet.a = "10.1.0.0/24"
@@ -190,7 +190,7 @@ fn a_wins_server_serves_on_the_adapters_that_its_version_binds() {
         ("w2k3", true, true, "but replicates from"),
     ];
     for (profile, heard, served, note) in versions {
-        let text = TWO_DOORS.replace("PROFILE", profile);
+        let text = TWO_ADAPTERS.replace("PROFILE", profile);
         let result = run(&text);
         assert_eq!(
             (holds(&result, "heard"), holds(&result, "served")),
@@ -206,7 +206,7 @@ fn a_wins_server_serves_on_the_adapters_that_its_version_binds() {
 fn an_old_wins_server_pulls_from_the_adapter_that_leads_to_its_partner() {
     let text = |profile: &str| {
         let partners = "wins = { partners = [\"other\"], pull_interval = \"5min\" }";
-        let text = TWO_DOORS.replace("PROFILE", profile).replacen("wins = true", partners, 1);
+        let text = TWO_ADAPTERS.replace("PROFILE", profile).replacen("wins = true", partners, 1);
         let more = r#"
 host.other = { on = "b", wins = { partners = ["wins"], pull_interval = "5min" } }
 host.shop = { on = "b", nbt = { servers = ["other"] } }

@@ -30,35 +30,35 @@ lookup_time = { at_most = "1s" }
 const FEW_CHARTS: [&str; 2] = ["--measure", "lookup.count"];
 
 /// A scenario and a directory for its sweeps.
-struct Place {
+struct SweepFixture {
     root: tempfile::TempDir,
     file: PathBuf,
     shared: PathBuf,
 }
 
-impl Place {
-    fn new() -> Place {
-        let place = Place::with_two_settings();
+impl SweepFixture {
+    fn new() -> SweepFixture {
+        let place = SweepFixture::with_two_settings();
         fs::write(&place.file, TINY).expect("written");
         place
     }
 
-    fn with_two_settings() -> Place {
+    fn with_two_settings() -> SweepFixture {
         let (root, file) = folder();
-        Place { shared: root.path().join("shared"), root, file }
+        SweepFixture { shared: root.path().join("shared"), root, file }
     }
 
-    fn words<'a>(&'a self, seeds: &'a str) -> Vec<&'a str> {
+    fn arguments<'a>(&'a self, seeds: &'a str) -> Vec<&'a str> {
         let sweep = ["sweep", text(&self.file), "--seeds", seeds, "--share", text(&self.shared)];
         [&sweep[..], &FEW_CHARTS].concat()
     }
 
     fn share(&self, code: i32, seeds: &str) -> Output {
-        expect_code(code, &self.words(seeds))
+        expect_code(code, &self.arguments(seeds))
     }
 
     fn start(&self, seeds: &str) -> Child {
-        start(winstorm(&self.words(seeds)).args(["--jobs", "1"]))
+        start(winstorm(&self.arguments(seeds)).args(["--jobs", "1"]))
     }
 
     fn chart(&self, code: i32) -> Output {
@@ -130,7 +130,7 @@ fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
 
 #[test]
 fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let mut processes = Vec::from_iter((0..4).map(|_| place.start("1..1000")));
     let (mut kills, mut kept) = (0, BTreeSet::new());
     // Bound the loop by progress instead of time, so that a fast machine sees as many kills.
@@ -165,7 +165,7 @@ fn four_processes_that_are_killed_at_random_give_the_bytes_of_one() {
 
 #[test]
 fn processes_divide_the_work_and_one_of_them_merges() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let processes = Vec::from_iter((0..4).map(|_| place.start("1..300")));
     let ended = Vec::from_iter(processes.into_iter().map(|process| ends_with(0, process)));
     // The last blocks run twice, as does a block that completes between another process's check and
@@ -175,13 +175,13 @@ fn processes_divide_the_work_and_one_of_them_merges() {
     place.assert_is_whole("1..300");
     let said = stderr(&place.share(0, "1..300"));
     assert!(said.contains("the results are written"), "{said}");
-    let json = expect_code(0, &[&place.words("1..300")[..], &["--format", "json"]].concat());
+    let json = expect_code(0, &[&place.arguments("1..300")[..], &["--format", "json"]].concat());
     assert!(stdout(&json).contains("\"runs\":300"), "{json:?}");
 }
 
 #[test]
 fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     // Time series are kept for the first hundred seeds, and that set changes here.
     assert_eq!(made(&place.share(0, "91..130")), 40);
     assert_eq!(made(&place.share(0, "3..101")), 88);
@@ -199,12 +199,12 @@ fn seeds_can_be_added_on_either_side_and_none_is_run_twice() {
 
 #[test]
 fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
-    let place = Place::with_two_settings();
-    let threads = [&place.words("1..4")[..], &["--jobs", "3"]].concat();
+    let place = SweepFixture::with_two_settings();
+    let threads = [&place.arguments("1..4")[..], &["--jobs", "3"]].concat();
     assert_eq!(made(&expect_code(0, &threads)), 8, "threads do not race each other");
     let copy = place.root.path().join("copy.toml");
     fs::copy(&place.file, &copy).expect("copied");
-    let mut words = place.words("1..9");
+    let mut words = place.arguments("1..9");
     words[1] = text(&copy);
     assert_eq!(made(&expect_code(0, &words)), 10);
     assert_eq!(place.assert_is_whole("1..9"), 1);
@@ -222,18 +222,18 @@ fn every_setting_has_its_blocks_and_the_file_may_have_another_name() {
 
 #[test]
 fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
-    let digest = |place: &Place| {
+    let digest = |place: &SweepFixture| {
         let head = fs::read(place.block("sweep.json")).expect("a head");
         let head: serde_json::Value = serde_json::from_slice(&head).expect("JSON");
         head["combinations"][0]["plan"].as_str().expect("a digest").to_string()
     };
-    let (one, other) = (Place::new(), Place::new());
+    let (one, other) = (SweepFixture::new(), SweepFixture::new());
     fs::write(&other.file, TINY.replace("40s", "41s")).expect("written");
     let digests = [&one, &other].map(|place| (place.share(0, "1"), digest(place)).1);
     for round in 0..8 {
         let both = one.root.path().join(format!("both-{round}"));
         let started = [&one, &other].map(|place| {
-            let mut words = place.words("1");
+            let mut words = place.arguments("1");
             words[5] = text(&both);
             start(&mut winstorm(&words))
         });
@@ -243,7 +243,7 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
         assert!(digests.iter().all(|digest| stderr(&ended[1]).contains(digest)), "{ended:?}");
     }
     let before = contents(&one.shared);
-    let set = [&one.words("1..2")[..], &["--set", "duration=41s"]].concat();
+    let set = [&one.arguments("1..2")[..], &["--set", "duration=41s"]].concat();
     assert!(stderr(&expect_code(2, &set)).contains(&digests[0]));
     assert!(contents(&one.shared) == before, "nothing was touched");
     // A block copied from the other sweep is rejected too.
@@ -254,9 +254,9 @@ fn two_scenarios_are_refused_with_both_digests_also_if_they_start_together() {
 
 #[test]
 fn the_setting_that_differs_is_named() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let vary = |code, values| {
-        stderr(&expect_code(code, &[&place.words("1")[..], &["--vary", values]].concat()))
+        stderr(&expect_code(code, &[&place.arguments("1")[..], &["--vary", values]].concat()))
     };
     vary(0, "duration=40s,41s,42s");
     for (values, why) in [
@@ -271,8 +271,8 @@ fn the_setting_that_differs_is_named() {
 
 #[test]
 fn finished_results_are_not_replaced_by_a_share() {
-    let place = Place::new();
-    let mut words = place.words("1..3");
+    let place = SweepFixture::new();
+    let mut words = place.arguments("1..3");
     words[4] = "--out";
     expect_code(0, &[&words[..], &["--exit-zero"]].concat());
     let before = contents(&place.shared);
@@ -281,8 +281,8 @@ fn finished_results_are_not_replaced_by_a_share() {
 }
 
 #[test]
-fn a_stray_file_is_found_before_any_run_and_nobody_is_told_to_empty_the_folder() {
-    let place = Place::new();
+fn a_stray_file_is_found_before_any_run_without_advice_to_empty_the_folder() {
+    let place = SweepFixture::new();
     place.share(0, "1");
     let stray = place.shared.join(".DS_Store");
     fs::write(&stray, "").expect("written");
@@ -298,7 +298,7 @@ fn a_stray_file_is_found_before_any_run_and_nobody_is_told_to_empty_the_folder()
 
 #[test]
 fn a_result_that_was_removed_is_written_again() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     place.share(0, "1..2");
     fs::remove_file(place.shared.join("measures.parquet")).expect("removed");
     assert_eq!(made(&place.share(0, "1..2")), 0);
@@ -307,7 +307,7 @@ fn a_result_that_was_removed_is_written_again() {
 
 #[test]
 fn mistyped_seeds_are_taken_back_as_the_page_says_even_if_they_began_the_sweep() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     for (mistyped, wanted) in [("1..12", "1-12.wanted"), ("21..22", "21-22.wanted")] {
         place.share(0, mistyped);
         let is_meant = |name: &String| name.starts_with("1_1-1.") || name.starts_with("1_2-2.");
@@ -322,7 +322,7 @@ fn mistyped_seeds_are_taken_back_as_the_page_says_even_if_they_began_the_sweep()
 
 #[test]
 fn another_version_is_refused() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     place.share(0, "1");
     let head = fs::read_to_string(place.block("sweep.json")).expect("a head");
     let ours = env!("CARGO_PKG_VERSION");
@@ -339,8 +339,8 @@ fn another_version_is_refused() {
 }
 
 #[test]
-fn what_killed_processes_left_stalls_nobody_whatever_their_clocks_said() {
-    let place = Place::new();
+fn leftovers_of_killed_processes_cause_no_stall_despite_clock_skew() {
+    let place = SweepFixture::new();
     // Leftovers of processes killed while starting the sweep and while writing the first results.
     for left in [".blocks-0123/sweep.json", "charts/.lookup-count.svg.1.part", ".writer.1.lock"] {
         let path = place.shared.join(left);
@@ -366,7 +366,7 @@ fn what_killed_processes_left_stalls_nobody_whatever_their_clocks_said() {
 
 #[test]
 fn a_damaged_block_is_missing_and_is_made_again() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     fs::write(&place.file, TINY.split("[[fault]]").next().expect("a scenario")).expect("written");
     place.share(0, "1..3");
     let whole = contents(&place.shared);
@@ -383,7 +383,7 @@ fn a_damaged_block_is_missing_and_is_made_again() {
 
 #[test]
 fn a_run_that_is_there_twice_must_be_the_same() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     place.share(0, "1..2");
     let name = place.named(".jsonl").pop_first().expect("a block");
     let rows = fs::read_to_string(place.block(&name)).expect("rows");
@@ -402,8 +402,8 @@ fn a_run_that_is_there_twice_must_be_the_same() {
 }
 
 #[test]
-fn who_merges_is_waited_for_and_one_that_is_killed_at_it_is_replaced() {
-    let place = Place::new();
+fn the_merging_process_is_awaited_and_replaced_if_killed() {
+    let place = SweepFixture::new();
     place.share(0, "1..2");
     let turn = File::options().write(true).open(place.block("merging.lock")).expect("a lock");
     turn.lock().expect("locked");
@@ -433,10 +433,10 @@ fn who_merges_is_waited_for_and_one_that_is_killed_at_it_is_replaced() {
 
 #[test]
 fn what_does_not_go_with_sharing_is_refused() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let (shared, file) = (text(&place.shared), text(&place.file));
     for option in ["--shard=1/2", "--budget=1s", "--until-failure", "--out=x", "--exit-zero"] {
-        let said = stderr(&expect_code(2, &[&place.words("1")[..], &[option]].concat()));
+        let said = stderr(&expect_code(2, &[&place.arguments("1")[..], &[option]].concat()));
         assert!(said.contains("cannot be used with") && !place.shared.exists(), "{said}");
     }
     fs::create_dir_all(place.shared.join("blocks")).expect("made");
@@ -455,7 +455,7 @@ fn what_does_not_go_with_sharing_is_refused() {
 #[cfg(unix)]
 #[test]
 fn sigterm_keeps_even_the_runs_of_the_block_under_way() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let process = place.start("1..1000000");
     wait_until("a block", || !place.done().is_empty());
     std::thread::sleep(Duration::from_millis(100));
@@ -470,7 +470,7 @@ fn sigterm_keeps_even_the_runs_of_the_block_under_way() {
 /// Runs `script` as root in new namespaces, with the sweep command as `"$@"`. Returns `None` if
 /// namespaces are unavailable.
 #[cfg(target_os = "linux")]
-fn in_namespaces(place: &Place, seeds: &str, script: &str) -> Option<Child> {
+fn in_namespaces(place: &SweepFixture, seeds: &str, script: &str) -> Option<Child> {
     let unshare = || {
         let mut command = Command::new("unshare");
         command.args(["--map-root-user", "--mount", "--pid", "--fork"]).current_dir(&place.root);
@@ -481,13 +481,13 @@ fn in_namespaces(place: &Place, seeds: &str, script: &str) -> Option<Child> {
         return None;
     }
     let shell = ["sh", "-c", script, "sh", env!("CARGO_BIN_EXE_winstorm")];
-    Some(start(unshare().args(shell).args(place.words(seeds))))
+    Some(start(unshare().args(shell).args(place.arguments(seeds))))
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn processes_that_all_have_the_id_1_do_not_get_in_each_others_way() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     let first = || in_namespaces(&place, "1..100", r#"test $$ = 1 && exec "$@""#);
     let Some(processes) = (0..3).map(|_| first()).collect::<Option<Vec<_>>>() else { return };
     processes.into_iter().for_each(|process| drop(ends_with(0, process)));
@@ -497,7 +497,7 @@ fn processes_that_all_have_the_id_1_do_not_get_in_each_others_way() {
 #[cfg(target_os = "linux")]
 #[test]
 fn a_folder_that_is_read_only_or_full_is_a_fault_and_keeps_what_it_has() {
-    let place = Place::new();
+    let place = SweepFixture::new();
     fs::create_dir(&place.shared).expect("made");
     let read_only = r#"mount --bind shared shared && mount -o remount,bind,ro shared && "$@""#;
     let Some(process) = in_namespaces(&place, "1..200", read_only) else { return };
@@ -520,7 +520,7 @@ fn a_comment_is_no_other_scenario() {
     for shipped in
         ["basics/two-hosts", "dhcp/server-dies", "cluster/failover", "browser/master-dies"]
     {
-        let place = Place::new();
+        let place = SweepFixture::new();
         let scenario =
             fs::read_to_string(format!("scenarios/{shipped}.toml")).expect("it is shipped");
         let plans = ["", "# Edited while the sweep runs.\n"].map(|comment| {

@@ -34,11 +34,11 @@ each_of = [
 "#;
 
 /// A temporary directory that contains the scenario `big.toml`.
-struct Workshop(tempfile::TempDir);
+struct ShrinkFixture(tempfile::TempDir);
 
-impl Workshop {
-    fn with(text: &str) -> Workshop {
-        let shop = Workshop(tempfile::tempdir().expect("a temporary folder"));
+impl ShrinkFixture {
+    fn with(text: &str) -> ShrinkFixture {
+        let shop = ShrinkFixture(tempfile::tempdir().expect("a temporary folder"));
         shop.write("big.toml", text);
         shop
     }
@@ -63,7 +63,7 @@ impl Workshop {
     }
 
     /// Runs the command, asserts its exit code and returns its output.
-    fn says(&self, code: i32, options: &str) -> String {
+    fn run_command(&self, code: i32, options: &str) -> String {
         let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));
         command
             .current_dir(self.0.path())
@@ -77,7 +77,7 @@ impl Workshop {
 
     /// Shrinks with an ample budget. Returns the output, the shrunk scenario and its plan.
     fn shrunk(&self, options: &str) -> (String, String, Arc<Plan>) {
-        let said = self.says(0, &format!("--budget 1h --out to/small.toml {options}"));
+        let said = self.run_command(0, &format!("--budget 1h --out to/small.toml {options}"));
         let (text, plan) = (self.read("to/small.toml"), self.plan("to/small.toml"));
         println!("{said}{text}");
         assert!(text.lines().count() <= 25 && text.lines().all(|line| line.len() <= 110));
@@ -91,8 +91,8 @@ impl Workshop {
 }
 
 #[test]
-fn what_is_left_is_small_round_and_without_chance_however_many_threads() {
-    let shop = Workshop::with(&format!("{OFFICE}{FAULTS}"));
+fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
+    let shop = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let (said, text, plan) = shop.shrunk("--seed 3 --log tried.txt --jobs 1");
     assert_eq!(failure_of(&plan, 1), failure_of(&shop.plan("big.toml"), 3));
     let counts = [plan.hosts.len(), plan.subnets.len(), plan.faults.len(), plan.steps.len()];
@@ -104,15 +104,15 @@ fn what_is_left_is_small_round_and_without_chance_however_many_threads() {
     for line in ["kept     faults as they happened", ": does not fail", "a trivial failure"] {
         assert!(log.contains(line), "{line:?} is not in\n{log}");
     }
-    assert!(shop.says(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
+    assert!(shop.run_command(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
     shop.write("big.toml", &text);
-    assert!(shop.says(1, "--budget 1h").contains("cannot be shrunk any further"));
+    assert!(shop.run_command(1, "--budget 1h").contains("cannot be shrunk any further"));
 }
 
 #[test]
 fn what_is_set_is_baked_in_and_stays_the_reason() {
     let shop =
-        Workshop::with(&format!("{OFFICE}[vary.place]\nfar = {{ 'host.files.on' = 'hall' }}"));
+        ShrinkFixture::with(&format!("{OFFICE}[vary.place]\nfar = {{ 'host.files.on' = 'hall' }}"));
     let (said, text, _) = shop.shrunk("--set vary.place=far");
     assert!(said.contains("passes  without --set vary.place=far"));
     shop.write("cured.toml", &text.replace("on = \"hall\"", "on = \"office\""));
@@ -121,14 +121,14 @@ fn what_is_set_is_baked_in_and_stays_the_reason() {
 
 #[test]
 fn an_unrelated_fault_goes_though_it_made_the_phase() {
-    let shop = Workshop::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
+    let shop = ShrinkFixture::with(&format!("{OFFICE}[[fault]]\nat = '2min'\ncrash = 'far-1'"));
     let (said, _, plan) = shop.shrunk("--set host.files.on=hall");
     assert!(plan.faults.is_empty() && said.contains("/during-fault: its phase came from"));
 }
 
 #[test]
 fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
-    let shop = Workshop::with(&format!(
+    let shop = ShrinkFixture::with(&format!(
         "{OFFICE}from = 'heal'\n[swarm]\nheal_at = '8min'\nodds = '100%'\n\
          [workload.lunch]\nchurn = {{ hosts = 'files', every = '2min', off_for = '20min..30min' }}\n{FAULTS}"
     ));
@@ -138,7 +138,7 @@ fn a_swarm_and_hosts_that_come_and_go_are_written_out() {
 
 #[test]
 fn files_are_found_from_the_new_place() {
-    let shop = Workshop::with(
+    let shop = ShrinkFixture::with(
         "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\
          host.files = { on = 'b', address = '10.2.0.9' }\nhost.desk = { on = 'a', nbt.lmhosts = 'own' }\n\
          step = [{ at = '9min', lookup = { host = 'desk', name = 'files' } }]\n\
@@ -150,28 +150,29 @@ fn files_are_found_from_the_new_place() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said_and_nothing_is_written() {
-    let shop = Workshop::with(OFFICE);
-    assert!(shop.says(1, "--seed 2 --out small.toml").contains("seed 2 does not fail"));
+fn what_cannot_be_done_is_reported_and_nothing_is_written() {
+    let shop = ShrinkFixture::with(OFFICE);
+    assert!(shop.run_command(1, "--seed 2 --out small.toml").contains("seed 2 does not fail"));
     let fails = "--set host.files.on=hall";
     assert!(
-        shop.says(1, &format!("{fails} --budget 1ms --out small.toml")).contains("larger --budget")
+        shop.run_command(1, &format!("{fails} --budget 1ms --out small.toml"))
+            .contains("larger --budget")
     );
     for wrong in ["--budget 0s", "--budget 60", "--out big.toml", "--out .", "--out x --log x"] {
-        shop.says(2, &format!("{fails} {wrong}"));
+        shop.run_command(2, &format!("{fails} {wrong}"));
     }
     assert_eq!(shop.read("big.toml"), OFFICE);
     shop.write(
         "big.toml",
         &format!("{OFFICE}[[expect]]\nreach = 'slow'\nlookup_time.at_least = '1min'"),
     );
-    assert!(shop.says(1, "--out small.toml").contains("`slow` cannot be shrunk"));
+    assert!(shop.run_command(1, "--out small.toml").contains("`slow` cannot be shrunk"));
     assert!(!shop.path("small.toml").exists());
 }
 
 #[test]
 fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
-    let shop = Workshop::with(&format!("{OFFICE}{FAULTS}"));
+    let shop = ShrinkFixture::with(&format!("{OFFICE}{FAULTS}"));
     let (plan, name) = (shop.plan("big.toml"), shop.path("big.toml").display().to_string());
     let result = run(&name, &plan, RunOptions { seed: Some(3), ..RunOptions::default() }).unwrap();
     let is_over = AtomicBool::new(false);
@@ -184,19 +185,19 @@ fn when_the_budget_ends_the_best_so_far_brings_its_seed_and_claims_no_other() {
     };
     let shrunk = shrink(&plan, &result, result.first_failure().unwrap(), options).unwrap();
     let text = shrunk.text(|_| unreachable!("it names no file"));
-    assert!(text.contains("no other was tried") && shrunk.remarks[0].contains("budget"), "{text}");
+    assert!(text.contains("no other was tried") && shrunk.warnings[0].contains("budget"), "{text}");
     shop.write("small.toml", &text);
     let small = shop.plan("small.toml");
     assert_eq!((small.seed, failure_of(&small, 3)), (3, failure_of(&plan, 3)));
 }
 
 #[test]
-fn a_planted_mistake_of_a_swarm_needs_two_hosts() {
+fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let text = std::fs::read_to_string("scenarios/swarms/addresses.toml").expect("it is shipped");
     let catalogue: toml::Table = include_str!("../planted.toml").parse().expect("it is TOML");
     let seed = &catalogue["lease-not-written"]["seed"];
     let options = format!("--seed {seed} --set vary.planted=lease-not-written");
-    let (said, _, plan) = Workshop::with(&text).shrunk(&options);
+    let (said, _, plan) = ShrinkFixture::with(&text).shrunk(&options);
     assert!(said.contains("as lease-kept/") && said.contains("passes  without `planted`"));
     assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
 }
@@ -218,16 +219,17 @@ expect = [{ always = "found", hosts_resolve = { hosts = "desk", name = "files" }
 
 #[test]
 fn one_server_stands_in_for_two_but_none_would_be_trivial() {
-    let shop =
-        Workshop::with(&format!("{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"));
+    let shop = ShrinkFixture::with(&format!(
+        "{TWO_SERVERS}fault = [{{ at = '43min', crash = 'wins-a' }}]"
+    ));
     let (_, _, plan) = shop.shrunk("");
     assert_eq!((plan.hosts.len(), plan.faults.len()), (3, 1));
 }
 
 #[test]
-fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
+fn where_only_randomness_differs_the_scenario_can_still_pass() {
     // The host returns in time only because it boots so quickly.
-    let shop = Workshop::with(
+    let shop = ShrinkFixture::with(
         "title = 'luck'\nduration = '11min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files = { on = 'a', boot_takes = '1s' }, desk.on = 'a', other.on = 'a' }\n\
          fault = [{ at = '9min', lasts = '40s..80s', power_cut = 'files' }]\n\
@@ -245,7 +247,7 @@ fn where_only_luck_differs_the_world_stays_one_that_can_pass() {
 #[test]
 fn another_failure_does_not_count() {
     // Without the laptop, the same expectation fails at the other client.
-    let shop = Workshop::with(
+    let shop = ShrinkFixture::with(
         "title = 'two ask'\nduration = '5min'\nsubnet.a = '10.1.0.0/24'\n\
          host = { files.on = 'a', desk.on = 'a', laptop.on = 'a' }\n\
          fault = [{ at = '1min', power_cut = 'files' }]\n\
@@ -261,8 +263,8 @@ fn another_failure_does_not_count() {
 fn another_finding_of_the_same_expectation_does_not_count() {
     let service = include_str!("../../scenarios/cluster/cluster-aware-service.toml");
     let fault = "label = 'zz'\nbetween = '40s..90s'\npower_cut = 'one of *'";
-    let shop = Workshop::with(&format!("{service}\n[[fault]]\n{fault}"));
-    shop.says(0, "--budget 1h --out small.toml --failure nothing");
+    let shop = ShrinkFixture::with(&format!("{service}\n[[fault]]\n{fault}"));
+    shop.run_command(0, "--budget 1h --out small.toml --failure nothing");
     let result = run("", &shop.plan("small.toml"), RunOptions::default()).expect("it runs");
     let found = &result.first_failure().expect("it fails").detail;
     assert!(found.contains("it is"), "it is about a value, not about a node that is off: {found}");

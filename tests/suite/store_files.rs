@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use winstorm_base::{Outbox, WallTime};
 use winstorm_netbios::wins::{
-    Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, Salvaged, StoreError,
+    Member, Members, NameKind, NameRecord, Origin, Owner, RecordState, SalvageReport, StoreError,
     StoreOp, StoreOptions, VERSION_JUMP, VersionId, WinsOutput, WinsStore, salvage,
 };
 use winstorm_serve::{StoreFile, journal_path, restore};
@@ -55,7 +55,7 @@ fn open(path: &Path) -> Result<WinsStore, StoreError> {
     open_with(path, &options())
 }
 
-fn rescue(path: &Path, target: &Path) -> Salvaged {
+fn rescue(path: &Path, target: &Path) -> SalvageReport {
     let file = StoreFile::open_existing(path).unwrap();
     let journal = StoreFile::read_or_empty(&journal_path(path)).unwrap();
     salvage(&file, &journal, StoreFile::create_new(target).unwrap(), Some(ADDRESS)).unwrap()
@@ -66,7 +66,7 @@ fn count(store: &WinsStore) -> usize {
 }
 
 /// Creates a closed database of 500 records and a backup of its first 300. Returns both paths.
-fn made(folder: &Path) -> (PathBuf, PathBuf) {
+fn create_store_and_backup(folder: &Path) -> (PathBuf, PathBuf) {
     let (path, backup) = (folder.join("wins.db"), folder.join("wins.bak"));
     let mut store = open(&path).unwrap();
     fill(&mut store, 0..300);
@@ -120,7 +120,7 @@ fn after_an_orderly_stop_the_file_is_complete_and_after_a_kill_the_journal_is_re
 #[test]
 fn a_damaged_store_is_refused_untouched_and_salvaged_beside_it() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, _) = made(folder.path());
+    let (path, _) = create_store_and_backup(folder.path());
     let bytes = damage(&path);
     assert!(matches!(open(&path), Err(StoreError::Damaged(_))));
     let beside = folder.path().join("salvaged.db");
@@ -134,7 +134,7 @@ fn a_damaged_store_is_refused_untouched_and_salvaged_beside_it() {
 #[test]
 fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, backup) = made(folder.path());
+    let (path, backup) = create_store_and_backup(folder.path());
     let bytes = damage(&path);
     let (records, kept) = restore(&path, &backup, &options()).unwrap();
     let store = open(&path).unwrap();
@@ -152,7 +152,7 @@ fn a_damaged_store_is_replaced_by_its_backup_and_the_counter_jumps() {
 #[test]
 fn a_backup_takes_nothing_from_a_whole_journal() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, backup) = made(folder.path());
+    let (path, backup) = create_store_and_backup(folder.path());
     let mut store = open(&path).unwrap();
     fill(&mut store, 500..600);
     // Emulate a kill: the last hundred records are only in the journal, and not in the backup.
@@ -181,9 +181,9 @@ fn a_backup_takes_nothing_from_a_whole_journal() {
 }
 
 #[test]
-fn what_is_lost_is_said_only_where_it_is_known() {
+fn losses_are_reported_only_where_they_are_known() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, _) = made(folder.path());
+    let (path, _) = create_store_and_backup(folder.path());
     drop(open(&path).unwrap());
     fs::remove_file(journal_path(&path)).unwrap();
     let salvaged = rescue(&path, &folder.path().join("without-journal.db"));
@@ -198,7 +198,7 @@ fn what_is_lost_is_said_only_where_it_is_known() {
 #[test]
 fn foreign_truncated_and_borrowed_files_are_refused_untouched() {
     let folder = tempfile::tempdir().unwrap();
-    let (path, _) = made(folder.path());
+    let (path, _) = create_store_and_backup(folder.path());
     let whole = fs::read(&path).unwrap();
     for (bytes, what) in [
         (b"[subnet]\n".repeat(2000), "no WINS database"),

@@ -3,7 +3,7 @@
 
 use crate::lab;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::model::SimulatedStore;
 use winstorm_netbios::wins::*;
 use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
@@ -22,7 +22,7 @@ fn new_server() -> WinsServer {
     let (address, profile) = (Ipv4Addr::new(10, 0, 0, 1), WinsProfile::new(WinsVersion::W2k3, 0));
     WinsServer::new(
         WinsConfig { address, profile, partners: Vec::new() },
-        Streams::new(1).stream("wins"),
+        RngFactory::new(1).stream("wins"),
     )
 }
 
@@ -35,13 +35,13 @@ impl StoreBench {
     fn start(&mut self, now: SimTime) -> LoadedStore {
         let loaded = self.store.open(self.disk.open("wins.mdb")).expect("it opens");
         self.server.share_records(&RecordPool::default());
-        self.server.tell_undo();
+        self.server.enable_undo();
         self.server.load(loaded.clone());
-        self.tell(WinsInput::Start, now);
+        self.deliver(WinsInput::Start, now);
         loaded
     }
 
-    fn tell(&mut self, input: WinsInput<'_>, time: SimTime) {
+    fn deliver(&mut self, input: WinsInput<'_>, time: SimTime) {
         let mut out = Outbox::default();
         self.server.handle(input, Now { time, wall: WallTime(time.0) }, &mut out);
         for item in &out.items {
@@ -63,8 +63,11 @@ impl StoreBench {
         self.server.core().names.iter().map(|record| record.into_owned()).collect()
     }
 
-    fn end(&mut self, how: Option<DiskLoss>, now: SimTime, chance: &mut Stream) {
-        how.map_or_else(|| self.disk.program_stopped(), |how| _ = self.disk.lose(how, now, chance));
+    fn end(&mut self, how: Option<DiskLoss>, now: SimTime, chance: &mut RngStream) {
+        how.map_or_else(
+            || self.disk.program_stopped(),
+            |how| _ = self.disk.apply_loss(how, now, chance),
+        );
         self.store.close(std::mem::replace(&mut self.server, new_server()).into_names());
     }
 }
@@ -84,7 +87,7 @@ fn put(name: &str, version: u64, addresses: u64) -> PutRecord {
 }
 
 /// Applies the same random changes of every kind to both stores.
-fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
+fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut RngStream) {
     for _ in 0..=chance.below(20) {
         let version = chance.between(1, 1 << 20);
         let mut record = put(&format!("PC{}", chance.below(30)), version, chance.between(1, 3));
@@ -101,7 +104,7 @@ fn change(both: &mut [StoreBench; 2], now: SimTime, chance: &mut Stream) {
                 10..13 => OperatorAction::PutRecord(PutRecord { owner: None, ..record.clone() }),
                 _ => OperatorAction::PutRecord(record.clone()),
             };
-            bench.tell(WinsInput::Operator(action), now);
+            bench.deliver(WinsInput::Operator(action), now);
             if kind % 4 == 3 {
                 let op = StoreOp::OwnerMaximum { owner, version: VersionId(version) };
                 bench.store.apply(&op, &Outbox::default());
@@ -116,7 +119,7 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
     // in each store.
     let (mut compared, mut interrupted, mut counted) = (0, 0, [0, 0]);
     for seed in 0..150 {
-        let chance = &mut Streams::new(seed).stream("cuts");
+        let chance = &mut RngFactory::new(seed).stream("cuts");
         let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
         both.iter_mut().for_each(|bench| _ = bench.start(now));
         for _ in 0..6 {
@@ -178,7 +181,8 @@ fn the_same_comes_back_from_both_after_the_same_cuts() {
 #[test]
 fn commits_and_starts_take_about_as_long_in_both() {
     let (mut both, mut now) = ([false, true].map(StoreBench::new), SimTime::ZERO);
-    let (chance, mut machines, mut ratios) = (&mut Streams::new(1).stream("names"), 0, Vec::new());
+    let (chance, mut machines, mut ratios) =
+        (&mut RngFactory::new(1).stream("names"), 0, Vec::new());
     let mut wait = |done: [SimTime; 2], now: &mut SimTime| {
         ratios.push(done[0].since(*now).0 * 100 / done[1].since(*now).0);
         *now = done[0].max(done[1]);
@@ -192,7 +196,8 @@ fn commits_and_starts_take_about_as_long_in_both() {
                 for suffix in ["00", "03", "20"] {
                     let action =
                         OperatorAction::PutRecord(put(&format!("PC{name}#{suffix}"), name, 1));
-                    both.iter_mut().for_each(|it| it.tell(WinsInput::Operator(action.clone()), at));
+                    both.iter_mut()
+                        .for_each(|it| it.deliver(WinsInput::Operator(action.clone()), at));
                 }
             }
             machines += more;
@@ -222,7 +227,7 @@ host."pc-{{1..{desks}}}" = {{ on = "lan", boot = "{boot}", nbt.servers = ["wins"
 {more}
 "#
         ));
-        result.measures.iter().find(|it| it.name == measure).map_or(0.0, |it| it.max)
+        result.metrics.iter().find(|it| it.name == measure).map_or(0.0, |it| it.max)
     })
 }
 

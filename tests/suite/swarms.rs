@@ -90,7 +90,7 @@ fn a_budget_withholds_or_leaves_only_safety() {
     let text = cuts(&format!("{ONE_AT_A_TIME}beyond = \"safety-only\""));
     let beyond = run_seed(&text, seed);
     assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::NotJudged));
-    assert!(beyond.swarm.expect("a swarm").in_words().contains("only safety is judged"));
+    assert!(beyond.swarm.expect("a swarm").describe().contains("only safety is judged"));
     let safety = text
         .replace("goal = \"agreed\"", "never = \"agreed\"")
         .replace("after = \"heal\", within = \"9min\"", "from = \"heal\"");

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use winstorm_report::{Extras, Style, read_sweep, sweep_text};
+use winstorm_report::{Style, SummaryExtras, read_sweep, sweep_text};
 
 /// A scenario in which a client looks up a file server while its WINS server is temporarily down.
 /// For some seeds, fewer lookups succeed than expected.
@@ -150,7 +150,7 @@ fn threads_and_parts_make_no_difference_to_any_byte() {
 }
 
 #[test]
-fn parts_are_told_by_what_they_simulated_not_by_the_name_of_the_file() {
+fn parts_are_identified_by_what_they_simulated_not_by_file_name() {
     let (folder, path) = folder();
     let elsewhere = folder.path().join("elsewhere");
     fs::create_dir(&elsewhere).expect("a folder");
@@ -177,7 +177,7 @@ fn parts_are_told_by_what_they_simulated_not_by_the_name_of_the_file() {
 }
 
 #[test]
-fn a_folder_of_somebody_else_is_refused_before_anything_runs() {
+fn a_foreign_folder_is_rejected_before_anything_runs() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     fs::create_dir(&out).expect("a folder");
@@ -282,7 +282,7 @@ fn the_folder_holds_tables_a_page_and_charts() {
 }
 
 #[test]
-fn a_label_of_any_length_has_its_charts_and_its_measures_are_found_as_they_are_printed() {
+fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_printed() {
     let (folder, path) = folder();
     let long =
         "the machine room in the cellar of the old building, which is under water twice a year";
@@ -320,7 +320,7 @@ fn what_is_set_is_named_and_does_not_vary() {
 }
 
 #[test]
-fn measures_can_be_chosen() {
+fn metrics_can_be_chosen() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let arguments =
@@ -368,7 +368,7 @@ fn folders_of_sweeps_and_runs_are_compared() {
 }
 
 #[test]
-fn mistakes_in_usage_are_pointed_at_and_nothing_runs() {
+fn usage_errors_are_reported_and_nothing_runs() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let file = text(&path);
@@ -428,7 +428,7 @@ fn mistakes_in_usage_are_pointed_at_and_nothing_runs() {
 }
 
 #[test]
-fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
+fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let vary = "host.wins.wins.renewal_interval=1h,60min";
@@ -454,7 +454,8 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
     let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
     let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
     let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
-    let extras = Extras { files: files.map(PathBuf::from).to_vec(), ..Extras::default() };
+    let extras =
+        SummaryExtras { files: files.map(PathBuf::from).to_vec(), ..SummaryExtras::default() };
     for width in [60, 80, 100] {
         let said = sweep_text(&swept, &extras, Style { colour: false, width });
         // Commands are not wrapped, so that they can be pasted.
@@ -465,7 +466,7 @@ fn what_comes_to_the_same_is_said_and_what_tables_print_can_be_asked_for() {
 }
 
 #[test]
-fn what_was_the_same_in_all_runs_is_told_too() {
+fn values_that_are_equal_in_all_runs_are_reported_too() {
     let (folder, path) = folder();
     let out = folder.path().join("out");
     let one = ["sweep", text(&path), "--seeds", "1", "--vary", "design=two", "--out", text(&out)];

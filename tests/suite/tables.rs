@@ -8,12 +8,14 @@ use parquet::record::{Field, Row, RowAccessor};
 use std::collections::BTreeMap;
 use std::io::Write;
 use winstorm_base::SimDuration;
-use winstorm_report::{RowWriter, read_sweep, render_all, sweep_files, take_rows};
+use winstorm_report::{RowWriter, read_sweep, render_all, resume_rows, sweep_files};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
 use winstorm_scenario::metrics::sampled::sample;
-use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished, PROGRAM, Sweep};
-use winstorm_scenario::metrics::{ExpectationResult, Expected, RunResult, Series, Verdict};
+use winstorm_scenario::metrics::sweep::{
+    Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
+};
+use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Series, Verdict};
 
 const DURATION: SimDuration = SimDuration::from_secs(240);
 
@@ -22,9 +24,9 @@ type Files = Vec<(String, Vec<u8>)>;
 /// Returns a run whose lookups took `times` milliseconds. The run fails if it has only one lookup.
 fn result(seed: u64, times: &[u64]) -> RunResult {
     let times = Distribution::from_iter(times.iter().map(|&ms| SimDuration::from_millis(ms)));
-    let time = TIME.of(&[], &times).expect("values");
+    let time = TIME.summarize(&[], &times).expect("values");
     let verdict = if time.n == 1 { Verdict::Fail } else { Verdict::Pass };
-    let (name, kind, detail) = ("it holds".into(), Expected::Always, "one only".into());
+    let (name, kind, detail) = ("it holds".into(), ExpectationKind::Always, "one only".into());
     let (chart, line, unit) = ("c".into(), "l".into(), "%".into());
     RunResult {
         scenario: "a.toml".into(),
@@ -32,16 +34,16 @@ fn result(seed: u64, times: &[u64]) -> RunResult {
         events: 7,
         sim_time: DURATION,
         overrides: vec!["x=1s".into()],
-        expectations: vec![ExpectationResult { name, kind, verdict, detail, breach: None }],
-        measures: vec![winstorm_scenario::metrics::lookups::COUNT.count(&[], time.n as f64), time],
+        expectations: vec![ExpectationResult { name, kind, verdict, detail, violation: None }],
+        metrics: vec![winstorm_scenario::metrics::lookups::COUNT.count(&[], time.n as f64), time],
         series: vec![Series { chart, line, unit, steps: true, points: vec![(2.0, 99.5)] }],
         ..RunResult::default()
     }
 }
 
-fn finished(result: RunResult) -> Finished {
+fn finished(result: RunResult) -> FinishedRun {
     let lines = sample(&result.series, &[], DURATION);
-    Finished::Result(Box::new(result), lines)
+    FinishedRun::Result(Box::new(result), lines)
 }
 
 /// Returns an empty sweep over the given values of `x`.
@@ -54,7 +56,7 @@ fn over(values: &[&str]) -> Sweep {
         overrides: vec![format!("x={value}")],
         changes: Vec::new(),
         duration: DURATION,
-        faults: Faults::Unknown,
+        faults: CommonFaults::Unknown,
     };
     let combinations = values.iter().map(combination).collect();
     Sweep::new(
@@ -71,9 +73,9 @@ fn over(values: &[&str]) -> Sweep {
 /// finished.
 fn three_runs() -> (Sweep, String) {
     let (mut sweep, mut writer) = (over(&["1s"]), RowWriter::default());
-    let mut rows = RowWriter::head(&sweep);
+    let mut rows = RowWriter::header(&sweep);
     let runs = [result(1, &[1000, 1000, 4000, 4000]), result(2, &[1010])].map(finished);
-    for (seed, run) in (1..).zip(runs.into_iter().chain([Finished::Panicked("a bug".into())])) {
+    for (seed, run) in (1..).zip(runs.into_iter().chain([FinishedRun::Panicked("a bug".into())])) {
         sweep.add(0, seed, run);
         rows += &writer.row(&sweep, &[]);
     }
@@ -167,7 +169,11 @@ fn what_is_not_known_is_null() {
     assert_eq!([cell(&runs[0], "failed"), cell(&runs[2], "digest")], [&Field::Null; 2]);
     assert_eq!(
         shown(&table(&files, "expectations.parquet"), &["expectation", "verdict", "detail"]),
-        ["it holds pass null", "it holds fail one only", &format!("{PROGRAM} fail a bug")]
+        [
+            "it holds pass null",
+            "it holds fail one only",
+            &format!("{INTERNAL_EXPECTATION} fail a bug")
+        ]
     );
     let series = table(&files, "series.parquet");
     assert_eq!(series.len(), 2 * 241);
@@ -190,7 +196,7 @@ fn varied_values_are_numbers_with_units_where_they_can_be() {
         ("10.0.0.0/24", "null null null"),
     ];
     let mut sweep = over(&known.map(|(value, _)| value));
-    (0..known.len()).for_each(|c| sweep.add(c, 1, Finished::Result(Box::default(), Vec::new())));
+    (0..known.len()).for_each(|c| sweep.add(c, 1, FinishedRun::Result(Box::default(), Vec::new())));
     sweep.finish();
     let rows = table(&sweep_files(&sweep, &[], &[]), "varied.parquet");
     assert_eq!(
@@ -213,8 +219,8 @@ fn a_table_of_several_row_groups_has_every_row() {
 fn rows_keep_everything_and_damaged_ones_are_refused() {
     let (sweep, rows) = three_runs();
     let mut resumed = over(&["1s"]);
-    let head = RowWriter::head(&resumed);
-    take_rows(&mut resumed, &head, &rows, "out".as_ref()).expect("its own");
+    let head = RowWriter::header(&resumed);
+    resume_rows(&mut resumed, &head, &rows, "out".as_ref()).expect("its own");
     resumed.finish();
     assert_eq!(resumed, sweep);
     let files = sweep_files(&sweep, &[], &[]);

@@ -49,7 +49,7 @@ fn in_the_old_place_records_keep_owner_and_version_and_the_partner_goes_on() {
     fs::write(third.path().join("wins.db.pulling"), "half a copy").expect("written");
     let options = [&partners[..], &["--take-over", &a, "--renewal", "1h"]].concat();
     let mut waiting = Server::spawn(address(181), &third, &options);
-    waiting.says("waiting for");
+    waiting.wait_for_log("waiting for");
     waiting.stop("KILL");
     let late = register(&old, "LATE");
     learns(&partner, "LATE");
@@ -77,13 +77,13 @@ fn the_copy_follows_the_old_server_until_it_stops() {
     let old = Server::start(address(183), &folders[0], &["--any-partner"]);
     let mut new =
         Server::spawn(old.address, &folders[1], &["--take-over", &a, "--pull-interval", "1s"]);
-    new.says("waiting for");
+    new.wait_for_log("waiting for");
     register(&old, "LATE");
     let copies = || new.log().iter().filter(|line| line.contains("copied")).count();
     let before = copies();
     wait_for("a copy that began later", || copies() > before + 1);
     old.stop("KILL");
-    new.says("serving as");
+    new.wait_for_log("serving as");
     learns(&new, "LATE");
 }
 
@@ -116,12 +116,12 @@ fn at_another_address_it_joins_as_a_partner_and_a_stranger_does_not_start_empty(
     let after = register(&new, "AFTER");
     new.stop("TERM");
     let mut again = Server::start(address(186), &folders[1], &options);
-    again.says("nothing is copied");
+    again.wait_for_log("nothing is copied");
     assert_eq!(record(&again, "AFTER"), after);
 }
 
 #[test]
-fn metrics_count_requests_and_silent_connections_lock_nobody_out() {
+fn metrics_count_requests_and_idle_connections_block_no_scrape() {
     let (folder, at) = (Folder::new(), format!("{}:21913", address(188)));
     let server = Server::start(address(188), &folder, &["--metrics", &at]);
     let connect = || TcpStream::connect(&at).expect("a connection");
@@ -166,7 +166,7 @@ fn the_lag_grows_with_a_dead_partner_and_not_with_an_idle_one() {
 }
 
 #[test]
-fn mistakes_show_while_the_old_server_serves_and_cost_no_copy() {
+fn errors_appear_while_the_old_server_serves_and_keep_the_copy() {
     let [first, second] = [(); 2].map(|()| Folder::new());
     let [a, b] = [194, 195].map(|n| address(n).to_string());
     let lmhosts = first.path().join("lmhosts").display().to_string();
@@ -188,8 +188,8 @@ fn mistakes_show_while_the_old_server_serves_and_cost_no_copy() {
     pull(&old, &["--from", &b, "--store", &second.store().display().to_string()]);
     assert!(refused(2, 195, &["--take-over", &b]).contains("a copy of another server"));
     let mut new = Server::spawn(old.address, &second, &["--take-over", &a]);
-    new.says("3 static records, and now none came");
+    new.wait_for_log("3 static records, and now none came");
     old.stop("KILL");
-    new.says("serving as");
+    new.wait_for_log("serving as");
     learns(&new, "VAULT");
 }

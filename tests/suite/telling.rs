@@ -6,16 +6,20 @@ use crate::lab::{ONE_SERVER, SITES, run, run_seed};
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_report::{Extras, Style};
+use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::load_file;
-use winstorm_scenario::metrics::{By, RunResult};
+use winstorm_scenario::metrics::{EventOrigin, RunResult};
 
 /// Returns every output format of a result, with its name.
 fn shown(result: &RunResult) -> [(&'static str, String); 4] {
     [
         (
             "terminal",
-            winstorm_report::text(result, &Extras::default(), Style { colour: false, width: 400 }),
+            winstorm_report::text(
+                result,
+                &SummaryExtras::default(),
+                Style { colour: false, width: 400 },
+            ),
         ),
         ("timeline", winstorm_report::timeline(result)),
         ("page", winstorm_report::page(result, None, &winstorm_report::charts(result))),
@@ -24,11 +28,11 @@ fn shown(result: &RunResult) -> [(&'static str, String); 4] {
 }
 
 fn steps(result: &RunResult) -> Vec<&str> {
-    result.notable.iter().filter(|m| m.by == By::Step).map(|m| m.what.as_str()).collect()
+    result.notable.iter().filter(|m| m.by == EventOrigin::Step).map(|m| m.what.as_str()).collect()
 }
 
 #[test]
-fn a_drawn_victim_is_named_everywhere_and_measures_keep_their_names() {
+fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
     let text = format!(
         "{SITES}\n[[fault]]\nlabel = \"outage\"\nat = \"1h\"\nlasts = \"10min\"\npower_cut = \"one of desk-n*\"\n"
     );
@@ -42,7 +46,7 @@ fn a_drawn_victim_is_named_everywhere_and_measures_keep_their_names() {
         }
         let chart = winstorm_report::charts(&result).remove(0).svg();
         assert!(chart.contains(&format!("outage ({victim})")), "the shade says whom it hit");
-        assert!(result.measures.iter().any(|m| m.name == "fault.outage.messages_spent"));
+        assert!(result.metrics.iter().any(|m| m.name == "fault.outage.messages_spent"));
         hit.push(victim);
     }
     hit.dedup();
@@ -50,7 +54,7 @@ fn a_drawn_victim_is_named_everywhere_and_measures_keep_their_names() {
 }
 
 #[test]
-fn a_fault_says_how_many_packets_it_stopped_and_none_is_remarked_on() {
+fn a_fault_reports_the_packets_it_stopped_and_warns_if_there_are_none() {
     let fault = |from: &str, to: &str| {
         let cut = format!("partition = [\"{from}\", \"{to}\"]");
         run(&format!(
@@ -153,7 +157,7 @@ fn an_event_log_says_which_name_and_which_partner() {
 }
 
 #[test]
-fn steps_are_told_with_what_came_of_them() {
+fn steps_are_reported_with_their_outcome() {
     let text = format!(
         "{ONE_SERVER}{}",
         r#"
@@ -197,7 +201,7 @@ fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
     );
     let mut said = Vec::new();
     let mut keep =
-        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
+        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
     let traced = winstorm_explore::run("roaming", &plan, options).expect("a world");
     let plain = winstorm_explore::run("roaming", &plan, RunOptions::default()).expect("a world");
@@ -300,9 +304,9 @@ databases_agree = ["wins-a", "wins-b"]
 }
 
 #[test]
-fn a_file_is_told_what_the_documentation_knows_will_hurt() {
+fn settings_documented_as_harmful_cause_warnings() {
     let notes = |text: &str| -> Vec<String> {
-        lab::plan(text).notes.iter().map(|note| note.shown.clone()).collect()
+        lab::plan(text).notes.iter().map(|note| note.rendered.clone()).collect()
     };
     let controllers = |count: u32| {
         notes(&format!(
@@ -344,7 +348,7 @@ host.desk = {{ on = "office", nbt = {{ servers = ["a"] }} }}
 }
 
 #[test]
-fn steps_and_faults_that_can_do_nothing_are_told() {
+fn ineffective_steps_and_faults_are_reported() {
     let told = |more: &str| -> String {
         let base = r#"
 title = "idle hands"
@@ -355,7 +359,11 @@ link.cable = { joins = ["office", "lab"] }
 host.wins = { on = "office", wins = true }
 host.desk = { on = "office", nbt = { servers = ["wins"] } }
 "#;
-        lab::plan(&(base.to_string() + more)).notes.iter().map(|note| note.shown.as_str()).collect()
+        lab::plan(&(base.to_string() + more))
+            .notes
+            .iter()
+            .map(|note| note.rendered.as_str())
+            .collect()
     };
     let step = |what: &str| told(&format!("[[step]]\nat = \"5min\"\n{what}\n"));
     let fault = |what: &str| told(&format!("[[fault]]\nat = \"5min\"\nlasts = \"1min\"\n{what}\n"));

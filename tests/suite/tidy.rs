@@ -101,8 +101,8 @@ fn sources(folder: &str) -> Vec<(String, String)> {
 fn reports_know_no_protocol_nor_what_one_measures_or_draws() {
     let named = ["nbt", "netbios", "wins", "cluster", "dhcp", "137", "138", "139", "3343"];
     let mut literals = Vec::new();
-    for watching in winstorm::plugins().iter().map(|protocol| &protocol.watching) {
-        let measures = watching.measures.iter().flat_map(|(_, list)| *list);
+    for watching in winstorm::plugins().iter().map(|protocol| &protocol.instrumentation) {
+        let measures = watching.metrics.iter().flat_map(|(_, list)| *list);
         let stems = measures.filter_map(|measure| measure.name.split_inclusive('.').next());
         literals.extend(stems.map(|stem| format!("\"{stem}")));
     }

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_explore::{ExcerptTaker, RunOptions, TraceLine, packet_in_words};
+use winstorm_explore::{ExcerptRecorder, RunOptions, TraceLine, describe_packet};
 use winstorm_scenario::{Plan, load_file};
-use winstorm_sim::net::Postmark;
+use winstorm_sim::net::PacketEvent;
 
 const OUTAGE: &str = "[[fault]]\nat = \"15min\"\nlasts = \"3min\"\npower_cut = \"wins-a\"\n";
 
@@ -126,7 +126,7 @@ fn fit_for_perfetto(events: &[Value], taken: usize, transactions: usize) {
 }
 
 #[test]
-fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
+fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
     let mut labels = BTreeSet::new();
     for name in [
         "cluster/crash-loses-last-change",
@@ -137,9 +137,9 @@ fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
     ] {
         let (plan, until) = (shipped(name), Some(minutes(35)));
         let mut keep = |line: &TraceLine<'_>| {
-            for mark in line.postmarks {
-                if let Postmark::Sent { header, payload, .. } = mark {
-                    labels.insert(packet_in_words(&plan, header, payload).label);
+            for mark in line.packet_events {
+                if let PacketEvent::Sent { header, payload, .. } = mark {
+                    labels.insert(describe_packet(&plan, header, payload).label);
                 }
             }
         };
@@ -166,7 +166,7 @@ fn packets_of_every_protocol_have_words_and_watching_changes_nothing() {
 }
 
 #[test]
-fn lanes_tell_life_failover_and_owners_by_name() {
+fn lanes_show_host_state_failover_and_owners_by_name() {
     let lane = |plan: &Arc<Plan>, name: &str| {
         let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
         let lanes = winstorm_explore::run("lanes", plan, options).expect("a world").lanes;
@@ -190,7 +190,7 @@ fn lanes_tell_life_failover_and_owners_by_name() {
 fn excerpts_are_bounded_and_have_the_faults_and_all_that_is_asked_for() {
     let plan = lab::plan(&(lab::SITES.replace("every = \"1min\"", "every = \"250ms\"") + OUTAGE));
     let rows = |asked| {
-        let mut taker = ExcerptTaker::new(&plan, asked);
+        let mut taker = ExcerptRecorder::new(&plan, asked);
         let options = RunOptions {
             until: Some(minutes(24)),
             tracers: vec![&mut taker],

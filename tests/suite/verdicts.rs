@@ -5,7 +5,7 @@
 use crate::lab;
 use crate::lab::{figure, run, verdict};
 use winstorm_explore::{RunOptions, TraceLine};
-use winstorm_report::{Extras, Style};
+use winstorm_report::{Style, SummaryExtras};
 use winstorm_scenario::load;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
@@ -32,7 +32,7 @@ fn office(more: &str) -> RunResult {
 }
 
 fn terminal(result: &RunResult) -> String {
-    winstorm_report::text(result, &Extras::default(), Style { colour: false, width: 400 })
+    winstorm_report::text(result, &SummaryExtras::default(), Style { colour: false, width: 400 })
 }
 
 fn expect(kind: &str, condition: &str) -> String {
@@ -47,11 +47,11 @@ fn detail(condition: &str) -> String {
 }
 
 fn notes(text: &str) -> String {
-    lab::plan(text).notes.iter().map(|note| note.shown.clone()).collect()
+    lab::plan(text).notes.iter().map(|note| note.rendered.clone()).collect()
 }
 
 #[test]
-fn what_must_never_be_is_not_told_as_if_it_were() {
+fn a_never_condition_is_not_reported_as_if_it_held() {
     let never = "[[expect]]\nnever = \"the desk loses its name\"\nfrom = \"5min\"\n\
                  server_lacks = { server = \"wins\", name = \"desk\" }\n";
     let result = office(never);
@@ -65,7 +65,7 @@ fn what_must_never_be_is_not_told_as_if_it_were() {
 }
 
 #[test]
-fn windows_in_which_nobody_asked_are_not_green() {
+fn periods_without_lookups_do_not_pass() {
     let window = |until: &str| {
         let work =
             OFFICE.replace("from = \"2min\"", &format!("from = \"2min\"\nuntil = \"{until}\""));
@@ -83,7 +83,7 @@ fn windows_in_which_nobody_asked_are_not_green() {
 }
 
 #[test]
-fn what_a_stopped_run_has_not_seen_to_the_end_is_open() {
+fn what_a_stopped_run_did_not_finish_is_inconclusive() {
     let text = format!(
         "{OFFICE}[[expect]]\nalways = \"share\"\nlookup_success = {{ at_least = \"100%\" }}\n\
          [[expect]]\nalways = \"few\"\nmeasure = {{ name = \"net.packets\", at_most = 9999 }}\n"
@@ -98,7 +98,7 @@ fn what_a_stopped_run_has_not_seen_to_the_end_is_open() {
 }
 
 #[test]
-fn a_stopped_run_fails_only_what_nothing_could_mend() {
+fn a_stopped_run_fails_only_what_could_not_recover() {
     let text = r#"
 title = "a file server that comes late"
 duration = "1h"
@@ -166,7 +166,7 @@ lookup_success = {{ at_least = "100%" }}
 }
 
 #[test]
-fn look_ups_of_a_host_that_never_runs_fail_as_the_note_says() {
+fn lookups_of_a_host_that_never_runs_fail_as_the_note_says() {
     let off =
         OFFICE.replace("host.files = { on = \"a\",", "host.files = { on = \"a\", boot = \"off\",");
     assert!(notes(&off).contains("every look-up of it fails"));
@@ -179,7 +179,7 @@ fn look_ups_of_a_host_that_never_runs_fail_as_the_note_says() {
 }
 
 #[test]
-fn what_is_said_of_hosts_that_are_never_on_is_not_judged() {
+fn conditions_on_hosts_that_are_never_on_are_inconclusive() {
     let off = "[host.spare]\non = \"a\"\nwins = true\nboot = \"off\"\n";
     let lacks = "server_lacks = { server = \"spare\", name = \"files\" }";
     let silent = "event_logged = { hosts = \"spare\", id = 4102 }";
@@ -194,7 +194,7 @@ fn what_is_said_of_hosts_that_are_never_on_is_not_judged() {
 }
 
 #[test]
-fn a_stale_answer_is_one_in_every_figure() {
+fn a_stale_answer_counts_as_stale_in_every_metric() {
     let fault = "[[fault]]\nlabel = \"outage\"\nat = \"1h\"\npower_cut = \"files\"\n\
                  [[expect]]\nalways = \"it\"\nlookup_success = { at_least = \"100%\" }\n";
     let result = office(fault);
@@ -210,7 +210,7 @@ fn a_stale_answer_is_one_in_every_figure() {
 }
 
 #[test]
-fn an_event_that_no_machine_writes_is_a_mistake() {
+fn an_event_that_no_host_logs_is_an_error() {
     let refused = |condition: &str| {
         let text = format!("{OFFICE}[[expect]]\nnever = \"it\"\n{condition}\n");
         let plan = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()));
@@ -226,7 +226,7 @@ fn an_event_that_no_machine_writes_is_a_mistake() {
 }
 
 #[test]
-fn what_cannot_happen_is_not_told_as_done() {
+fn what_cannot_happen_is_not_reported_as_done() {
     let cases = [
         ("lookup = { host = \"spare\", name = \"files\" }", "spare is off"),
         ("register = { host = \"spare\", name = \"EXTRA#20\" }", "spare is off"),
@@ -255,7 +255,7 @@ fn what_cannot_happen_is_not_told_as_done() {
 }
 
 #[test]
-fn a_file_is_told_of_names_and_look_ups_that_cannot_be() {
+fn impossible_names_and_lookups_are_reported() {
     let mute = "[host.mute]\non = \"a\"\nnbt = false\nnames = [\"FOO#20\"]\n";
     let told = notes(&format!("{OFFICE}{mute}"));
     assert!(told.contains("`names` has no effect: `mute` has no NetBIOS"), "{told}");
@@ -275,7 +275,7 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
     let text = format!("{OFFICE}{again}");
     let mut said = Vec::new();
     let mut keep =
-        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.says.clone()));
+        |line: &TraceLine<'_>| said.extend(line.incidents.iter().map(|m| m.description.clone()));
     let options = RunOptions { tracers: vec![&mut keep], ..RunOptions::default() };
     let result = winstorm_explore::run("office", &lab::plan(&text), options).expect("a world");
     for moment in ["again (files): begins", "again (files): over"] {
@@ -317,7 +317,7 @@ fn a_broken_condition_says_what_was_found() {
 /// A registry condition on a host without a registry is rejected, instead of being evaluated as if
 /// the host were down.
 #[test]
-fn values_of_a_host_without_a_registry_are_a_mistake() {
+fn values_of_a_host_without_a_registry_are_an_error() {
     let value = "registry_value = { on = \"desk\", key = 'Software\\A', value = \"B\", data = 1 }";
     let text = format!("{OFFICE}{}", expect("always", value));
     let told = load(&winstorm::plugins(), "office", &text, &[], &|_| Err("no file".into()))
@@ -345,7 +345,7 @@ from = "5min"
 }
 
 #[test]
-fn more_members_than_a_list_holds_are_told_whoever_they_are() {
+fn more_members_than_a_list_holds_are_always_reported() {
     let printers = |count: u32| {
         notes(&format!(
             "title = \"printers\"\nduration = \"1h\"\nsubnet.a = \"10.1.0.0/24\"\n\

@@ -8,7 +8,7 @@
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::*;
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
@@ -256,7 +256,7 @@ impl Driver {
         let profile = WinsProfile::new(WinsVersion::Nt40, 6);
         let config = WinsConfig { address: OWN, profile, partners: vec![] };
         let mut driver = Driver {
-            server: WinsServer::new(config, Streams::new(3).stream("wins")),
+            server: WinsServer::new(config, RngFactory::new(3).stream("wins")),
             now: Now { time: SimTime::ZERO, wall: WallTime(77) },
             out: Outbox::default(),
             sent: vec![],

@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
 const REFRESH: &str = "WINSTORM_REFRESH_RULES";
 
 /// The rule catalog of one protocol.
-struct Book {
+struct RuleCatalog {
     rules: &'static str,
     listing: &'static str,
     /// The name of the protocol.
-    of: &'static str,
+    protocol: &'static str,
     /// The explanatory text for readers of the listing.
     legend: &'static str,
     /// The prefix of a comment that names rules.
@@ -32,31 +32,31 @@ struct Book {
     not_shown_max: usize,
 }
 
-const BOOKS: [Book; 3] = [
-    Book {
+const CATALOGS: [RuleCatalog; 3] = [
+    RuleCatalog {
         rules: "tests/wins_rules.txt",
         listing: "docs/wins-rules.md",
-        of: "the WINS server",
+        protocol: "the WINS server",
         legend: "Letters: U unique, G normal group, S special group, M multihomed; A active, R released,\n\
                  T tombstone.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
     },
-    Book {
+    RuleCatalog {
         rules: "tests/cluster_rules.txt",
         listing: "docs/cluster-rules.md",
-        of: "the cluster service",
+        protocol: "the cluster service",
         legend: "Q and KB are articles of the Knowledge Base, SDK the Windows SDK's pages on clusters,\n\
                  US patents, FTCS-28 the paper of Vogels and others on the design of the service.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
     },
-    Book {
+    RuleCatalog {
         rules: "tests/browser_rules.txt",
         listing: "docs/browser-rules.md",
-        of: "browsers",
+        protocol: "browsers",
         legend: "\"Seen\" is what captures of real networks show, \"measured\" what nmbd 4.17 did.",
         mark: "browser rule: ",
         too_few: 60,
@@ -87,7 +87,7 @@ fn read(path: &Path) -> String {
 }
 
 /// Returns the rules, and the reason for each rule that has no test.
-fn rules(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>) {
+fn rules(book: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>) {
     let (mut rules, mut not_shown): (Vec<Rule>, _) = (Vec::new(), BTreeMap::new());
     for (number, line) in read(&root().join(book.rules)).lines().enumerate() {
         if line.starts_with('#') || line.trim().is_empty() {
@@ -146,7 +146,7 @@ fn test_below(lines: &[&str], from: usize) -> Option<String> {
 }
 
 /// Returns every rule comment in a file.
-fn marks(book: &Book, path: &Path) -> Vec<Mark> {
+fn marks(book: &RuleCatalog, path: &Path) -> Vec<Mark> {
     let text = read(path);
     let lines: Vec<&str> = text.lines().collect();
     let file = path.strip_prefix(root()).expect("below the root");
@@ -185,7 +185,7 @@ fn shown(mark: &Mark) -> String {
 }
 
 fn listing(
-    book: &Book,
+    book: &RuleCatalog,
     rules: &[Rule],
     not_shown: &BTreeMap<String, String>,
     marks: &[Mark],
@@ -194,7 +194,7 @@ fn listing(
         "# What shows which rule of {}\n\n\
          Written by the test `wins_rules` from `{}` and the comments above the tests.\n\
          `tests/NAME::` stands for `tests/suite/NAME.rs`; other tests are below `src/`.\n{}\n",
-        book.of, book.rules, book.legend
+        book.protocol, book.rules, book.legend
     );
     let mut topic = "";
     for rule in rules {
@@ -218,7 +218,7 @@ fn listing(
 }
 
 /// Returns the rules, the reasons for untested rules, and all rule comments.
-fn found(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
+fn found(book: &RuleCatalog) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
     let (rules, not_shown) = rules(book);
     let marks = files().iter().flat_map(|path| marks(book, path)).collect();
     (rules, not_shown, marks)
@@ -226,10 +226,10 @@ fn found(book: &Book) -> (Vec<Rule>, BTreeMap<String, String>, Vec<Mark>) {
 
 #[test]
 fn every_rule_is_shown_by_a_test() {
-    BOOKS.iter().for_each(check_rules);
+    CATALOGS.iter().for_each(check_rules);
 }
 
-fn check_rules(book: &Book) {
+fn check_rules(book: &RuleCatalog) {
     let (rules, not_shown, marks) = found(book);
     assert!(rules.len() > book.too_few, "only {} rules", rules.len());
     let mut wrong = Vec::new();
@@ -268,10 +268,10 @@ fn check_rules(book: &Book) {
 
 #[test]
 fn the_listing_is_current() {
-    BOOKS.iter().for_each(check_listing);
+    CATALOGS.iter().for_each(check_listing);
 }
 
-fn check_listing(book: &Book) {
+fn check_listing(book: &RuleCatalog) {
     let (rules, not_shown, marks) = found(book);
     let current = listing(book, &rules, &not_shown, &marks);
     let path = root().join(book.listing);

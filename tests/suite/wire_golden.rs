@@ -203,7 +203,7 @@ fn a_scope_beyond_what_wins_stores_can_still_be_read() {
 }
 
 #[test]
-fn bad_names_are_refused_with_their_place() {
+fn bad_names_are_rejected_with_their_offset() {
     let error = |name: &[u8]| {
         let bytes = registration_with_name(name);
         NamePacket::decode(&bytes).expect_err("a bad name").to_string()

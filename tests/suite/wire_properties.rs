@@ -112,7 +112,7 @@ fn encoded_message(message: &Message) -> Vec<u8> {
 
 /// Asserts that `bytes` round-trip if they decode as a name service packet. Returns `true` if they
 /// decoded.
-fn name_service_keeps(bytes: &[u8]) -> bool {
+fn name_service_round_trips(bytes: &[u8]) -> bool {
     let Ok(packet) = NamePacket::decode(bytes) else { return false };
     assert_eq!(encoded(&packet), bytes);
     assert_eq!(peek(bytes), Some((packet.id, packet.flags)));
@@ -130,7 +130,7 @@ fn name_service_keeps(bytes: &[u8]) -> bool {
 
 /// Asserts that `bytes` round-trip if they decode as a replication message. Returns `true` if they
 /// decoded.
-fn replication_keeps(bytes: &[u8]) -> bool {
+fn replication_round_trips(bytes: &[u8]) -> bool {
     let Ok(message) = Message::decode(bytes) else { return false };
     assert_eq!(encoded_message(&message), bytes);
     true
@@ -272,12 +272,12 @@ proptest! {
         let packet = packet(id, flags, &parts);
         let bytes = encoded(&packet);
         prop_assert_eq!(NamePacket::decode(&bytes), Ok(packet));
-        prop_assert!(name_service_keeps(&bytes));
+        prop_assert!(name_service_round_trips(&bytes));
     }
 
     #[test]
     fn random_bytes_never_make_the_name_service_decoder_panic(bytes in vec(any::<u8>(), 0..600)) {
-        name_service_keeps(&bytes);
+        name_service_round_trips(&bytes);
     }
 
     #[test]
@@ -296,12 +296,12 @@ proptest! {
             bytes.extend([b'A' + (byte >> 4), b'A' + (byte & 15)]);
         }
         bytes.extend(rest);
-        name_service_keeps(&bytes);
+        name_service_round_trips(&bytes);
     }
 
     #[test]
     fn damaged_packets_never_panic_and_lose_nothing(bytes in damaged(name_service_samples())) {
-        name_service_keeps(&bytes);
+        name_service_round_trips(&bytes);
     }
 
     #[test]
@@ -340,31 +340,31 @@ proptest! {
     fn replication_values_survive(message in message()) {
         let bytes = encoded_message(&message);
         prop_assert_eq!(Message::decode(&bytes), Ok(message));
-        prop_assert!(replication_keeps(&bytes));
+        prop_assert!(replication_round_trips(&bytes));
     }
 
     #[test]
     fn random_bytes_never_make_the_replication_decoder_panic(
         message_type in 0..5_u32, opcode in 0..11_u32, rest in vec(any::<u8>(), 0..400),
     ) {
-        replication_keeps(&rest);
+        replication_round_trips(&rest);
         let mut bytes = ((16 + rest.len()) as u32).to_be_bytes().to_vec();
         bytes.extend([0; 8]);
         bytes.extend(message_type.to_be_bytes());
         bytes.extend(opcode.to_be_bytes());
         bytes.extend(rest);
-        replication_keeps(&bytes);
+        replication_round_trips(&bytes);
     }
 
     #[test]
     fn damaged_messages_never_panic_and_lose_nothing(bytes in damaged(replication_samples())) {
-        replication_keeps(&bytes);
+        replication_round_trips(&bytes);
         // Repeat with a correct length field, to reach the code after the length check.
         if bytes.len() >= 4 {
             let mut bytes = bytes;
             let len = (bytes.len() - 4) as u32;
             bytes[..4].copy_from_slice(&len.to_be_bytes());
-            replication_keeps(&bytes);
+            replication_round_trips(&bytes);
         }
     }
 
@@ -423,14 +423,14 @@ fn every_single_bit_flip_of_every_message_is_survived() {
         for bit in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            decoded += usize::from(name_service_keeps(&flipped));
+            decoded += usize::from(name_service_round_trips(&flipped));
         }
     }
     for bytes in replication_samples() {
         for bit in 0..bytes.len() * 8 {
             let mut flipped = bytes.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            decoded += usize::from(replication_keeps(&flipped));
+            decoded += usize::from(replication_round_trips(&flipped));
         }
     }
     assert!(decoded > 10_000, "only {decoded} flipped messages decoded: nothing was checked");

@@ -2,7 +2,7 @@
 //! exercised somewhere and documented in the reference.
 
 use crate::lab::running_scenarios;
-use winstorm_scenario::{Of, reference};
+use winstorm_scenario::{KeywordSelector, reference};
 
 const PAGE: &str = "docs/reference.md";
 const REFRESH: &str = "WINSTORM_REFRESH_REFERENCE";
@@ -20,8 +20,8 @@ const RUN: &[&str] = &[
 ];
 
 #[test]
-fn every_word_is_run_by_a_scenario_or_a_test() {
-    fn missing<T>(told: &str, of: Of<T>) -> Vec<&'static str> {
+fn every_keyword_is_run_by_a_scenario_or_a_test() {
+    fn missing<T>(told: &str, of: KeywordSelector<T>) -> Vec<&'static str> {
         let is_told = |word: &str| {
             told.contains(&format!("{word} = ")) || told.contains(&format!(".{word}]"))
         };

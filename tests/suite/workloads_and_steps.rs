@@ -1,7 +1,7 @@
 //! Checks that every workload and step has its documented effect, and that the effect does not
 //! occur without it.
 
-use crate::lab::{ONE_SERVER, SITES, Seen, count, events, figure, holds, run, run_seed};
+use crate::lab::{ONE_SERVER, ObservedEvent, SITES, count, events, figure, holds, run, run_seed};
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::RunResult;
 
@@ -289,7 +289,7 @@ fn each_host_draws_from_a_stream_of_its_own() {
     };
     let by_host = |names: &str| {
         let mut by_host: BTreeMap<String, Vec<f64>> = BTreeMap::new();
-        for Seen { at, on, .. } in events(&text(names), 1, &["workload"]) {
+        for ObservedEvent { at, on, .. } in events(&text(names), 1, &["workload"]) {
             by_host.entry(on).or_default().push(at);
         }
         by_host
@@ -456,7 +456,7 @@ fn reload_cache_makes_a_host_ask_again() {
 }
 
 #[test]
-fn lookup_is_one_look_up_by_each_host() {
+fn lookup_makes_one_lookup_per_host() {
     let step = "at = \"1h\"\nlookup = { host = [\"desk\", \"ghost\"], name = \"desk\" }";
     let (without, with) = without_and_with(ONE_SERVER, step);
     assert_eq!(count(&without, "lookup.count"), 0);
@@ -574,7 +574,7 @@ fn a_service_can_start_later_than_its_host() {
 }
 
 #[test]
-fn who_has_no_netbios_or_no_server_any_more_stays_so_after_a_restart() {
+fn disabling_netbios_or_removing_servers_survives_a_restart() {
     for step in ["netbios_off = 'ghost'", "set_wins_servers = { hosts = 'ghost', servers = [] }"] {
         let result = run(&format!(
             "{ONE_SERVER}step = [{{ at = '5min', {step} }}]

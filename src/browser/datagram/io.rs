@@ -175,6 +175,6 @@ impl DatagramProfile {
 
 impl Default for DatagramProfile {
     fn default() -> DatagramProfile {
-        DatagramProfile::new(DatagramFlags::of(NodeType::B))
+        DatagramProfile::new(DatagramFlags::for_node_type(NodeType::B))
     }
 }

@@ -144,7 +144,7 @@ impl DatagramSender {
         for (part, offset) in self.section.chunks(PART_MAX).zip((0..length).step_by(PART_MAX)) {
             let has_more = usize::from(offset) + part.len() < self.section.len();
             let packet = DatagramPacket {
-                flags: self.profile.flags.of_fragment(offset == 0, has_more),
+                flags: self.profile.flags.for_fragment(offset == 0, has_more),
                 id,
                 source: SocketAddrV4::new(self.address, PORT),
                 body: DatagramBody::Fragment { kind, length, offset, part },

@@ -72,7 +72,7 @@ impl Bench {
     }
 
     /// Delivers a packet to the service, which holds the name `B<00>`.
-    fn hear(&mut self, bytes: &[u8]) -> Vec<String> {
+    fn receive(&mut self, bytes: &[u8]) -> Vec<String> {
         self.step(DatagramInput::Packet { bytes, holds: &|to| to == name("B#00") })
     }
 }
@@ -84,7 +84,7 @@ fn a_unique_name_is_reached_at_its_first_address() {
 }
 
 #[test]
-fn a_normal_group_is_reached_by_broadcast_whoever_answered() {
+fn a_normal_group_is_reached_by_broadcast_regardless_of_responder() {
     let of_wins = NameHolders { addresses: &[Ipv4Addr::BROADCAST], ..GROUP };
     for holders in [
         NameHolders { by_broadcast: true, ..GROUP },
@@ -109,28 +109,29 @@ fn domain_controllers_get_a_broadcast_and_a_copy_each_in_order() {
 }
 
 #[test]
-fn own_names_and_the_star_are_heard_within_the_scope() {
+fn own_names_and_the_wildcard_are_received_within_the_scope() {
     let mut sender = bench();
     sender.reach("B#00", UNIQUE);
     sender.reach("B#20", UNIQUE);
     assert_eq!(sender.send(NetbiosName::ANY, b"hi"), ["12 to all"]);
-    let heard = |mut by: Bench| Vec::from_iter(sender.1.iter().map(|bytes| by.hear(bytes).len()));
+    let heard =
+        |mut by: Bench| Vec::from_iter(sender.1.iter().map(|bytes| by.receive(bytes).len()));
     assert_eq!(heard(bench()), [1, 0, 1]);
     assert_eq!(heard(bench_with(DatagramProfile::default(), "sales")), [0, 0, 0]);
 }
 
 #[test]
-fn answers_go_where_the_header_says_and_never_to_port_0() {
+fn replies_go_to_the_header_address_and_never_to_port_0() {
     let mut host = bench();
     host.send(NetbiosName::ANY, b"hi");
     for (said, port) in [(0, 138), (77, 77)] {
         host.1[0][9] = said;
-        assert_eq!(bench().hear(&host.1[0]), [format!("A<00> at 10.1.0.7:{port}: hi")]);
+        assert_eq!(bench().receive(&host.1[0]), [format!("A<00> at 10.1.0.7:{port}: hi")]);
     }
 }
 
 #[test]
-fn datagrams_wait_for_one_look_up_in_order_and_within_bounds() {
+fn datagrams_wait_for_one_lookup_in_order_and_within_bounds() {
     // Room for three datagrams, each with two names, a mailslot write and one data byte.
     let buffering_max = 3 * (68 + 86 + 1);
     let mut host = bench_with(DatagramProfile { buffering_max, ..DatagramProfile::default() }, "");
@@ -152,29 +153,29 @@ fn fragments_begin_beyond_576_bytes_and_differ_in_flags_and_offset() {
 }
 
 #[test]
-fn halves_of_datagrams_are_few_and_kept_for_two_seconds() {
+fn partial_datagrams_are_bounded_and_kept_for_two_seconds() {
     let (mut sender, mut host) = (bench(), bench());
     for n in 0..=UNFINISHED_MAX {
         sender.send(NetbiosName::ANY, LONGEST);
-        assert_eq!(host.hear(&sender.1[2 * n]) == ["Incomplete"], n == UNFINISHED_MAX);
+        assert_eq!(host.receive(&sender.1[2 * n]) == ["Incomplete"], n == UNFINISHED_MAX);
     }
-    assert!(host.hear(&sender.1[3])[0].starts_with("A<00>"), "the oldest alone made room");
+    assert!(host.receive(&sender.1[3])[0].starts_with("A<00>"), "the oldest alone made room");
     let (time, mut out) = (SimTime(2_000_000_000), Outbox::default());
     assert_eq!(host.0.next_deadline(), Some(time));
     host.0.on_deadline(Now { time, ..START }, &mut out);
     assert_eq!((out.items.len(), host.0.next_deadline()), (UNFINISHED_MAX - 1, None));
-    assert!(host.hear(&sender.1[5]).is_empty());
+    assert!(host.receive(&sender.1[5]).is_empty());
 }
 
 #[test]
 fn a_fragment_of_another_or_an_impossible_length_is_discarded() {
     let (mut sender, mut host) = (bench(), bench());
     sender.send(NetbiosName::ANY, LONGEST);
-    host.hear(&sender.1[0]);
+    host.receive(&sender.1[0]);
     sender.1[1][11] += 1;
-    assert_eq!(host.hear(&sender.1[1]), ["BadFragment(581)"]);
+    assert_eq!(host.receive(&sender.1[1]), ["BadFragment(581)"]);
     sender.1[1][10..12].fill(0xFF);
-    assert_eq!(bench().hear(&sender.1[1]), ["BadFragment(65535)"]);
+    assert_eq!(bench().receive(&sender.1[1]), ["BadFragment(65535)"]);
 }
 
 proptest! {
@@ -195,7 +196,7 @@ proptest! {
                 come.clear();
                 expected.push(format!("A<00> at 10.1.0.7:138: {}", data.escape_ascii()));
             }
-            prop_assert_eq!(host.hear(&sender.1[n % count]), expected);
+            prop_assert_eq!(host.receive(&sender.1[n % count]), expected);
         }
     }
 }

@@ -5,7 +5,7 @@
 //! (seen).
 
 use super::state::BrowserTimer;
-use super::turn::BrowserTurn;
+use super::turn::BrowserContext;
 use crate::io::{BrowserRole, ListKind};
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{BrowseFrame, PaddedName, SIGNATURE, ServerAnnouncement, ServerType};
@@ -30,8 +30,8 @@ fn period(first: &[u8], count: u8, steady: SimDuration) -> SimDuration {
     early.map_or(steady, |&minutes| SimDuration::from_mins(minutes.into()).min(steady))
 }
 
-impl BrowserTurn<'_> {
-    fn says_it_is_master(&self) -> bool {
+impl BrowserContext<'_> {
+    fn claims_to_be_master(&self) -> bool {
         let has_won = self.own.nmbd.as_ref().is_some_and(|nmbd| nmbd.has_won);
         self.is_master() || has_won && self.profile.announces_after_losing
     }
@@ -48,7 +48,7 @@ impl BrowserTurn<'_> {
         let bits = [
             (can_be_drafted, ServerType::POTENTIAL_BROWSER),
             (role == BrowserRole::Backup, ServerType::BACKUP_BROWSER),
-            (self.says_it_is_master(), ServerType::MASTER_BROWSER),
+            (self.claims_to_be_master(), ServerType::MASTER_BROWSER),
             (self.is_primary() && nmbd, ServerType::DOMAIN_MASTER),
             (is_controller, if self.is_primary() { ServerType::PDC } else { ServerType::BDC }),
         ];
@@ -79,7 +79,7 @@ impl BrowserTurn<'_> {
         self.own.announced[0] = self.own.announced[0].saturating_add(1);
         let period = self.own_period();
         let high = self.profile.announce_delta.min(period / 2);
-        let early = self.within(DurationRange { low: SimDuration::ZERO, high });
+        let early = self.random_duration(DurationRange { low: SimDuration::ZERO, high });
         self.set(BrowserTimer::Announce, period - early);
         self.announce_again();
         if self.profile.nmbd && self.is_master() {
@@ -91,7 +91,7 @@ impl BrowserTurn<'_> {
     /// Sends an announcement without advancing the back-off.
     pub fn announce_again(&mut self) {
         let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
-        if self.says_it_is_master() {
+        if self.claims_to_be_master() {
             self.broadcast(
                 self.group(Suffix::BROWSER_ELECTIONS),
                 BrowseFrame::LocalMasterAnnouncement(said),
@@ -118,12 +118,12 @@ impl BrowserTurn<'_> {
     pub fn list_itself(&mut self) {
         if (self.is_master() || self.profile.nmbd) && !self.profile.hidden {
             let said = self.announcement(self.own_period(), self.profile.comment.as_bytes());
-            self.list(ListKind::Servers, &said);
+            self.record_announcement(ListKind::Servers, &said);
         }
     }
 
     /// Announces server type 0, which means that the server is leaving (MS-BRWS 3.2.7; measured).
-    pub fn announce_farewell(&mut self) {
+    pub fn announce_shutdown(&mut self) {
         let said = self.announcement(SimDuration::ZERO, self.profile.comment.as_bytes());
         let said = ServerAnnouncement { server_type: ServerType::NONE, ..said };
         if self.is_master() && self.profile.nmbd {
@@ -166,7 +166,7 @@ impl BrowserTurn<'_> {
             (said.browser_version, said.signature) = ([0; 2], 0);
         }
         self.broadcast(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(said));
-        self.list(ListKind::Domains, &said);
+        self.record_announcement(ListKind::Domains, &said);
     }
 
     pub fn ask_for_announcements(&mut self, of: NetbiosName) {
@@ -182,7 +182,7 @@ impl BrowserTurn<'_> {
     }
 
     /// Handles an announcement request addressed to the name `to`.
-    pub fn asked_to_announce(&mut self, to: NetbiosName) {
+    pub fn on_announcement_request(&mut self, to: NetbiosName) {
         if to == NetbiosName::MSBROWSE {
             if !self.profile.nmbd {
                 self.announce_domain_again();
@@ -193,7 +193,7 @@ impl BrowserTurn<'_> {
         } else if self.is_master() {
             self.announce_again();
         } else if !self.is_set(BrowserTimer::RollCall) {
-            let delay = self.within(self.profile.roll_call_delay);
+            let delay = self.random_duration(self.profile.roll_call_delay);
             self.set(BrowserTimer::RollCall, delay);
         }
     }

@@ -4,13 +4,13 @@
 //! fetches the list from one of them. A client that gets no answer forces an election. A Samba
 //! client only looks up the `<1D>` name (measured).
 
-use super::state::{Errand, FetchFor, OpenBrowse};
-use super::turn::BrowserTurn;
+use super::state::{FetchPurpose, OpenBrowse, PendingRequest};
+use super::turn::BrowserContext;
 use crate::datagram::DatagramRoute;
 use crate::fetch::{FetchFailure, FetchedList, ListQuestion};
 use crate::io::{BrowseFailure, BrowserOutput, BrowserRole, ElectionCause, ListKind};
 use crate::list::BrowseEntry;
-use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, name_of};
+use crate::wire::browse::{BackupNames, BrowseFrame, ServerType, to_netbios_name};
 use winstorm_wire::{NetbiosName, Suffix};
 
 const TRIES: u8 = 3;
@@ -28,14 +28,14 @@ fn servers_of(domain: NetbiosName) -> Vec<ListQuestion> {
     vec![ListQuestion { types: ServerType::ALL, domain: Some(domain) }]
 }
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     pub fn browse(&mut self, request: u32, domain: NetbiosName) {
         if !self.own.is_started || self.own.browses.len() >= BROWSES_MAX {
             return self
                 .out
                 .push(BrowserOutput::Browsed { request, servers: Err(BrowseFailure::NotReady) });
         }
-        self.go_on(OpenBrowse {
+        self.advance_browse(OpenBrowse {
             request,
             domain,
             tries: 0,
@@ -46,22 +46,31 @@ impl BrowserTurn<'_> {
         });
     }
 
-    fn show(&mut self, browse: &OpenBrowse, servers: Result<FetchedList, BrowseFailure>) {
+    fn report_browse_result(
+        &mut self,
+        browse: &OpenBrowse,
+        servers: Result<FetchedList, BrowseFailure>,
+    ) {
         if !browse.is_served {
             self.out.push(BrowserOutput::Browsed { request: browse.request, servers });
         }
     }
 
     /// Tries the next available way to obtain the list, or reports failure if none is left.
-    fn go_on(&mut self, mut browse: OpenBrowse) {
-        let (why, domain) = (FetchFor::User(browse.request), browse.domain);
+    fn advance_browse(&mut self, mut browse: OpenBrowse) {
+        let (why, domain) = (FetchPurpose::User(browse.request), browse.domain);
         if domain == self.host.domain
             && self.own.role >= BrowserRole::Backup
-            && !self.own.shown(ListKind::Servers).entries().is_empty()
+            && !self.own.served_list(ListKind::Servers).entries().is_empty()
         {
-            let own =
-                self.own.shown(ListKind::Servers).entries().iter().map(BrowseEntry::said).collect();
-            return self.show(&browse, Ok(own));
+            let own = self
+                .own
+                .served_list(ListKind::Servers)
+                .entries()
+                .iter()
+                .map(BrowseEntry::as_server_entry)
+                .collect();
+            return self.report_browse_result(&browse, Ok(own));
         }
         let known = Vec::from_iter(
             self.own.browsers.iter().filter(|known| known.0 == domain).map(|known| known.1),
@@ -70,12 +79,12 @@ impl BrowserTurn<'_> {
             let drawn = self.draw(|chance| chance.below(known.len() as u64));
             self.fetch_by_name(why, known[drawn as usize], servers_of(domain));
         } else if browse.tries > 0 {
-            return self.show(&browse, Err(browse.failure));
+            return self.report_browse_result(&browse, Err(browse.failure));
         } else if self.profile.nmbd {
             browse.tries = 1;
             self.resolve(
                 domain.with_suffix(Suffix::LOCAL_MASTER),
-                Errand::Address(why, ANY_SERVER, servers_of(domain)),
+                PendingRequest::Address(why, ANY_SERVER, servers_of(domain)),
             );
         } else {
             return self.ask_for_backups(browse);
@@ -125,12 +134,12 @@ impl BrowserTurn<'_> {
             } else {
                 self.own.browsers.retain(|known| known.0 != browse.domain);
                 self.force_election(browse.domain, ElectionCause::ClientUnanswered);
-                self.show(&browse, Err(BrowseFailure::NoMaster));
+                self.report_browse_result(&browse, Err(BrowseFailure::NoMaster));
             }
         }
     }
 
-    pub fn heard_backups(&mut self, token: u32, names: BackupNames<'_>) {
+    pub fn on_backup_list(&mut self, token: u32, names: BackupNames<'_>) {
         let (is_far, token) = (token & TO_DOMAIN_MASTER != 0, token & !TO_DOMAIN_MASTER);
         let waits = |open: &OpenBrowse| {
             open.until.is_some() && open.token == token && !(is_far && open.is_served)
@@ -139,7 +148,8 @@ impl BrowserTurn<'_> {
         if is_far && browse.domain == self.host.domain {
             self.own.browses.push(OpenBrowse { is_served: true, ..browse });
         }
-        let mut names = Vec::from_iter(names.iter().map(|name| name_of(name, Suffix::WORKSTATION)));
+        let mut names =
+            Vec::from_iter(names.iter().map(|name| to_netbios_name(name, Suffix::WORKSTATION)));
         names.retain(|&name| name != self.host.name);
         self.draw(|chance| chance.shuffle(&mut names));
         self.own.browsers.retain(|known| known.0 != browse.domain);
@@ -147,11 +157,11 @@ impl BrowserTurn<'_> {
             .browsers
             .extend(names.iter().take(BROWSERS_KEPT).map(|&name| (browse.domain, name)));
         if !browse.is_served {
-            self.go_on(browse);
+            self.advance_browse(browse);
         }
     }
 
-    pub fn user_fetched(
+    pub fn on_user_fetch_done(
         &mut self,
         request: u32,
         server: NetbiosName,
@@ -162,11 +172,16 @@ impl BrowserTurn<'_> {
             return;
         };
         match lists {
-            Ok(mut lists) => self.show(&browse, Ok(lists.pop().unwrap_or_default())),
-            Err(FetchFailure::NameNotFound) if server == ANY_SERVER => self.go_on(browse),
+            Ok(mut lists) => {
+                self.report_browse_result(&browse, Ok(lists.pop().unwrap_or_default()))
+            }
+            Err(FetchFailure::NameNotFound) if server == ANY_SERVER => self.advance_browse(browse),
             Err(why) => {
                 self.own.browsers.retain(|&known| known != (browse.domain, server));
-                self.go_on(OpenBrowse { failure: BrowseFailure::Browser(server, why), ..browse });
+                self.advance_browse(OpenBrowse {
+                    failure: BrowseFailure::Browser(server, why),
+                    ..browse
+                });
             }
         }
     }
@@ -174,7 +189,7 @@ impl BrowserTurn<'_> {
     /// Fails all pending browse requests because the network has become unavailable.
     pub fn end_browses(&mut self) {
         for browse in std::mem::take(&mut self.own.browses) {
-            self.show(&browse, Err(BrowseFailure::NotReady));
+            self.report_browse_result(&browse, Err(BrowseFailure::NotReady));
         }
     }
 }

@@ -5,11 +5,11 @@
 //! after four unanswered frames.
 
 use super::state::{BrowserTimer, Candidacy};
-use super::turn::BrowserTurn;
-use crate::io::{BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionTurn};
-use crate::planted::BrowserMistake;
+use super::turn::BrowserContext;
+use crate::io::{BrowserObservation, BrowserRole, ElectionCause, ElectionGround, ElectionStep};
+use crate::planted::BrowserInjectedBug;
 use crate::profile::MaintainServerList;
-use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, name_of};
+use crate::wire::browse::{BrowseFrame, Criteria, ElectionRequest, to_netbios_name};
 use std::cmp::Reverse;
 use winstorm_base::SimDuration;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -27,7 +27,7 @@ const REST: SimDuration = SECOND;
 /// longest delay.
 const ROUND_GAP: SimDuration = SimDuration::from_secs(6);
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     pub fn criteria(&self) -> Criteria {
         let (profile, nmbd) = (self.profile, self.own.nmbd.as_deref());
         let keeps_list = profile.maintain_server_list == MaintainServerList::Yes;
@@ -55,7 +55,7 @@ impl BrowserTurn<'_> {
     /// Compares the election version, the criteria, the uptime and finally the name, where the
     /// lower name wins.
     pub fn beats(&mut self, uptime_ms: u32, rival: &ElectionRequest<'_>) -> bool {
-        let name = name_of(rival.name, Suffix::WORKSTATION);
+        let name = to_netbios_name(rival.name, Suffix::WORKSTATION);
         let beats = (VERSION, self.criteria(), uptime_ms, Reverse(self.host.name))
             > (rival.version, rival.criteria, rival.uptime_ms, Reverse(name));
         let ground = match (self.criteria().0, rival.criteria.0) {
@@ -67,7 +67,7 @@ impl BrowserTurn<'_> {
         // a candidate.
         let is_in = beats || self.is_master() || self.own.election.candidacy != Candidacy::Idle;
         if rival.criteria.0 != 0 && is_in {
-            let turn = if beats { ElectionTurn::Outranks } else { ElectionTurn::Outranked };
+            let turn = if beats { ElectionStep::Outranks } else { ElectionStep::Outranked };
             self.observe(BrowserObservation::Contest(turn(name, ground)));
         }
         beats
@@ -75,7 +75,7 @@ impl BrowserTurn<'_> {
 
     pub fn send_candidacy(&mut self, criteria: Criteria, uptime_ms: u32) {
         let name = self.host.name;
-        let in_seconds = self.profile.makes(BrowserMistake::UptimeInSeconds);
+        let in_seconds = self.profile.has_injected_bug(BrowserInjectedBug::UptimeInSeconds);
         let uptime_ms = if in_seconds { uptime_ms / 1000 } else { uptime_ms };
         let frame =
             ElectionRequest { version: VERSION, criteria, uptime_ms, unused: 0, name: name.base() };
@@ -105,7 +105,7 @@ impl BrowserTurn<'_> {
 
     fn role_delay(&mut self) -> SimDuration {
         let leads = self.is_master() || self.is_primary() || self.own.election.claims.is_some();
-        self.within(match self.own.role {
+        self.random_duration(match self.own.role {
             _ if leads => self.profile.master_delay,
             BrowserRole::Backup => self.profile.backup_delay,
             _ => self.profile.potential_delay,
@@ -126,7 +126,7 @@ impl BrowserTurn<'_> {
             BrowseFrame::RequestElection(frame),
         );
         if domain == self.host.domain {
-            self.heard_candidate(&frame);
+            self.on_election_request(&frame);
         }
     }
 
@@ -140,7 +140,7 @@ impl BrowserTurn<'_> {
             nmbd.needs_election = true;
             return;
         }
-        self.stand();
+        self.become_candidate();
         if self.profile.opens_with_empty_frame {
             self.send_candidacy(Criteria(0), 0);
         } else if self.profile.elects_by_seconds {
@@ -148,7 +148,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    fn stand(&mut self) {
+    fn become_candidate(&mut self) {
         if self.own.election.candidacy == Candidacy::Idle {
             self.own.election.frames = 0;
         }
@@ -158,12 +158,12 @@ impl BrowserTurn<'_> {
         self.set(BrowserTimer::Election, delay);
     }
 
-    pub fn heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
+    pub fn on_election_request(&mut self, rival: &ElectionRequest<'_>) {
         if !self.is_browser() || self.own.election.candidacy == Candidacy::Resting {
             return;
         }
         if self.profile.nmbd {
-            return self.nmbd_heard_candidate(rival);
+            return self.nmbd_on_election_request(rival);
         }
         let uptime = self.round_uptime();
         let beats = self.beats(uptime, rival);
@@ -173,7 +173,7 @@ impl BrowserTurn<'_> {
             // election. Otherwise clients that keep forcing elections could postpone the result
             // forever.
             Candidacy::Running(sent) if sent == 0 || rival.version == 0 => {}
-            _ => self.stand(),
+            _ => self.become_candidate(),
         }
     }
 
@@ -192,7 +192,7 @@ impl BrowserTurn<'_> {
             return self.win();
         }
         if self.own.election.frames == FRAMES_MAX {
-            self.observe(BrowserObservation::Contest(ElectionTurn::GivesUp));
+            self.observe(BrowserObservation::Contest(ElectionStep::GivesUp));
             return self.lose();
         }
         let uptime = self.round_uptime();

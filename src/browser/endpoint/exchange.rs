@@ -5,12 +5,12 @@
 //! period at each hop: 51 minutes on a subnet and 72 in a domain. nmbd only adds entries.
 
 use super::master::PERIODS_KEPT;
-use super::state::{BrowserTimer, Errand, FetchFor};
-use super::turn::BrowserTurn;
+use super::state::{BrowserTimer, FetchPurpose, PendingRequest};
+use super::turn::BrowserContext;
 use crate::datagram::DatagramRoute;
-use crate::fetch::{FetchFailure, FetchOrder, FetchedList, ListQuestion, ServerEntry};
+use crate::fetch::{FetchFailure, FetchRequest, FetchedList, ListQuestion, ServerEntry};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
-use crate::list::{BrowseEntry, KnownFrom};
+use crate::list::{BrowseEntry, EntrySource};
 use crate::profile::MaintainServerList;
 use crate::wire::browse::{BrowseFrame, ServerType};
 use crate::wire::datagram::PORT;
@@ -37,15 +37,15 @@ const HEAD_START: SimDuration = SimDuration::from_secs(2);
 const NMBD_CALLS_BACK: SimDuration = SimDuration::from_secs(61);
 /// The maximum number of local masters waiting to be fetched by the domain master. Chosen to bound
 /// floods.
-const VISITS_MAX: usize = 1024;
+const SCHEDULED_FETCHES_MAX: usize = 1024;
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     /// Performs the periodic list exchange for the current role.
     pub fn exchange(&mut self) {
         match self.own.role {
             BrowserRole::Master => self.exchange_as_master(),
             BrowserRole::Backup => self.ask_master(),
-            BrowserRole::Potential => self.drafted(self.host.name),
+            BrowserRole::Potential => self.on_become_backup(self.host.name),
             BrowserRole::NonBrowser => {}
         }
     }
@@ -53,10 +53,10 @@ impl BrowserTurn<'_> {
     fn exchange_as_master(&mut self) {
         self.set(BrowserTimer::Exchange, self.profile.master_periodicity);
         if self.is_primary() {
-            let request = self.begin(Errand::Domains);
+            let request = self.begin_request(PendingRequest::Domains);
             self.call(NameCall::DomainMasters { request });
         } else if self.profile.knows_domain_master && (self.host.has_wins || !self.profile.nmbd) {
-            self.resolve(self.group(Suffix::DOMAIN_MASTER), Errand::DomainMaster);
+            self.resolve(self.group(Suffix::DOMAIN_MASTER), PendingRequest::DomainMaster);
         } else {
             self.observe(BrowserObservation::NoDomainMaster);
         }
@@ -69,9 +69,9 @@ impl BrowserTurn<'_> {
         if let Some(master) = self.own.master {
             self.set(BrowserTimer::Exchange, self.profile.backup_periodicity);
             return self.fetch_by_name(
-                FetchFor::Backup,
+                FetchPurpose::Backup,
                 master,
-                self.questions(FetchFor::Backup, master),
+                self.questions(FetchPurpose::Backup, master),
             );
         }
         self.set(BrowserTimer::Exchange, RETRY);
@@ -81,7 +81,7 @@ impl BrowserTurn<'_> {
     }
 
     /// Handles a local master announcement, from which a backup learns its master.
-    pub fn heard_master(&mut self, master: NetbiosName, period_ms: u32) {
+    pub fn on_master_announcement(&mut self, master: NetbiosName, period_ms: u32) {
         let kept = SimDuration::from_millis(period_ms.into()) * PERIODS_KEPT;
         self.own.master_until = self.clock + kept.max(self.profile.backup_periodicity);
         if self.own.role == BrowserRole::Backup && self.own.master.replace(master) != Some(master) {
@@ -104,12 +104,12 @@ impl BrowserTurn<'_> {
             && name.suffix() == Suffix::DOMAIN_MASTER
             && self.profile.asks_controllers
         {
-            self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), Errand::DomainMaster);
+            self.resolve(self.group(Suffix::DOMAIN_CONTROLLERS), PendingRequest::DomainMaster);
         } else if addresses.is_empty() {
             self.observe(BrowserObservation::NoDomainMaster);
         }
         for &address in addresses.iter().filter(|address| !address.is_broadcast()) {
-            let request = self.begin(Errand::DomainMaster);
+            let request = self.begin_request(PendingRequest::DomainMaster);
             self.call(NameCall::NodeStatus { request, name, address });
         }
     }
@@ -119,21 +119,27 @@ impl BrowserTurn<'_> {
         self.own.domain_master = Some((master, at));
         self.send(master, route, BrowseFrame::MasterAnnouncement { name: own.base() });
         let after = if self.profile.nmbd { SimDuration::ZERO } else { HEAD_START };
-        self.visit(after, FetchFor::Master, master, at);
+        self.schedule_fetch(after, FetchPurpose::Master, master, at);
     }
 
     /// Handles the announcement that a local master sends to the domain master.
-    pub fn heard_local_master(&mut self, master: NetbiosName, at: Ipv4Addr) {
+    pub fn on_local_master_contact(&mut self, master: NetbiosName, at: Ipv4Addr) {
         let is_deaf = self.host.was_promoted && self.profile.deaf_after_promotion;
         if self.is_primary() && (self.is_master() || self.profile.nmbd) && !is_deaf {
             let after = if self.profile.nmbd { NMBD_CALLS_BACK } else { SimDuration::ZERO };
-            self.visit(after, FetchFor::DomainMaster(at), master, at);
+            self.schedule_fetch(after, FetchPurpose::DomainMaster(at), master, at);
         }
     }
 
-    fn visit(&mut self, after: SimDuration, why: FetchFor, server: NetbiosName, at: Ipv4Addr) {
-        let visits = &mut self.own.visits;
-        if visits.len() + self.own.errands.len() < VISITS_MAX
+    fn schedule_fetch(
+        &mut self,
+        after: SimDuration,
+        why: FetchPurpose,
+        server: NetbiosName,
+        at: Ipv4Addr,
+    ) {
+        let visits = &mut self.own.scheduled_fetches;
+        if visits.len() + self.own.pending.len() < SCHEDULED_FETCHES_MAX
             && visits.iter().all(|visit| visit.1 != why)
         {
             visits.push((
@@ -142,17 +148,19 @@ impl BrowserTurn<'_> {
                 server,
                 at,
             ));
-            self.pay_visits();
+            self.run_due_fetches();
         }
     }
 
-    pub fn pay_visits(&mut self) {
-        let due = Vec::from_iter(self.own.visits.extract_if(.., |visit| visit.0 <= self.clock));
+    pub fn run_due_fetches(&mut self) {
+        let due = Vec::from_iter(
+            self.own.scheduled_fetches.extract_if(.., |visit| visit.0 <= self.clock),
+        );
         for (_, why, server, at) in due {
-            if self.profile.nmbd && why != FetchFor::Master {
+            if self.profile.nmbd && why != FetchPurpose::Master {
                 // After the first fetch, nmbd repeats it on its own period (measured) until one
                 // fails.
-                self.own.visits.push((
+                self.own.scheduled_fetches.push((
                     self.clock + self.profile.master_periodicity,
                     why,
                     server,
@@ -161,8 +169,8 @@ impl BrowserTurn<'_> {
             }
             self.fetch(why, server, at, self.questions(why, server));
         }
-        self.own.timers[BrowserTimer::Visit as usize] =
-            self.own.visits.iter().map(|visit| visit.0).min();
+        self.own.timers[BrowserTimer::ScheduledFetch as usize] =
+            self.own.scheduled_fetches.iter().map(|visit| visit.0).min();
     }
 
     fn fetch_order(&self) -> [ListKind; 2] {
@@ -170,11 +178,11 @@ impl BrowserTurn<'_> {
         if self.profile.nmbd { [Domains, Servers] } else { [Servers, Domains] }
     }
 
-    fn questions(&self, why: FetchFor, server: NetbiosName) -> Vec<ListQuestion> {
+    fn questions(&self, why: FetchPurpose, server: NetbiosName) -> Vec<ListQuestion> {
         let question = |kind| {
             let types = match (kind, why) {
-                (ListKind::Servers, FetchFor::DomainMaster(_)) => ServerType::LOCAL_LIST_ONLY,
-                (ListKind::Domains, FetchFor::DomainMaster(_)) => {
+                (ListKind::Servers, FetchPurpose::DomainMaster(_)) => ServerType::LOCAL_LIST_ONLY,
+                (ListKind::Domains, FetchPurpose::DomainMaster(_)) => {
                     ServerType::DOMAIN_ENUM | ServerType::LOCAL_LIST_ONLY
                 }
                 (ListKind::Servers, _) => ServerType::ALL,
@@ -193,22 +201,25 @@ impl BrowserTurn<'_> {
 
     pub fn fetch_by_name(
         &mut self,
-        why: FetchFor,
+        why: FetchPurpose,
         server: NetbiosName,
         questions: Vec<ListQuestion>,
     ) {
-        self.resolve(server.with_suffix(Suffix::SERVER), Errand::Address(why, server, questions));
+        self.resolve(
+            server.with_suffix(Suffix::SERVER),
+            PendingRequest::Address(why, server, questions),
+        );
     }
 
     pub fn fetch(
         &mut self,
-        why: FetchFor,
+        why: FetchPurpose,
         server: NetbiosName,
         address: Ipv4Addr,
         questions: Vec<ListQuestion>,
     ) {
-        let request = self.begin(Errand::Lists(why, server));
-        self.host.orders.push(FetchOrder {
+        let request = self.begin_request(PendingRequest::Lists(why, server));
+        self.host.orders.push(FetchRequest {
             request,
             adapter: self.own.adapter,
             server,
@@ -217,17 +228,17 @@ impl BrowserTurn<'_> {
         });
     }
 
-    pub fn fetched(
+    pub fn on_fetch_done(
         &mut self,
-        why: FetchFor,
+        why: FetchPurpose,
         server: NetbiosName,
         lists: Result<Vec<FetchedList>, FetchFailure>,
     ) {
         let from = match why {
-            FetchFor::User(request) => return self.user_fetched(request, server, lists),
-            FetchFor::Backup if self.own.master != Some(server) => return,
-            FetchFor::Backup | FetchFor::Master => KnownFrom::Above,
-            FetchFor::DomainMaster(at) => KnownFrom::LocalMaster(at),
+            FetchPurpose::User(request) => return self.on_user_fetch_done(request, server, lists),
+            FetchPurpose::Backup if self.own.master != Some(server) => return,
+            FetchPurpose::Backup | FetchPurpose::Master => EntrySource::Above,
+            FetchPurpose::DomainMaster(at) => EntrySource::LocalMaster(at),
         };
         self.observe(BrowserObservation::Fetched(
             server,
@@ -238,19 +249,19 @@ impl BrowserTurn<'_> {
                 self.own.failures = 0;
                 match &mut self.own.nmbd {
                     Some(nmbd) => nmbd.fetched.push((from, lists)),
-                    None => self.take_lists(from, &lists),
+                    None => self.merge_fetched_lists(from, &lists),
                 }
             }
-            Err(_) if why == FetchFor::Backup => self.backup_failed(server),
-            Err(_) if why == FetchFor::Master => {
+            Err(_) if why == FetchPurpose::Backup => self.backup_failed(server),
+            Err(_) if why == FetchPurpose::Master => {
                 self.own.domain_master = None;
                 self.log(BrowserEvent::FetchFailed, Some(server));
             }
-            Err(_) => self.own.visits.retain(|visit| visit.1 != why),
+            Err(_) => self.own.scheduled_fetches.retain(|visit| visit.1 != why),
         }
     }
 
-    pub fn take_lists(&mut self, from: KnownFrom, lists: &[FetchedList]) {
+    pub fn merge_fetched_lists(&mut self, from: EntrySource, lists: &[FetchedList]) {
         for (kind, list) in self.fetch_order().into_iter().zip(lists) {
             self.merge(kind, list.iter(), from);
         }
@@ -285,7 +296,7 @@ impl BrowserTurn<'_> {
         // WINS knows at least this domain, so an empty result means that it did not answer. Earlier
         // entries then age out.
         if !masters.is_empty() {
-            self.merge(ListKind::Domains, entries, KnownFrom::Wins);
+            self.merge(ListKind::Domains, entries, EntrySource::Wins);
         }
     }
 
@@ -293,13 +304,13 @@ impl BrowserTurn<'_> {
         &mut self,
         kind: ListKind,
         said: impl Iterator<Item = ServerEntry<'e>>,
-        from: KnownFrom,
+        from: EntrySource,
     ) {
         let profile = self.profile;
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
         let entries = said.map(|said| BrowseEntry::new(said, from, expires)).collect();
-        self.change(kind, |list| {
+        self.modify_list(kind, |list| {
             list.merge(entries, (!profile.nmbd).then_some(from), profile.entries_max)
         });
     }

@@ -2,12 +2,12 @@
 //! listing them to clients (MS-BRWS 3.3.5.3 to 3.3.5.7).
 
 use super::state::BrowserTimer;
-use super::turn::BrowserTurn;
+use super::turn::BrowserContext;
 use crate::datagram::{DatagramRoute, MailslotMessage};
 use crate::fetch::ServerEntry;
 use crate::io::{BrowserObservation, ListKind};
-use crate::list::{BrowseEntry, KnownFrom};
-use crate::planted::BrowserMistake;
+use crate::list::{BrowseEntry, EntrySource};
+use crate::planted::BrowserInjectedBug;
 use crate::wire::browse::{
     BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
 };
@@ -20,17 +20,17 @@ pub const PERIODS_KEPT: u64 = 3;
 const DRAFT_WAIT: SimDuration = SimDuration::from_millis(43_300);
 /// The number of permanent backup browsers at which the master promotes no others (NT 4.0 Resource
 /// Kit).
-const STANDING_BACKUPS_ENOUGH: usize = 3;
+const PERMANENT_BACKUPS_ENOUGH: usize = 3;
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     /// Adds, refreshes or removes the list entry for an announcement.
-    pub fn list(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
+    pub fn record_announcement(&mut self, kind: ListKind, said: &ServerAnnouncement<'_>) {
         let ServerAnnouncement { os_version, server_type, comment, .. } = *said;
         let name = said.name.name(Suffix::WORKSTATION);
         let period = SimDuration::from_millis(said.period_ms.into());
         if server_type == ServerType::NONE {
-            self.tell_announced(kind, name, SimDuration::ZERO);
-            return self.change(kind, |list| list.remove(name));
+            self.report_announced(kind, name, SimDuration::ZERO);
+            return self.modify_list(kind, |list| list.remove(name));
         }
         if comment.len() > self.profile.comment_max.into() || said.name.text().is_empty() {
             return;
@@ -39,46 +39,50 @@ impl BrowserTurn<'_> {
             // nmbd truncates the period to whole seconds and treats a lifetime of 0 as infinite
             // (measured).
             ..1000 if self.profile.nmbd => SimTime::MAX,
-            _ if self.profile.makes(BrowserMistake::PeriodInSeconds) => {
+            _ if self.profile.has_injected_bug(BrowserInjectedBug::PeriodInSeconds) => {
                 self.now.time + period * 1000 * PERIODS_KEPT
             }
-            _ if self.profile.makes(BrowserMistake::ExpiresAfterOnePeriod) => {
+            _ if self.profile.has_injected_bug(BrowserInjectedBug::ExpiresAfterOnePeriod) => {
                 self.now.time + period
             }
             _ => self.now.time + period * PERIODS_KEPT,
         };
         let entry = ServerEntry { name: said.name.text(), os_version, server_type, comment };
         let most = self.profile.entries_max;
-        self.change(kind, |list| {
-            list.put(BrowseEntry::new(entry, KnownFrom::Subnet, expires), most)
+        self.modify_list(kind, |list| {
+            list.put(BrowseEntry::new(entry, EntrySource::Subnet, expires), most)
         });
         if self.servers().get(name).is_some() {
-            self.tell_announced(kind, name, period);
+            self.report_announced(kind, name, period);
         }
     }
 
-    fn tell_announced(&mut self, kind: ListKind, name: NetbiosName, period: SimDuration) {
+    fn report_announced(&mut self, kind: ListKind, name: NetbiosName, period: SimDuration) {
         if kind == ListKind::Servers && self.is_master() && name != self.host.name {
             self.observe(BrowserObservation::Announced(name, period));
         }
     }
 
     /// Removes expired entries from both lists.
-    pub fn age(&mut self) {
+    pub fn expire_entries(&mut self) {
         let clock = self.clock;
         for kind in [ListKind::Servers, ListKind::Domains] {
             if self.own.lists[kind as usize].sweep_at().is_some_and(|at| at <= clock) {
-                self.change(kind, |list| list.retain(|entry| entry.expires > clock));
+                self.modify_list(kind, |list| list.retain(|entry| entry.expires > clock));
                 let servers = &self.own.lists[ListKind::Servers as usize];
                 self.own.backups.retain(|&backup| servers.get(backup).is_some());
-                self.draft();
+                self.promote_backup();
             }
         }
     }
 
     /// Handles a server's announcement to this master.
-    pub fn heard_server(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
-        self.list(ListKind::Servers, said);
+    pub fn on_server_announcement(
+        &mut self,
+        said: &ServerAnnouncement<'_>,
+        message: &MailslotMessage,
+    ) {
+        self.record_announcement(ListKind::Servers, said);
         if self.profile.nmbd {
             return;
         }
@@ -97,7 +101,7 @@ impl BrowserTurn<'_> {
             self.own.backups.insert(0, name);
             self.own.backups.truncate(u8::MAX.into());
         }
-        self.draft();
+        self.promote_backup();
     }
 
     fn lacks_backup(&self) -> bool {
@@ -106,14 +110,14 @@ impl BrowserTurn<'_> {
         let drafted = backups
             .filter(|entry| entry.server_type.contains(ServerType::POTENTIAL_BROWSER))
             .count();
-        let wanted = 1 + servers.local() / self.profile.servers_per_backup.max(1);
-        self.own.backups.len() - drafted < STANDING_BACKUPS_ENOUGH
+        let wanted = 1 + servers.local_count() / self.profile.servers_per_backup.max(1);
+        self.own.backups.len() - drafted < PERMANENT_BACKUPS_ENOUGH
             && (drafted as u32) < wanted.min(self.profile.backups_max.into())
     }
 
     /// Promotes a potential browser to backup if one is needed, choosing the one most likely to be
     /// alive.
-    pub fn draft(&mut self) {
+    pub fn promote_backup(&mut self) {
         if !self.is_master()
             || self.profile.nmbd
             || self.is_set(BrowserTimer::Draft)
@@ -139,8 +143,9 @@ impl BrowserTurn<'_> {
     }
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
-    pub fn name_backups(&mut self, count: u8, token: u32, message: &MailslotMessage) {
-        let most = if self.servers().local() < self.profile.alone_below { 1 } else { count.max(1) };
+    pub fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
+        let most =
+            if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(most.into());
         let mut room = Vec::new();
         let names = BackupNames::new(all.map(NetbiosName::base), &mut room);

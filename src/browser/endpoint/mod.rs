@@ -11,15 +11,15 @@ mod roles;
 mod state;
 mod turn;
 
-pub(super) use state::{BrowserTimer, Computer, Endpoint, Errand};
-pub(super) use turn::BrowserTurn;
+pub(super) use state::{BrowserTimer, Computer, Endpoint, PendingRequest};
+pub(super) use turn::BrowserContext;
 
 use super::datagram::{DatagramInput, DatagramOutput, MailslotMessage, NameHolders};
 use super::fetch::FetchFailure;
 use super::io::{BrowserEvent, ListKind};
-use super::planted::BrowserMistake;
+use super::planted::BrowserInjectedBug;
 use super::topics::topic_of;
-use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, name_of};
+use crate::wire::browse::{BrowseFrame, BrowseFrameError, ServerType, to_netbios_name};
 use winstorm_base::{Machine, Outbox, SimTime, earliest};
 use winstorm_wire::name_calls::NameReply;
 use winstorm_wire::name_service::NodeStatusName;
@@ -47,17 +47,17 @@ impl Endpoint {
 }
 
 /// Returns the computer name found in a node status response.
-fn computer_among(names: &[NodeStatusName]) -> Option<NetbiosName> {
+fn computer_name_in(names: &[NodeStatusName]) -> Option<NetbiosName> {
     let own = names.iter().find(|own| own.name.suffix() == Suffix::SERVER && !own.flags.is_group());
     own.map(|own| own.name.with_suffix(Suffix::WORKSTATION))
 }
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     pub fn on_deadline(&mut self) {
         self.own.datagrams.on_deadline(self.now, &mut Outbox::default());
         self.browses_due();
         match &self.own.nmbd {
-            Some(nmbd) if nmbd.wait_ends(self.own) <= self.now.time => self.nmbd_turn(),
+            Some(nmbd) if nmbd.wait_ends(self.own) <= self.now.time => self.nmbd_iterate(),
             Some(_) => {}
             None => self.act_on_timers(),
         }
@@ -70,26 +70,26 @@ impl BrowserTurn<'_> {
             }
             match timer {
                 BrowserTimer::Start => self.start(),
-                BrowserTimer::Election if self.profile.nmbd => self.nmbd_elect_on(),
+                BrowserTimer::Election if self.profile.nmbd => self.nmbd_resume_election(),
                 BrowserTimer::Election => self.election_timer(),
                 BrowserTimer::Search => self.search(),
                 BrowserTimer::Announce => self.announce(),
                 BrowserTimer::RollCall => self.announce_again(),
                 BrowserTimer::Storm => self.storm(),
                 BrowserTimer::AnnounceDomain => self.announce_domain(),
-                BrowserTimer::Draft => self.draft(),
+                BrowserTimer::Draft => self.promote_backup(),
                 BrowserTimer::Exchange => self.exchange(),
-                BrowserTimer::Visit => self.pay_visits(),
+                BrowserTimer::ScheduledFetch => self.run_due_fetches(),
             }
         }
-        self.age();
+        self.expire_entries();
     }
 
     pub fn datagram(&mut self, broadcast: bool, bytes: &[u8]) {
         let own = [self.host.name, self.host.domain, NetbiosName::MSBROWSE];
         let holds =
             |name: NetbiosName| own.iter().any(|own| own.with_suffix(name.suffix()) == name);
-        let done = self.tell_datagrams(DatagramInput::Packet { bytes, holds: &holds });
+        let done = self.drive_datagram_service(DatagramInput::Packet { bytes, holds: &holds });
         for item in &done.items {
             let DatagramOutput::Delivered(message) = item else { continue };
             let sender = message.from.with_suffix(Suffix::WORKSTATION);
@@ -101,7 +101,7 @@ impl BrowserTurn<'_> {
                     // nmbd receives each broadcast twice by default, and handles both copies.
                     for _ in 0..1 + u8::from(broadcast && self.profile.hears_twice) {
                         self.frame(&frame, message);
-                        self.nmbd_turn();
+                        self.nmbd_iterate();
                     }
                 }
             }
@@ -118,38 +118,41 @@ impl BrowserTurn<'_> {
         let is_master = |server_type: ServerType| server_type.contains(ServerType::MASTER_BROWSER);
         match *frame {
             HostAnnouncement(said) | LocalMasterAnnouncement(said) if self.is_master() => {
-                self.heard_server(&said, message);
+                self.on_server_announcement(&said, message);
                 if is_master(said.server_type)
-                    && !self.profile.makes(BrowserMistake::IgnoresOtherMasters)
+                    && !self.profile.has_injected_bug(BrowserInjectedBug::IgnoresOtherMasters)
                 {
-                    self.heard_rival(&said, message);
+                    self.on_rival_master(&said, message);
                 }
             }
             LocalMasterAnnouncement(said) if self.profile.nmbd => {
-                self.list(ListKind::Servers, &said)
+                self.record_announcement(ListKind::Servers, &said)
             }
             LocalMasterAnnouncement(said) if is_master(said.server_type) => {
                 self.end_search();
-                self.heard_master(said.name.name(Suffix::WORKSTATION), said.period_ms);
+                self.on_master_announcement(said.name.name(Suffix::WORKSTATION), said.period_ms);
             }
-            DomainAnnouncement(said) if self.is_master() => self.list(ListKind::Domains, &said),
-            AnnouncementRequest { .. } => self.asked_to_announce(to),
-            RequestElection(rival) => self.heard_candidate(&rival),
+            DomainAnnouncement(said) if self.is_master() => {
+                self.record_announcement(ListKind::Domains, &said)
+            }
+            AnnouncementRequest { .. } => self.on_announcement_request(to),
+            RequestElection(rival) => self.on_election_request(&rival),
             GetBackupListRequest { count, token } => {
                 let is_asked = [Suffix::LOCAL_MASTER, Suffix::DOMAIN_MASTER]
                     .map(|suffix| self.group(suffix))
                     .contains(&to);
                 if is_asked && self.is_browser() && !self.profile.drops_backup_list_requests {
-                    self.name_backups(count, token, message);
+                    self.send_backup_list(count, token, message);
                 }
             }
-            GetBackupListResponse { token, names } => self.heard_backups(token, names),
+            GetBackupListResponse { token, names } => self.on_backup_list(token, names),
             BecomeBackup { .. } if topic == self.host.name => {
-                self.drafted(message.from.with_suffix(Suffix::WORKSTATION))
+                self.on_become_backup(message.from.with_suffix(Suffix::WORKSTATION))
             }
-            MasterAnnouncement { name } => {
-                self.heard_local_master(name_of(name, Suffix::WORKSTATION), *message.reply_to.ip())
-            }
+            MasterAnnouncement { name } => self.on_local_master_contact(
+                to_netbios_name(name, Suffix::WORKSTATION),
+                *message.reply_to.ip(),
+            ),
             ResetState { options } => self.reset(options),
             HostAnnouncement(_)
             | LocalMasterAnnouncement(_)
@@ -171,49 +174,50 @@ impl BrowserTurn<'_> {
             NameReply::Resolved { request, .. }
             | NameReply::NodeStatus { request, .. }
             | NameReply::DomainMasters { request, .. } => {
-                let Some(errand) = self.end(request) else { return };
+                let Some(errand) = self.take_request(request) else { return };
                 self.nmbd_woken();
                 self.nmbd_stay_busy();
-                self.errand_done(errand, reply);
+                self.complete_request(errand, reply);
             }
             _ => return,
         }
-        self.nmbd_turn();
+        self.nmbd_iterate();
     }
 
-    fn errand_done(&mut self, errand: Errand, reply: &NameReply) {
+    fn complete_request(&mut self, errand: PendingRequest, reply: &NameReply) {
         match (errand, reply) {
-            (Errand::Address(why, server, questions), NameReply::Resolved { addresses, .. }) => {
-                match addresses.first() {
-                    Some(&address) => self.fetch(why, server, address, questions),
-                    None => self.fetched(why, server, Err(FetchFailure::NameNotFound)),
-                }
-            }
             (
-                Errand::Datagram,
+                PendingRequest::Address(why, server, questions),
+                NameReply::Resolved { addresses, .. },
+            ) => match addresses.first() {
+                Some(&address) => self.fetch(why, server, address, questions),
+                None => self.on_fetch_done(why, server, Err(FetchFailure::NameNotFound)),
+            },
+            (
+                PendingRequest::Datagram,
                 &NameReply::Resolved { name, ref addresses, group, by_broadcast, .. },
             ) => {
                 let holders = NameHolders { addresses, is_group: group, by_broadcast };
-                self.tell_datagrams(DatagramInput::Resolved { name, holders });
+                self.drive_datagram_service(DatagramInput::Resolved { name, holders });
             }
-            (Errand::MasterLives, NameReply::Resolved { addresses, .. })
+            (PendingRequest::MasterCheck, NameReply::Resolved { addresses, .. })
                 if addresses.is_empty() =>
             {
                 self.nmbd_found_no_master()
             }
-            (Errand::DomainMaster, NameReply::Resolved { name, addresses, .. }) => {
+            (PendingRequest::DomainMaster, NameReply::Resolved { name, addresses, .. }) => {
                 self.found_controllers(*name, addresses)
             }
-            (Errand::DomainMaster, NameReply::NodeStatus { address, names, .. }) => {
+            (PendingRequest::DomainMaster, NameReply::NodeStatus { address, names, .. }) => {
                 let is_it = names.iter().any(|own| own.name == self.group(Suffix::DOMAIN_MASTER));
-                if let Some(master) = computer_among(names).filter(|_| is_it) {
+                if let Some(master) = computer_name_in(names).filter(|_| is_it) {
                     self.found_domain_master(master, *address);
                 }
             }
-            (Errand::Refuser, NameReply::NodeStatus { names, .. }) => {
-                self.log_refusal(computer_among(names))
+            (PendingRequest::Refuser, NameReply::NodeStatus { names, .. }) => {
+                self.log_refusal(computer_name_in(names))
             }
-            (Errand::Domains, NameReply::DomainMasters { masters, .. }) => {
+            (PendingRequest::Domains, NameReply::DomainMasters { masters, .. }) => {
                 self.found_domains(masters)
             }
             _ => {}

@@ -9,10 +9,10 @@
 //! Idle iterations are computed rather than simulated, and packets for other hosts are ignored
 //! until something is due.
 
-use super::state::{BrowserTimer, Candidacy, Endpoint, Errand, NmbdLoop};
-use super::turn::BrowserTurn;
+use super::state::{BrowserTimer, Candidacy, Endpoint, NmbdLoop, PendingRequest};
+use super::turn::BrowserContext;
 use crate::io::{BrowserOutput, ElectionCause, ListKind};
-use crate::wire::browse::{ElectionRequest, name_of};
+use crate::wire::browse::{ElectionRequest, to_netbios_name};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::Suffix;
 
@@ -24,15 +24,15 @@ const FRAMES_TO_WIN: u8 = 5;
 /// The number of rivals at which a subnet counts as busy, so that uptimes are fresh. Only simulated
 /// hosts could all stay in step. Chosen between the measurements: three hosts tied, and among
 /// sixteen none did.
-const CROWD: usize = 6;
+const BUSY_RIVAL_COUNT: usize = 6;
 /// The minimum time from startup until nmbd joins an election, because it needs its `<1E>` name
 /// first.
-const NAMES_TAKE: SimDuration = SimDuration::from_secs(4);
+const NAME_REGISTRATION_TIME: SimDuration = SimDuration::from_secs(4);
 /// The minimum interval between writes of `browse.dat`. The next constant is how long an answered
 /// query keeps nmbd busy. Neither is visible on the wire; both are inferred from when that file
 /// changes.
 const FILE_GAP: SimDuration = SimDuration::from_secs(5);
-const QUESTION_LASTS: SimDuration = SimDuration::from_secs(2);
+const BUSY_AFTER_QUERY: SimDuration = SimDuration::from_secs(2);
 
 fn whole_second(time: SimTime) -> SimTime {
     SimTime(time.0 - time.0 % SECOND.0)
@@ -62,7 +62,7 @@ impl NmbdLoop {
             || self.busy_until.is_some()
             || election.candidacy != Candidacy::Idle
             || election.claims.is_some()
-            || !own.errands.is_empty()
+            || !own.pending.is_empty()
     }
 
     /// Returns the time of the next iteration if no packet arrives.
@@ -71,22 +71,22 @@ impl NmbdLoop {
     }
 }
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     /// Finishes the loop iteration after its packet has been handled, then runs the iterations that
     /// nmbd's own broadcasts trigger.
-    pub fn nmbd_turn(&mut self) {
+    pub fn nmbd_iterate(&mut self) {
         while self.own.nmbd.is_some() {
             self.nmbd_elect();
             self.act_on_timers();
-            self.nmbd_finish_turn();
-            let has_names = self.clock >= whole_second(self.host.booted) + NAMES_TAKE;
+            self.nmbd_finish_iteration();
+            let has_names = self.clock >= whole_second(self.host.booted) + NAME_REGISTRATION_TIME;
             self.clock = whole_second(self.now.time);
             let Some(nmbd) = &mut self.own.nmbd else { return };
             nmbd.waits_since = self.now.time;
             if nmbd.needs_election && has_names && self.own.election.candidacy == Candidacy::Idle {
                 (nmbd.needs_election, self.own.election.candidacy) = (false, Candidacy::Running(0));
             }
-            if !std::mem::take(&mut nmbd.hears_itself) {
+            if !std::mem::take(&mut nmbd.has_broadcast) {
                 return;
             }
         }
@@ -94,12 +94,12 @@ impl BrowserTurn<'_> {
 
     /// Wakes nmbd for a name service broadcast, which may be its own.
     pub fn nmbd_woken(&mut self) {
-        (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_turn());
+        (0..1 + u8::from(self.profile.hears_twice)).for_each(|_| self.nmbd_iterate());
     }
 
     /// Writes `browse.dat` and then merges the fetched lists, so that they are served one iteration
     /// later.
-    fn nmbd_finish_turn(&mut self) {
+    fn nmbd_finish_iteration(&mut self) {
         let Some(nmbd) = &mut self.own.nmbd else { return };
         nmbd.busy_until.take_if(|until| *until <= self.clock);
         let fetched = std::mem::take(&mut nmbd.fetched);
@@ -107,25 +107,25 @@ impl BrowserTurn<'_> {
             nmbd.file_at = self.clock;
             self.nmbd_write_file();
         }
-        fetched.into_iter().for_each(|(from, lists)| self.take_lists(from, &lists));
+        fetched.into_iter().for_each(|(from, lists)| self.merge_fetched_lists(from, &lists));
     }
 
     pub fn nmbd_write_file(&mut self) {
         let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_file_old) else { return };
         nmbd.is_file_old = false;
         let changes = [ListKind::Servers, ListKind::Domains]
-            .map(|kind| (kind, nmbd.file[kind as usize].copy(&self.own.lists[kind as usize])));
-        changes.into_iter().for_each(|(kind, changes)| self.tell_changes(kind, changes));
+            .map(|kind| (kind, nmbd.file[kind as usize].copy_from(&self.own.lists[kind as usize])));
+        changes.into_iter().for_each(|(kind, changes)| self.report_changes(kind, changes));
     }
 
     pub fn nmbd_stay_busy(&mut self) {
         if let Some(nmbd) = &mut self.own.nmbd {
-            nmbd.busy_until = Some(whole_second(self.now.time) + QUESTION_LASTS);
+            nmbd.busy_until = Some(whole_second(self.now.time) + BUSY_AFTER_QUERY);
         }
     }
 
     /// Tells the host whether other hosts' packets currently need to wake nmbd.
-    pub fn nmbd_tell_alertness(&mut self) {
+    pub fn nmbd_update_sniffing(&mut self) {
         let is_due = self.own.due().is_some_and(|due| due <= self.now.time);
         let on = self.own.is_started
             && self.own.nmbd.as_ref().is_some_and(|nmbd| {
@@ -133,7 +133,7 @@ impl BrowserTurn<'_> {
             });
         if let Some(nmbd) = self.own.nmbd.as_mut().filter(|nmbd| nmbd.is_alert != on) {
             nmbd.is_alert = on;
-            self.out.push(BrowserOutput::Overhear { adapter: self.own.adapter, on });
+            self.out.push(BrowserOutput::Sniff { adapter: self.own.adapter, on });
         }
     }
 
@@ -150,7 +150,7 @@ impl BrowserTurn<'_> {
         };
         nmbd.elections_at = clock;
         let Candidacy::Running(sent) = self.own.election.candidacy else { return };
-        let is_crowded = nmbd.rivals.len() >= CROWD;
+        let is_crowded = nmbd.rivals.len() >= BUSY_RIVAL_COUNT;
         self.send_candidacy(
             self.criteria(),
             self.uptime_ms(if is_crowded { self.now.time } else { clock }),
@@ -163,7 +163,7 @@ impl BrowserTurn<'_> {
     }
 
     /// Resumes an election that a clash between masters interrupted, with one frame left to send.
-    pub fn nmbd_elect_on(&mut self) {
+    pub fn nmbd_resume_election(&mut self) {
         if self.is_browser() {
             self.own.election.candidacy = Candidacy::Running(FRAMES_TO_WIN - 1);
         }
@@ -171,11 +171,12 @@ impl BrowserTurn<'_> {
 
     /// Handles an election frame. A weaker frame does not restart the frame count of a running
     /// candidate.
-    pub fn nmbd_heard_candidate(&mut self, rival: &ElectionRequest<'_>) {
+    pub fn nmbd_on_election_request(&mut self, rival: &ElectionRequest<'_>) {
         let wins = self.beats(self.uptime_ms(self.now.time), rival);
         let Some(nmbd) = &mut self.own.nmbd else { return };
-        let name = name_of(rival.name, Suffix::WORKSTATION);
-        if nmbd.rivals.len() < CROWD && rival.version > 0 && !nmbd.rivals.contains(&name) {
+        let name = to_netbios_name(rival.name, Suffix::WORKSTATION);
+        if nmbd.rivals.len() < BUSY_RIVAL_COUNT && rival.version > 0 && !nmbd.rivals.contains(&name)
+        {
             nmbd.rivals.push(name);
         }
         nmbd.needs_election = wins && self.own.election.candidacy == Candidacy::Idle;
@@ -191,7 +192,7 @@ impl BrowserTurn<'_> {
         self.own.nmbd.iter_mut().for_each(|nmbd| nmbd.rivals.clear());
         self.set(BrowserTimer::Search, self.profile.master_check);
         if !self.is_master() {
-            self.resolve(self.group(Suffix::LOCAL_MASTER), Errand::MasterLives);
+            self.resolve(self.group(Suffix::LOCAL_MASTER), PendingRequest::MasterCheck);
         }
     }
 

@@ -1,14 +1,14 @@
 //! Role transitions: how a browser starts, becomes master, steps down and stops (MS-BRWS 3.3.3 to
 //! 3.3.7).
 
-use super::state::{BrowserTimer, Candidacy, Errand, FetchFor, NmbdLoop};
-use super::turn::BrowserTurn;
+use super::state::{BrowserTimer, Candidacy, FetchPurpose, NmbdLoop, PendingRequest};
+use super::turn::BrowserContext;
 use crate::datagram::{DatagramRoute, MailslotMessage};
 use crate::io::{
-    BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionTurn, ListKind,
+    BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ElectionStep, ListKind,
 };
-use crate::list::KnownFrom;
-use crate::planted::BrowserMistake;
+use crate::list::EntrySource;
+use crate::planted::BrowserInjectedBug;
 use crate::profile::{DomainRole, MaintainServerList};
 use crate::wire::browse::{
     BrowseFrame, RESET_CLEAR_ALL, RESET_STOP_MASTER, ServerAnnouncement, ServerType,
@@ -30,11 +30,11 @@ const NMBD_CALLS_ROLL_BELOW: usize = 10;
 ///
 /// Usually both abandon the election. In 3 of 26 measured pairs one continued; the cause is
 /// unknown.
-const NMBD_ELECTS_ON: Odds = Odds { numerator: 3, denominator: 52 };
+const NMBD_RESUMES_ELECTION: Odds = Odds { numerator: 3, denominator: 52 };
 /// The name that one nmbd uses to address another.
 const ANY_SAMBA: NetbiosName = NetbiosName::from_bytes(*b"__SAMBA__       ");
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     /// Starts the server and its browser.
     pub fn start(&mut self) {
         self.own.is_started = true;
@@ -80,33 +80,33 @@ impl BrowserTurn<'_> {
     }
 
     /// Stops the browser and all announcements, and cancels all timers and pending requests.
-    fn fall_silent(&mut self, can_call: bool) {
+    fn stop_all(&mut self, can_call: bool) {
         self.stop_browser(can_call);
         self.end_browses();
-        (self.own.is_started, self.own.timers, self.own.errands, self.own.browsers) =
+        (self.own.is_started, self.own.timers, self.own.pending, self.own.browsers) =
             Default::default();
         self.nmbd_write_file();
-        self.nmbd_tell_alertness();
+        self.nmbd_update_sniffing();
         self.own.nmbd = None;
     }
 
     /// Restarts the browser after the host has moved to another subnet or scope.
-    pub fn begin_anew(&mut self) {
+    pub fn restart(&mut self) {
         if self.own.is_started {
-            self.fall_silent(false);
+            self.stop_all(false);
             self.set(BrowserTimer::Start, self.profile.start_delay);
         }
     }
 
     pub fn shut_down(&mut self) {
         if self.own.is_started {
-            self.announce_farewell();
+            self.announce_shutdown();
         }
         if self.profile.nmbd {
             // nmbd exits without releasing the master names (measured).
             (self.own.role, self.own.election) = Default::default();
         }
-        self.fall_silent(self.profile.elects_at_shutdown);
+        self.stop_all(self.profile.elects_at_shutdown);
     }
 
     /// Starts or stops the browser to match `Computer::runs`, while the server keeps running.
@@ -121,14 +121,20 @@ impl BrowserTurn<'_> {
     /// Switches to `role` and cancels the work that was pending for the previous role.
     pub fn take_role(&mut self, role: BrowserRole) {
         use BrowserTimer::*;
-        [AnnounceDomain, Draft, Exchange, Visit].into_iter().for_each(|timer| self.cancel(timer));
-        self.own.errands.retain(|(_, errand)| match errand {
-            Errand::Address(why, ..) | Errand::Lists(why, _) => matches!(why, FetchFor::User(_)),
-            Errand::DomainMaster | Errand::Domains => false,
-            Errand::MasterLives | Errand::Refuser | Errand::Datagram => true,
+        [AnnounceDomain, Draft, Exchange, ScheduledFetch]
+            .into_iter()
+            .for_each(|timer| self.cancel(timer));
+        self.own.pending.retain(|(_, errand)| match errand {
+            PendingRequest::Address(why, ..) | PendingRequest::Lists(why, _) => {
+                matches!(why, FetchPurpose::User(_))
+            }
+            PendingRequest::DomainMaster | PendingRequest::Domains => false,
+            PendingRequest::MasterCheck | PendingRequest::Refuser | PendingRequest::Datagram => {
+                true
+            }
         });
         (self.own.role, self.own.master, self.own.failures) = (role, None, 0);
-        (self.own.backups, self.own.visits) = Default::default();
+        (self.own.backups, self.own.scheduled_fetches) = Default::default();
         self.observe(BrowserObservation::Role(role));
         match role {
             BrowserRole::Master => {}
@@ -145,9 +151,9 @@ impl BrowserTurn<'_> {
     /// `keeps` is `false`.
     fn keep_lists(&mut self, keeps: bool) {
         for kind in [ListKind::Servers, ListKind::Domains] {
-            self.change(kind, |list| {
+            self.modify_list(kind, |list| {
                 list.retain(|entry| {
-                    entry.from = KnownFrom::Above;
+                    entry.from = EntrySource::Above;
                     keeps
                 })
             });
@@ -179,7 +185,7 @@ impl BrowserTurn<'_> {
 
     pub fn win(&mut self) {
         self.own.election.won_last = true;
-        self.observe(BrowserObservation::Contest(ElectionTurn::Won));
+        self.observe(BrowserObservation::Contest(ElectionStep::Won));
         let is_stuck =
             self.profile.nmbd && self.profile.stuck_after_refusal && self.own.election.refusals > 0;
         if !self.is_master() && self.own.election.claims.is_none() && !is_stuck {
@@ -206,11 +212,11 @@ impl BrowserTurn<'_> {
         if !is_needed || !self.master_names().contains(&name) {
             return;
         }
-        self.observe(BrowserObservation::Contest(ElectionTurn::Refused(by)));
+        self.observe(BrowserObservation::Contest(ElectionStep::Refused(by)));
         self.step_down();
         self.own.election.refusals = self.own.election.refusals.saturating_add(1);
         if !self.profile.nmbd {
-            let request = self.begin(Errand::Refuser);
+            let request = self.begin_request(PendingRequest::Refuser);
             self.call(NameCall::NodeStatus { request, name, address: by });
             self.set(BrowserTimer::Search, AFTER_REFUSAL);
         }
@@ -239,7 +245,7 @@ impl BrowserTurn<'_> {
         if self.profile.nmbd {
             if known < NMBD_CALLS_ROLL_BELOW {
                 self.ask_for_announcements(everybody);
-                self.asked_to_announce(everybody);
+                self.on_announcement_request(everybody);
             }
             return;
         }
@@ -251,7 +257,7 @@ impl BrowserTurn<'_> {
             self.ask_for_announcements(NetbiosName::MSBROWSE);
         }
         self.announce_domain();
-        let delay = self.within(self.profile.first_master_announcement);
+        let delay = self.random_duration(self.profile.first_master_announcement);
         self.set(BrowserTimer::Announce, delay);
         self.set(BrowserTimer::Draft, self.profile.draft_after);
     }
@@ -259,7 +265,8 @@ impl BrowserTurn<'_> {
     /// Gives up the master role or the claim to it. A host that always maintains a list becomes a
     /// backup.
     pub fn step_down(&mut self) {
-        if !(self.is_master() && self.profile.makes(BrowserMistake::LoserKeepsName)) {
+        if !(self.is_master() && self.profile.has_injected_bug(BrowserInjectedBug::LoserKeepsName))
+        {
             self.release_names();
         }
         let role = match self.own.role {
@@ -277,7 +284,7 @@ impl BrowserTurn<'_> {
 
     /// Handles an announcement from another master while this browser is master (Q143153;
     /// measured).
-    pub fn heard_rival(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
+    pub fn on_rival_master(&mut self, said: &ServerAnnouncement<'_>, message: &MailslotMessage) {
         self.log(BrowserEvent::OtherMaster, Some(said.name.name(Suffix::WORKSTATION)));
         let yields = !self.profile.nmbd
             && self.host.role < DomainRole::BackupController
@@ -291,7 +298,7 @@ impl BrowserTurn<'_> {
         }
         if self.profile.nmbd && self.own.election.candidacy != Candidacy::Idle {
             self.own.election.candidacy = Candidacy::Idle;
-            if self.draw(|chance| chance.chance(NMBD_ELECTS_ON)) {
+            if self.draw(|chance| chance.bernoulli(NMBD_RESUMES_ELECTION)) {
                 // Resume after the last frames of all rivals have passed.
                 self.set(BrowserTimer::Election, SimDuration::from_secs(1));
                 self.nmbd_stay_busy();
@@ -301,7 +308,7 @@ impl BrowserTurn<'_> {
         }
     }
 
-    pub fn drafted(&mut self, by: NetbiosName) {
+    pub fn on_become_backup(&mut self, by: NetbiosName) {
         if self.is_master() {
             self.log(BrowserEvent::DraftedAsMaster, Some(by));
         } else if self.own.role == BrowserRole::Potential && !self.profile.nmbd {

@@ -1,13 +1,13 @@
 //! The state of one browser, and the state shared by all browsers of a host.
 
 use crate::datagram::DatagramService;
-use crate::fetch::{FetchOrder, FetchedList, ListQuestion};
+use crate::fetch::{FetchRequest, FetchedList, ListQuestion};
 use crate::io::{BrowseFailure, BrowserRole, ListKind};
-use crate::list::{BrowseList, KnownFrom};
+use crate::list::{BrowseList, EntrySource};
 use crate::profile::{BrowserConfig, DomainRole};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{RestingStream, SimTime, Streams, earliest};
+use winstorm_base::{RngFactory, SimTime, SuspendedRngStream, earliest};
 use winstorm_wire::NetbiosName;
 
 /// State shared by all browsers of a host.
@@ -23,10 +23,10 @@ pub struct Computer {
     /// Whether the browser service is running in addition to the server service.
     pub runs: bool,
     pub booted: SimTime,
-    pub chance: (Streams, RestingStream),
+    pub rng: (RngFactory, SuspendedRngStream),
     pub requests: u32,
     /// Fetches that have been requested but not yet started.
-    pub orders: Vec<FetchOrder>,
+    pub orders: Vec<FetchRequest>,
 }
 
 /// The timers of a browser. Timers that expire at the same instant are handled in declaration
@@ -45,14 +45,25 @@ pub enum BrowserTimer {
     /// The periodic exchange: a backup with its master, a master with the domain master, or the
     /// domain master with WINS.
     Exchange,
-    /// The earliest fetch in [`Endpoint::visits`].
-    Visit,
+    /// The earliest fetch in [`Endpoint::scheduled_fetches`].
+    ScheduledFetch,
 }
 
 impl BrowserTimer {
     pub const ALL: [BrowserTimer; 10] = {
         use BrowserTimer::*;
-        [Start, Election, Search, Announce, RollCall, Storm, AnnounceDomain, Draft, Exchange, Visit]
+        [
+            Start,
+            Election,
+            Search,
+            Announce,
+            RollCall,
+            Storm,
+            AnnounceDomain,
+            Draft,
+            Exchange,
+            ScheduledFetch,
+        ]
     };
 }
 
@@ -101,11 +112,11 @@ pub struct NmbdLoop {
     /// Whether nmbd has ever won an election.
     pub has_won: bool,
     /// Whether nmbd has sent a broadcast, which also wakes nmbd itself.
-    pub hears_itself: bool,
+    pub has_broadcast: bool,
     /// The loop clock value until which an answered query keeps nmbd busy.
     pub busy_until: Option<SimTime>,
     /// Lists that child processes have fetched and that have not been merged yet.
-    pub fetched: Vec<(KnownFrom, Vec<FetchedList>)>,
+    pub fetched: Vec<(EntrySource, Vec<FetchedList>)>,
     /// The contents of `browse.dat`, which smbd serves to clients.
     pub file: [BrowseList; 2],
     /// Whether the lists have changed since `browse.dat` was written.
@@ -116,7 +127,7 @@ pub struct NmbdLoop {
 
 /// The purpose of a list fetch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum FetchFor {
+pub enum FetchPurpose {
     Backup,
     Master,
     /// The domain master fetches from the local master at this address.
@@ -127,12 +138,12 @@ pub enum FetchFor {
 
 /// The purpose of an outstanding request to NetBT or to a session.
 #[derive(Debug)]
-pub enum Errand {
+pub enum PendingRequest {
     /// A lookup of a browser's address, in order to request these lists from it.
-    Address(FetchFor, NetbiosName, Vec<ListQuestion>),
-    Lists(FetchFor, NetbiosName),
+    Address(FetchPurpose, NetbiosName, Vec<ListQuestion>),
+    Lists(FetchPurpose, NetbiosName),
     /// A check that some host holds the `<1D>` name.
-    MasterLives,
+    MasterCheck,
     /// A node status query to the host that refused the `<1D>` name.
     Refuser,
     /// A lookup of the domain master's address, or the node status query that follows it.
@@ -187,8 +198,8 @@ pub struct Endpoint {
     pub master_until: SimTime,
     pub domain_master: Option<(NetbiosName, Ipv4Addr)>,
     /// Scheduled fetches: the due time, the purpose, and the name and address of the server.
-    pub visits: Vec<(SimTime, FetchFor, NetbiosName, Ipv4Addr)>,
-    pub errands: Vec<(u32, Errand)>,
+    pub scheduled_fetches: Vec<(SimTime, FetchPurpose, NetbiosName, Ipv4Addr)>,
+    pub pending: Vec<(u32, PendingRequest)>,
     pub browses: Vec<OpenBrowse>,
     /// The browsers that this client knows, as pairs of domain and computer name.
     pub browsers: Vec<(NetbiosName, NetbiosName)>,
@@ -214,8 +225,8 @@ impl Endpoint {
             failures: 0,
             master_until: SimTime::ZERO,
             domain_master: None,
-            visits: Vec::new(),
-            errands: Vec::new(),
+            scheduled_fetches: Vec::new(),
+            pending: Vec::new(),
             browses: Vec::new(),
             browsers: Vec::new(),
             token: 0,
@@ -223,7 +234,7 @@ impl Endpoint {
     }
 
     /// Returns a list as it is served to clients. For nmbd this is the copy in `browse.dat`.
-    pub fn shown(&self, kind: ListKind) -> &BrowseList {
+    pub fn served_list(&self, kind: ListKind) -> &BrowseList {
         &self.nmbd.as_ref().map_or(&self.lists, |nmbd| &nmbd.file)[kind as usize]
     }
 

@@ -1,14 +1,14 @@
 //! The context through which all browser logic reads its state and emits outputs.
 
-use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, Errand};
+use super::state::{BrowserTimer, Candidacy, Computer, Endpoint, PendingRequest};
 use crate::datagram::{DatagramInput, DatagramOutput, DatagramRoute};
 use crate::io::{BrowserEvent, BrowserObservation, BrowserOutput, BrowserRole, ListKind};
 use crate::list::{BrowseList, ListChanges};
 use crate::profile::{BrowserProfile, DomainRole};
-use crate::topics::MASTER_NEWS;
+use crate::topics::MASTER_ANNOUNCEMENTS;
 use crate::wire::browse::{BrowseFrame, FrameKind, peek_frame};
 use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
-use winstorm_base::{DurationRange, Machine, Now, Outbox, SimDuration, SimTime, Stream};
+use winstorm_base::{DurationRange, Machine, Now, Outbox, RngStream, SimDuration, SimTime};
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -17,7 +17,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 const OWN_REQUEST: u32 = 1 << 31;
 
 /// A browser and its host, borrowed while one input is handled.
-pub struct BrowserTurn<'a> {
+pub struct BrowserContext<'a> {
     pub own: &'a mut Endpoint,
     pub host: &'a mut Computer,
     pub profile: &'a BrowserProfile,
@@ -37,7 +37,7 @@ impl Computer {
             self.name,
             self.domain,
             of(Suffix::BROWSER_ELECTIONS),
-            of(MASTER_NEWS),
+            of(MASTER_ANNOUNCEMENTS),
             of(Suffix::LOCAL_MASTER),
             NetbiosName::MSBROWSE,
             of(Suffix::DOMAIN_MASTER),
@@ -45,7 +45,7 @@ impl Computer {
     }
 }
 
-impl BrowserTurn<'_> {
+impl BrowserContext<'_> {
     pub fn is_master(&self) -> bool {
         self.own.role == BrowserRole::Master
     }
@@ -78,11 +78,11 @@ impl BrowserTurn<'_> {
         self.own.timers[timer as usize].is_some()
     }
 
-    pub fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
-        self.host.chance.0.draw(&mut self.host.chance.1, draw)
+    pub fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+        self.host.rng.0.draw(&mut self.host.rng.1, draw)
     }
 
-    pub fn within(&mut self, DurationRange { low, high }: DurationRange) -> SimDuration {
+    pub fn random_duration(&mut self, DurationRange { low, high }: DurationRange) -> SimDuration {
         if low >= high { low } else { self.draw(|chance| chance.duration(low, high)) }
     }
 
@@ -102,15 +102,19 @@ impl BrowserTurn<'_> {
 
     /// Applies `how` to a list and reports the added and removed names. For nmbd the report waits
     /// until `browse.dat` is written.
-    pub fn change(&mut self, kind: ListKind, how: impl FnOnce(&mut BrowseList) -> ListChanges) {
+    pub fn modify_list(
+        &mut self,
+        kind: ListKind,
+        how: impl FnOnce(&mut BrowseList) -> ListChanges,
+    ) {
         let changes = how(&mut self.own.lists[kind as usize]);
         match &mut self.own.nmbd {
             Some(nmbd) => nmbd.is_file_old = true,
-            None => self.tell_changes(kind, changes),
+            None => self.report_changes(kind, changes),
         }
     }
 
-    pub fn tell_changes(&mut self, kind: ListKind, changes: ListChanges) {
+    pub fn report_changes(&mut self, kind: ListKind, changes: ListChanges) {
         if !changes.is_empty() {
             self.observe(BrowserObservation::Listed(kind, changes));
         }
@@ -121,26 +125,26 @@ impl BrowserTurn<'_> {
     }
 
     /// Records a pending request and returns the ID that its reply will carry.
-    pub fn begin(&mut self, errand: Errand) -> u32 {
+    pub fn begin_request(&mut self, errand: PendingRequest) -> u32 {
         self.host.requests = self.host.requests % (OWN_REQUEST - 1) + 1;
         let request = OWN_REQUEST | self.host.requests;
-        self.own.errands.push((request, errand));
+        self.own.pending.push((request, errand));
         request
     }
 
-    pub fn end(&mut self, request: u32) -> Option<Errand> {
-        let place = self.own.errands.iter().position(|errand| errand.0 == request)?;
-        Some(self.own.errands.remove(place).1)
+    pub fn take_request(&mut self, request: u32) -> Option<PendingRequest> {
+        let place = self.own.pending.iter().position(|errand| errand.0 == request)?;
+        Some(self.own.pending.remove(place).1)
     }
 
-    pub fn resolve(&mut self, name: NetbiosName, errand: Errand) {
-        let request = self.begin(errand);
+    pub fn resolve(&mut self, name: NetbiosName, errand: PendingRequest) {
+        let request = self.begin_request(errand);
         self.call(NameCall::Resolve { request, name, adapter: self.own.adapter });
     }
 
     pub fn broadcast(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) {
         if let Some(nmbd) = &mut self.own.nmbd {
-            nmbd.hears_itself = true;
+            nmbd.has_broadcast = true;
         }
         self.send(to, DatagramRoute::Subnet, frame);
     }
@@ -157,7 +161,7 @@ impl BrowserTurn<'_> {
         let mut data = Vec::with_capacity(64);
         frame.encode(&mut data);
         let write = MailslotWrite::new(style, frame.kind().mailslot(), &data);
-        self.tell_datagrams(DatagramInput::Send {
+        self.drive_datagram_service(DatagramInput::Send {
             from: self.host.name.with_suffix(suffix),
             to,
             route,
@@ -168,7 +172,7 @@ impl BrowserTurn<'_> {
     /// Passes `input` to the datagram service and carries out its sends and lookups.
     ///
     /// Returns the service's outputs, from which the caller takes the delivered messages.
-    pub fn tell_datagrams(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
+    pub fn drive_datagram_service(&mut self, input: DatagramInput<'_>) -> Outbox<DatagramOutput> {
         let (adapter, mut done) = (self.own.adapter, Outbox::default());
         self.own.datagrams.handle(input, self.now, &mut done);
         for &item in &done.items {
@@ -176,7 +180,7 @@ impl BrowserTurn<'_> {
                 DatagramOutput::Send { to, bytes } => (Some(to), done.bytes(bytes)),
                 DatagramOutput::Broadcast { bytes } => (None, done.bytes(bytes)),
                 DatagramOutput::Resolve { name } => {
-                    self.resolve(name, Errand::Datagram);
+                    self.resolve(name, PendingRequest::Datagram);
                     continue;
                 }
                 // Frames are not acknowledged. Code that expects a response has its own timer.
@@ -194,7 +198,7 @@ impl BrowserTurn<'_> {
     }
 
     /// Emits a `Listen` output for each topic whose subscription has changed.
-    pub fn tell_topics(&mut self) {
+    pub fn update_subscriptions(&mut self) {
         let election = &self.own.election;
         let votes = self.is_browser() && election.candidacy != Candidacy::Resting;
         let minds_master =

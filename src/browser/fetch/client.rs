@@ -1,7 +1,7 @@
 //! The client side of a session: session request, dialect negotiation, anonymous logon, connection
 //! to `IPC$`, and one call per list.
 
-use super::io::{FetchFailure, FetchOrder, FetchedList, SessionProfile};
+use super::io::{FetchFailure, FetchRequest, FetchedList, SessionProfile};
 use crate::wire::session::SessionPacket;
 use crate::wire::smb;
 use crate::wire::smb::rap::ServerEnum;
@@ -14,7 +14,7 @@ const CALLS_MAX: u8 = 64;
 
 #[derive(Debug)]
 pub(super) struct ListClient {
-    pub(super) order: FetchOrder,
+    pub(super) order: FetchRequest,
     /// Whether the fetch has finished and the session is available for another.
     pub(super) is_idle: bool,
     /// The header of the last request. It has no command until the NetBIOS session is established.
@@ -29,7 +29,7 @@ pub(super) struct ListClient {
 }
 
 impl ListClient {
-    pub(super) fn new(order: FetchOrder) -> ListClient {
+    pub(super) fn new(order: FetchRequest) -> ListClient {
         let (header, lists, list, answer) = Default::default();
         ListClient { order, is_idle: false, header, lists, list, calls: 0, answer }
     }
@@ -58,7 +58,7 @@ impl ListClient {
 
     /// Handles a packet and appends the next request to `out`. Returns the lists once all have been
     /// received.
-    pub(super) fn take(
+    pub(super) fn on_packet(
         &mut self,
         packet: &SessionPacket<'_>,
         profile: &SessionProfile,
@@ -81,7 +81,7 @@ impl ListClient {
             }
             // A truncated list may come with a warning in the SMB header, so the status of the call
             // itself decides.
-            smb::TRANSACTION => return self.take_part(&message, profile, out),
+            smb::TRANSACTION => return self.on_transaction_part(&message, profile, out),
             _ if said.status != 0 => return Err(self.refusal()),
             smb::NEGOTIATE if message.word(0)? != smb::NO_DIALECT => {
                 compose::session_setup(self.next(smb::SESSION_SETUP), out)
@@ -92,7 +92,7 @@ impl ListClient {
             }
             smb::TREE_CONNECT => {
                 self.header.tree = said.tree;
-                return Ok(self.ask(out));
+                return Ok(self.next_call(out));
             }
             _ => return Err(self.refusal()),
         }
@@ -100,7 +100,7 @@ impl ListClient {
     }
 
     /// Appends the next call to `out`, or returns the lists if no call is left.
-    pub(super) fn ask(&mut self, out: &mut Vec<u8>) -> Option<Vec<FetchedList>> {
+    pub(super) fn next_call(&mut self, out: &mut Vec<u8>) -> Option<Vec<FetchedList>> {
         let question = self.order.questions.get(self.lists.len()).copied();
         self.is_idle = question.is_none();
         let Some(question) = question else { return Some(std::mem::take(&mut self.lists)) };
@@ -117,27 +117,27 @@ impl ListClient {
         None
     }
 
-    fn take_part(
+    fn on_transaction_part(
         &mut self,
         message: &SmbMessage<'_>,
         profile: &SessionProfile,
         out: &mut Vec<u8>,
     ) -> Result<Option<Vec<FetchedList>>, FetchFailure> {
         let part = message.transaction_part()?;
-        for (have, (share, place)) in self.answer.iter_mut().zip(part.shares) {
+        for (have, (share, place)) in self.answer.iter_mut().zip(part.fragments) {
             if !share.is_empty() && usize::from(place) != have.len() {
                 return Err(FetchFailure::Broken);
             }
             have.extend_from_slice(share);
         }
         if self.answer.iter().zip(part.totals).any(|(have, total)| have.len() < total.into()) {
-            let is_progress = part.shares.iter().any(|share| !share.0.is_empty());
+            let is_progress = part.fragments.iter().any(|share| !share.0.is_empty());
             return if is_progress { Ok(None) } else { Err(FetchFailure::Broken) };
         }
         let [parameters, data] = std::mem::take(&mut self.answer);
-        let (status, entries) = rap::read_answer(&parameters, &data)?;
+        let (status, entries) = rap::decode_response(&parameters, &data)?;
         // If the server cannot continue a truncated list, keep the part that was received.
-        if !matches!(status, 0 | rap::MORE_DATA) && !self.list.is_cut {
+        if !matches!(status, 0 | rap::MORE_DATA) && !self.list.is_truncated {
             return Err(FetchFailure::Code(status));
         }
         let before = self.list.iter().len();
@@ -145,8 +145,8 @@ impl ListClient {
         entries
             .skip_while(|entry| Some(entry.name) == last.as_deref())
             .for_each(|entry| self.list.push(entry));
-        self.list.is_cut = status != 0;
-        if !(self.list.is_cut
+        self.list.is_truncated = status != 0;
+        if !(self.list.is_truncated
             && profile.long_lists
             && self.list.iter().len() > before
             && self.calls < CALLS_MAX)
@@ -154,6 +154,6 @@ impl ListClient {
             self.lists.push(std::mem::take(&mut self.list));
             self.calls = 0;
         }
-        Ok(self.ask(out))
+        Ok(self.next_call(out))
     }
 }

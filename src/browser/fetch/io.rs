@@ -1,7 +1,7 @@
 //! Inputs and outputs of a host's list sessions.
 
 use crate::wire::browse::ServerType;
-use crate::wire::smb::DamagedSmb;
+use crate::wire::smb::MalformedSmb;
 use crate::wire::smb::rap::{NO_BROWSERS, NOT_ACCEPTED, ServerEntry};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use thiserror::Error;
@@ -39,7 +39,7 @@ pub struct ListQuestion {
 
 /// A request to fetch lists from one server in one session.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FetchOrder {
+pub struct FetchRequest {
     /// A request ID chosen by the caller.
     pub request: u32,
     /// The adapter to connect from.
@@ -116,8 +116,8 @@ fn meaning(code: u16) -> &'static str {
     }
 }
 
-impl From<DamagedSmb> for FetchFailure {
-    fn from(_: DamagedSmb) -> FetchFailure {
+impl From<MalformedSmb> for FetchFailure {
+    fn from(_: MalformedSmb) -> FetchFailure {
         FetchFailure::Broken
     }
 }
@@ -142,7 +142,7 @@ pub trait ListSource {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct FetchedList {
     /// Whether the list is truncated because the server has more entries.
-    pub is_cut: bool,
+    pub is_truncated: bool,
     /// For each entry: the offset of the name in `texts`, the lengths of the name and of the
     /// comment that follows it, the OS version and the server type.
     entries: Vec<(u32, [u8; 2], [u8; 2], ServerType)>,

@@ -15,7 +15,7 @@ pub use crate::wire::smb::rap::{
     INTERNAL_ERROR, INVALID_FUNCTION, NO_BROWSERS, NOT_ACCEPTED, ServerEntry,
 };
 pub use io::{
-    FIRST_OWN_STREAM, FetchFailure, FetchOrder, FetchedList, ListQuestion, ListSource,
+    FIRST_OWN_STREAM, FetchFailure, FetchRequest, FetchedList, ListQuestion, ListSource,
     SessionEvent, SessionOutput, SessionProfile,
 };
 
@@ -71,7 +71,7 @@ impl ListSessions {
     }
 
     /// Starts a fetch, reusing an idle session with the same server if there is one.
-    pub fn fetch(&mut self, order: FetchOrder, now: SimTime, out: &mut SessionOutbox) {
+    pub fn fetch(&mut self, order: FetchRequest, now: SimTime, out: &mut SessionOutbox) {
         let fits = |session: &ListSession| {
             let SessionSide::Client(client) = &session.side else { return false };
             client.is_idle
@@ -87,7 +87,7 @@ impl ListSessions {
                 self.take(stream)
         {
             client.order = order;
-            let bytes = out.write(|buf| drop(client.ask(buf)));
+            let bytes = out.write(|buf| drop(client.next_call(buf)));
             out.push(SessionOutput::Send { stream, bytes });
             return self.keep(stream, SessionSide::Client(client), unread, now);
         }
@@ -98,7 +98,7 @@ impl ListSessions {
         self.keep(stream, SessionSide::Client(Box::new(ListClient::new(order))), Vec::new(), now);
     }
 
-    /// Handles an event on a stream. Events on unknown streams are ignored, except for `Accepted`.
+    /// Handles an event on a stream. Events on unknown streams are ignored, except for `AcceptOutcome`.
     pub fn stream(
         &mut self,
         stream: u32,
@@ -207,9 +207,9 @@ impl ListSession {
             match &mut self.side {
                 _ if packet == SessionPacket::KeepAlive => {}
                 _ if said.len() > ANSWERS_MAX => return Err(FetchFailure::Broken),
-                SessionSide::Server(server) => server.take(&packet, profile, lists, said)?,
+                SessionSide::Server(server) => server.on_packet(&packet, profile, lists, said)?,
                 SessionSide::Client(client) => {
-                    if let Some(lists) = client.take(&packet, profile, said)? {
+                    if let Some(lists) = client.on_packet(&packet, profile, said)? {
                         out.push(SessionOutput::Fetched {
                             request: client.order.request,
                             lists: Ok(lists),

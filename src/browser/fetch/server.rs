@@ -1,7 +1,7 @@
 //! The server side of a session. It serves only browse lists, so it does not authenticate clients.
 
 use super::io::{FetchFailure, ListQuestion, ListSource, SessionProfile};
-use crate::wire::browse::name_of;
+use crate::wire::browse::to_netbios_name;
 use crate::wire::session::SessionPacket;
 use crate::wire::smb;
 use crate::wire::smb::rap::ServerEnum;
@@ -9,7 +9,7 @@ use crate::wire::smb::{SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::Suffix;
 
 /// The user ID and tree ID given to every client.
-const ONLY: u16 = 0x0800;
+const FIXED_ID: u16 = 0x0800;
 
 #[derive(Debug)]
 pub(super) struct ListServer {
@@ -20,7 +20,7 @@ pub(super) struct ListServer {
 
 impl ListServer {
     /// Appends the response to `packet` to `out`. An error ends the session.
-    pub(super) fn take(
+    pub(super) fn on_packet(
         &mut self,
         packet: &SessionPacket<'_>,
         profile: &SessionProfile,
@@ -38,30 +38,32 @@ impl ListServer {
         let header = SmbHeader { is_reply: true, status: 0, ..message.header };
         match (header.command, self.buffer) {
             (smb::NEGOTIATE, _) => {
-                compose::negotiated(header, message.dialect().filter(|_| profile.smb1), out)
+                compose::negotiate_response(header, message.dialect().filter(|_| profile.smb1), out)
             }
             (smb::SESSION_SETUP, _) if profile.smb1 && profile.anonymous => {
                 let (buffer, with_tree) = message.session_setup()?;
                 self.buffer = Some(buffer);
-                compose::session_stands(
-                    SmbHeader { user: ONLY, tree: ONLY, ..header },
+                compose::session_setup_response(
+                    SmbHeader { user: FIXED_ID, tree: FIXED_ID, ..header },
                     with_tree,
                     out,
                 );
             }
-            (_, None) => compose::bare(SmbHeader { status: smb::ACCESS_DENIED, ..header }, out),
+            (_, None) => {
+                compose::empty_message(SmbHeader { status: smb::ACCESS_DENIED, ..header }, out)
+            }
             (smb::TREE_CONNECT, _) => {
-                compose::tree_connected(SmbHeader { tree: ONLY, ..header }, out)
+                compose::tree_connect_response(SmbHeader { tree: FIXED_ID, ..header }, out)
             }
             (smb::TRANSACTION, Some(buffer)) => {
                 let answer = self.answer(message.transaction()?, profile, lists);
-                let (parameters, data) =
-                    answer.unwrap_or_else(|code| (rap::outcome(code, 0, 0), Vec::new()));
-                compose::transaction_answer(header, &parameters, &data, buffer, out);
+                let (parameters, data) = answer
+                    .unwrap_or_else(|code| (rap::response_parameters(code, 0, 0), Vec::new()));
+                compose::transaction_response(header, &parameters, &data, buffer, out);
             }
-            (smb::TREE_DISCONNECT, _) => compose::bare(header, out),
-            (smb::LOGOFF, _) => compose::logged_off(header, out),
-            _ => compose::bare(SmbHeader { status: smb::NOT_SUPPORTED, ..header }, out),
+            (smb::TREE_DISCONNECT, _) => compose::empty_message(header, out),
+            (smb::LOGOFF, _) => compose::logoff_response(header, out),
+            _ => compose::empty_message(SmbHeader { status: smb::NOT_SUPPORTED, ..header }, out),
         }
         Ok(())
     }
@@ -76,7 +78,8 @@ impl ListServer {
             .ok()
             .filter(|call| call.first.is_none() || profile.long_lists);
         let call = call.ok_or(rap::CALL_NOT_SUPPORTED)?;
-        let domain = (!call.domain.is_empty()).then(|| name_of(call.domain, Suffix::WORKSTATION));
+        let domain =
+            (!call.domain.is_empty()).then(|| to_netbios_name(call.domain, Suffix::WORKSTATION));
         let entries = lists.list(
             self.adapter,
             ListQuestion { types: call.types, domain },

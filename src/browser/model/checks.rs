@@ -5,14 +5,14 @@ use crate::{DomainRole, MaintainServerList};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_netbios::nbt::Role;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Boot, Build, HostRef};
+use winstorm_scenario::{Boot, HostRef, PlanBuilder};
 
 /// Keys that apply only to nmbd.
-const OF_NMBD: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
+const NMBD_KEYS: &[&str] = &["announces_after_losing", "master_check", "stuck_after_refusal"];
 /// Keys that apply only to Windows elections and backup browsers.
-const OF_WINDOWS_BROWSERS: &[&str] = &[
+const WINDOWS_BROWSER_KEYS: &[&str] = &[
     "first_domain_periods",
     "master_delay",
     "backup_delay",
@@ -31,10 +31,10 @@ const OF_WINDOWS_BROWSERS: &[&str] = &[
     "elects_at_shutdown",
 ];
 /// Keys that apply only to Windows announcements and browse clients.
-const OF_WINDOWS_SERVERS: &[&str] =
+const WINDOWS_SERVER_KEYS: &[&str] =
     &["roll_call_delay", "backup_list_wait", "repeats_token", "asks_own_domain_master"];
 /// Keys that apply only to hosts that can be elected.
-const OF_BROWSERS: &[&str] = &[
+const BROWSER_KEYS: &[&str] = &[
     "preferred_master",
     "os_level",
     "master_periodicity",
@@ -48,31 +48,31 @@ const OF_BROWSERS: &[&str] = &[
     "refuse_reset",
 ];
 /// Keys that apply only to hosts that run a server service.
-const OF_SERVERS: &[&str] =
+const SERVER_KEYS: &[&str] =
     &["maintain_server_list", "hidden", "comment", "announce", "first_periods", "lm_announce"];
 
-pub(super) fn check(build: &mut Build<'_>) {
+pub(super) fn check(build: &mut PlanBuilder<'_>) {
     for (host, entry) in build.first_hosts() {
         domain_master(build, host, entry.inner("browser"));
         long_comment(build, entry.inner("browser"));
         unelected_master(build, host, entry.inner("nbt"));
     }
     for (host, entry) in build.unchanging_hosts() {
-        idle_keys(build, host, entry.inner("browser"));
+        warn_unused_keys(build, host, entry.inner("browser"));
     }
     two_primaries(build);
 }
 
 /// Rejects a comment that no server can have. A comment that masters merely drop is a valid
 /// scenario (Q231312).
-fn long_comment(build: &mut Build<'_>, table: &Table) {
+fn long_comment(build: &mut PlanBuilder<'_>, table: &Table) {
     if table.text("comment").is_some_and(|text| text.len() > u8::MAX.into()) {
         let hint = "255 bytes at most; masters under Windows take 48 (Q231312)";
         build.out.refuse(table.span("comment"), "this comment is too long", hint);
     }
 }
 
-fn domain_master(build: &mut Build<'_>, host: HostRef, table: &Table) {
+fn domain_master(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let (Some(own), Some(nbt)) = (build.plan.browser_of(host), build.plan.nbt_of(host)) else {
         return;
     };
@@ -94,7 +94,7 @@ fn domain_master(build: &mut Build<'_>, host: HostRef, table: &Table) {
 
 /// Checks `nbt.local_master`, which registers a master's names without running a browser and is
 /// meant for scenarios that have no browsers.
-fn unelected_master(build: &mut Build<'_>, host: HostRef, nbt: &Table) {
+fn unelected_master(build: &mut PlanBuilder<'_>, host: HostRef, nbt: &Table) {
     let plan = &build.plan;
     let Some(span) = nbt.key_span("local_master").filter(|_| nbt.is_on("local_master")) else {
         return;
@@ -113,24 +113,24 @@ fn unelected_master(build: &mut Build<'_>, host: HostRef, nbt: &Table) {
         let [holder, other] = [host, other].map(|host| plan.name_of(host));
         let message =
             format!("`{holder}` keeps no list, and holds the 1D name that `{other}` needs");
-        build.out.remark(Mistake::new(span, message).hint(hint));
+        build.out.warn(Diagnostic::new(span, message).hint(hint));
     }
 }
 
-fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
+fn warn_unused_keys(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(own) = build.plan.browser_of(host).cloned() else { return };
     let profile = &own.config.profile;
     let shares = build.plan.nbt_of(host).is_some_and(|nbt| nbt.role != Role::Minimal);
     let stands = profile.maintain_server_list != MaintainServerList::No;
     let needs: [(bool, &[&[&str]], &str); 5] = [
-        (profile.nmbd, &[OF_NMBD], "only Samba has it"),
+        (profile.nmbd, &[NMBD_KEYS], "only Samba has it"),
         (
             !profile.nmbd,
-            &[OF_WINDOWS_BROWSERS, OF_WINDOWS_SERVERS],
+            &[WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS],
             "nmbd has timers of its own, and no backups",
         ),
-        (shares, &[OF_SERVERS], "the host shares nothing"),
-        (stands, &[OF_BROWSERS, OF_WINDOWS_BROWSERS], "the host is never a browser"),
+        (shares, &[SERVER_KEYS], "the host shares nothing"),
+        (stands, &[BROWSER_KEYS, WINDOWS_BROWSER_KEYS], "the host is never a browser"),
         (
             own.role >= DomainRole::BackupController,
             &[&["deaf_after_promotion"]],
@@ -140,7 +140,7 @@ fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
     for key in &own.keys {
         let lacks =
             needs.iter().find(|(has, keys, _)| !has && keys.concat().contains(&key.as_str()));
-        lacks.into_iter().for_each(|(.., why)| build.no_effect(table, key, why));
+        lacks.into_iter().for_each(|(.., why)| build.warn_no_effect(table, key, why));
     }
 }
 
@@ -148,7 +148,7 @@ fn idle_keys(build: &mut Build<'_>, host: HostRef, table: &Table) {
 ///
 /// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
 /// resolution scenario may be about exactly this conflict.
-fn two_primaries(build: &mut Build<'_>) {
+fn two_primaries(build: &mut PlanBuilder<'_>) {
     let (plan, mut first, mut told) = (&build.plan, BTreeMap::new(), BTreeSet::new());
     let is_master =
         |host| plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController);
@@ -166,7 +166,7 @@ fn two_primaries(build: &mut Build<'_>) {
             ([other, host].map(|it| plan.name_of(it)), plan.domain_name(nbt.domain));
         let what =
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
-        let mistake = Mistake::new(
+        let mistake = Diagnostic::new(
             span,
             format!("`{one}` and `{two}` are both the {what} of {of}"),
         )
@@ -176,7 +176,7 @@ fn two_primaries(build: &mut Build<'_>) {
         );
         match is_master(other) && is_master(host) {
             true => build.out.add(mistake),
-            false => build.out.remark(mistake),
+            false => build.out.warn(mistake),
         }
     }
 }
@@ -187,9 +187,10 @@ mod tests {
     use crate::model::words::PARAMETERS;
 
     #[test]
-    fn all_these_keys_are_keys() {
+    fn all_listed_keys_exist() {
         for name in
-            [OF_NMBD, OF_WINDOWS_BROWSERS, OF_WINDOWS_SERVERS, OF_BROWSERS, OF_SERVERS].concat()
+            [NMBD_KEYS, WINDOWS_BROWSER_KEYS, WINDOWS_SERVER_KEYS, BROWSER_KEYS, SERVER_KEYS]
+                .concat()
         {
             assert!(PARAMETERS.keys.iter().any(|key| key.name == name), "{name}");
         }

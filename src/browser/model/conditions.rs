@@ -2,41 +2,42 @@
 //! counts.
 
 use super::frames::CountedFrames;
-use super::news::{AtBrowser, BrowseNews, BrowserNews, BrowserPost};
-use super::plan::{BrowserPlanExt, Browses, Whereabouts};
-use super::rules::{BrowserWitness, SeveralMasters};
-use super::service::{lists, posts};
-use super::targets::{browsers_in, group, named_browsers, place_in};
-use super::telling::{electorate_in_words, role_in_words};
-use super::watch::BrowserWatch;
-use super::watch::census::WatchedElectorate;
-use super::watch::requests::LookedFor;
+use super::news::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent, BrowserStatus};
+use super::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
+use super::rules::{BrowserOracle, SeveralMasters};
+use super::service::{browser_statuses, lists};
+use super::targets::{browsers_in, group, named_browsers, read_filter};
+use super::telling::{describe_electorate, describe_role};
+use super::watch::BrowserCollector;
+use super::watch::census::ElectorateState;
+use super::watch::requests::ExpectedServers;
 use crate::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
-use winstorm_base::Worded;
-use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_base::EnumNames;
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word, word,
+    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
+    amounts, hosts_by_name, keyword, table_keyword,
 };
-use winstorm_sim::What;
+use winstorm_sim::HostEventKind;
 use winstorm_wire::NetbiosName;
 
-pub(super) static CONDITIONS: &[Word<Condition>] = &[
-    word(
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[
+    keyword(
         key("master_browsers", Table(&MASTERS), "Each subnet has so many master browsers."),
         "What `browstat status` says on each subnet where a host of the domain is on. Who expects two or more has \
          staged that: the rule of one master does not fail the run there.",
         master_browsers,
     ),
-    table_word(
+    table_keyword(
         key("browser_role", Table(&ROLE), "Hosts have this part in browsing."),
         "What `nbtstat -n` and `browstat view` show of a machine: whether it keeps the list, or a copy of it.",
         browser_role,
     ),
-    word(
+    keyword(
         key(
             "in_browse_list",
             Table(&LISTED),
@@ -45,12 +46,12 @@ pub(super) static CONDITIONS: &[Word<Condition>] = &[
         "A machine can be seen in the Network Neighborhood, whichever of these browsers one asks.",
         |build, entry| listed(build, entry, true),
     ),
-    word(
+    keyword(
         key("not_in_browse_list", Table(&LISTED), "None of them is in any of these lists."),
         "A machine that was switched off is gone from the Network Neighborhood at last, or never got there.",
         |build, entry| listed(build, entry, false),
     ),
-    word(
+    keyword(
         key(
             "browse_lists_complete",
             Either(&[Switch, Table(&PLACE)]),
@@ -59,17 +60,17 @@ pub(super) static CONDITIONS: &[Word<Condition>] = &[
         "Nobody calls the help desk because a server is missing in the Network Neighborhood.",
         lists_complete,
     ),
-    table_word(
+    table_keyword(
         key("browse_succeeds", Table(&BROWSED), "The latest request of each host brought a list."),
         "Whoever has opened the Network Neighborhood sees servers, and among them those that he looks for.",
         |build, table| browsed(build, table, true),
     ),
-    table_word(
+    table_keyword(
         key("browse_fails", Table(&BROWSED), "It brought none, or one without these servers."),
         "\"The list of servers for this workgroup is not currently available\", or a server is not in it.",
         |build, table| browsed(build, table, false),
     ),
-    table_word(
+    table_keyword(
         key(
             "frames_sent",
             Table(&FRAMES),
@@ -92,10 +93,10 @@ static MASTERS: Spec = Spec {
 static ROLE: Spec = spec(
     "a role in browsing",
     &[
-        must("hosts", Hosts, "Each of these, on one of its adapters at least."),
-        must(
+        required_key("hosts", Hosts, "Each of these, on one of its adapters at least."),
+        required_key(
             "role",
-            Word(&["master", "backup", "potential", "non-browser", "domain-master"]),
+            Keyword(&["master", "backup", "potential", "non-browser", "domain-master"]),
             "What they are. A domain master is usually the master of its subnet too.",
         ),
     ],
@@ -111,71 +112,81 @@ static LISTED: Spec = spec(
 static BROWSED: Spec = spec(
     "an outcome of browsing",
     &[
-        must("hosts", Hosts, "Who asked. Those who have not yet do not count; one must have."),
+        required_key(
+            "hosts",
+            Hosts,
+            "Who asked. Those who have not yet do not count; one must have.",
+        ),
         key("shows", Hosts, "Servers that must all be in the list for it to be a success."),
     ],
 );
 static FRAMES: Spec = spec(
     "a number of frames",
     &[
-        must("hosts", Hosts, "Who sends them, all together."),
-        must("frame", Word(FrameKind::WORDS), "Of which kind."),
+        required_key("hosts", Hosts, "Who sends them, all together."),
+        required_key("frame", Keyword(FrameKind::WORDS), "Of which kind."),
         key("at_least", Number(0, 1_000_000_000), "Not fewer."),
         key("at_most", Number(0, 1_000_000_000), "Not more."),
     ],
 );
 
-fn of_roles(what: &What<'_>) -> bool {
-    matches!(what, What::Paused(_))
-        || matches!(what.news(), Some(BrowserNews(_, AtBrowser::Post(_))))
+fn affects_roles(what: &HostEventKind<'_>) -> bool {
+    matches!(what, HostEventKind::Paused(_))
+        || matches!(
+            what.protocol_event(),
+            Some(BrowserProtocolEvent(_, BrowserEventKind::Status(_)))
+        )
 }
 
-fn of_lists(what: &What<'_>) -> bool {
-    matches!(what.news(), Some(BrowserNews(_, AtBrowser::Post(_) | AtBrowser::Listed(..))))
+fn affects_lists(what: &HostEventKind<'_>) -> bool {
+    matches!(
+        what.protocol_event(),
+        Some(BrowserProtocolEvent(_, BrowserEventKind::Status(_) | BrowserEventKind::Listed(..)))
+    )
 }
 
 /// Builds a condition that holds if `place` has a running host and every electorate there with a
 /// running host satisfies `fits`.
-fn of_electorates(
+fn electorate_condition(
     says: String,
-    place: Whereabouts,
-    concerns: fn(&What<'_>) -> bool,
-    fits: impl Fn(&WatchedElectorate) -> bool + Copy + Send + Sync + 'static,
-    found: fn(&WatchedElectorate, &View<'_>) -> Option<String>,
+    place: ElectorateFilter,
+    concerns: fn(&HostEventKind<'_>) -> bool,
+    fits: impl Fn(&ElectorateState) -> bool + Copy + Send + Sync + 'static,
+    found: fn(&ElectorateState, &View<'_>) -> Option<String>,
 ) -> Condition {
     fn there<'a>(
-        place: Whereabouts,
+        place: ElectorateFilter,
         view: &View<'a>,
-    ) -> impl Iterator<Item = &'a WatchedElectorate> {
-        let all = view.seen::<BrowserWatch>().into_iter().flat_map(|it| &it.census.electorates);
-        all.filter(move |it| place.has(&it.is) && it.mastership.members > 0)
+    ) -> impl Iterator<Item = &'a ElectorateState> {
+        let all = view.seen::<BrowserCollector>().into_iter().flat_map(|it| &it.census.electorates);
+        all.filter(move |it| place.matches(&it.electorate) && it.mastership.members > 0)
     }
     let now = move |view: &View<'_>| Some(there(place, view).map(fits).min() == Some(true));
     Condition::level(says, Vec::new(), concerns, now, move |view| {
         let Some(odd) = there(place, view).min_by_key(|it| fits(it)) else {
             return Some("no host with the browser service is on there".into());
         };
-        Some(format!("{}: {}", electorate_in_words(view.plan, &odd.is), found(odd, view)?))
+        Some(format!("{}: {}", describe_electorate(view.plan, &odd.electorate), found(odd, view)?))
     })
 }
 
-fn master_browsers(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
+fn master_browsers(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     let table = entry.node.table()?;
-    let place = place_in(build, table, entry.key_span)?;
+    let place = read_filter(build, table, entry.key_span)?;
     let count = table.count("count").unwrap_or(1) as usize;
     let each = if place.subnet.is_none() { " on each subnet" } else { "" };
     let masters = amounts::plural(count, "master browser");
-    let says = format!("{masters}{}{each}", place.in_words(&build.plan));
-    let fits = move |it: &WatchedElectorate| it.mastership.masters.len() == count;
-    let condition = of_electorates(says, place, of_roles, fits, |it, view| {
+    let says = format!("{masters}{}{each}", place.describe(&build.plan));
+    let fits = move |it: &ElectorateState| it.mastership.masters.len() == count;
+    let condition = electorate_condition(says, place, affects_roles, fits, |it, view| {
         let hosts = Vec::from_iter(it.mastership.masters.iter().map(|id| HostRef(id.0.0)));
         let is = if hosts.len() > 1 { "are" } else { "is" };
         Some(format!("{} {is} master", hosts_by_name(view.plan, &hosts)))
     });
-    Some(if count > 1 { condition.tells(SeveralMasters(place)) } else { condition })
+    Some(if count > 1 { condition.with_fact(SeveralMasters(place)) } else { condition })
 }
 
-fn lists_complete(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
+fn lists_complete(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
     if let Toml::Switch(false) = entry.node.value {
         build.out.refuse(
             entry.node.span,
@@ -183,50 +194,54 @@ fn lists_complete(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
             "write true, and `never` for the opposite",
         );
     }
-    let place = place_in(build, entry.node.keys(), entry.key_span)?;
-    let says = format!("the browse lists{} are complete", place.in_words(&build.plan));
-    let fits = |it: &WatchedElectorate| it.lists.missing() == 0;
-    Some(of_electorates(says, place, of_lists, fits, |it, view| {
+    let place = read_filter(build, entry.node.keys(), entry.key_span)?;
+    let says = format!("the browse lists{} are complete", place.describe(&build.plan));
+    let fits = |it: &ElectorateState| it.lists.missing() == 0;
+    Some(electorate_condition(says, place, affects_lists, fits, |it, view| {
         let (server, browser) = it.lists.first_missing()?;
         let Some((host, _)) = browser else { return Some("nobody keeps a list".into()) };
-        let name = view.seen::<BrowserWatch>()?.census.names[server].text();
+        let name = view.seen::<BrowserCollector>()?.census.names[server].text();
         let who = view.plan.name_of(HostRef(host.0));
         Some(format!("{who} does not list {name} ({} missing in all)", it.lists.missing()))
     }))
 }
 
-fn browser_role(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn browser_role(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = named_browsers(build, table.get("hosts")?)?;
-    let says = format!("the role of {} is {}", build.words().hosts(&hosts), table.text("role")?);
+    let says =
+        format!("the role of {} is {}", build.describer().hosts(&hosts), table.text("role")?);
     let role = table.value::<BrowserRole>("role");
     let has =
-        move |post: &BrowserPost| role.map_or(post.is_domain_master, |role| post.role == role);
+        move |post: &BrowserStatus| role.map_or(post.is_domain_master, |role| post.role == role);
     let all = hosts.clone();
-    let odd = move |view: &View<'_>| all.iter().copied().find(|&h| !posts(h, view.world).any(has));
-    Some(unless(says, hosts, of_roles, odd, |host, view| {
-        let is = posts(host, view.world).next().map_or("not on the network", role_in_words);
+    let odd = move |view: &View<'_>| {
+        all.iter().copied().find(|&h| !browser_statuses(h, view.world).any(has))
+    };
+    Some(unless(says, hosts, affects_roles, odd, |host, view| {
+        let is =
+            browser_statuses(host, view.world).next().map_or("not on the network", describe_role);
         format!("{} is {is}", view.plan.name_of(host))
     }))
 }
 
-fn listed(build: &mut Build<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
+fn listed(build: &mut PlanBuilder<'_>, entry: &Entry, wanted: bool) -> Option<Condition> {
     let table = entry.node.table()?;
     let (entries, what) = entries_in(build, table, entry.key_span)?;
     let at = table.optional("at", |node| browsers_in(build, node))?;
-    let whose = at.as_ref().map_or("the browsers".into(), |at| build.words().target(at));
+    let whose = at.as_ref().map_or("the browsers".into(), |at| build.describer().target(at));
     let says = format!("{what} {}in the lists of {whose}", if wanted { "" } else { "not " });
     let all = at.as_ref().map_or_else(|| build.plan.browsers().collect(), |at| at.hosts.clone());
     let about = all.clone();
     let odd = move |view: &View<'_>| {
-        let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.now(&all, view.world));
-        hosts.retain(|&host| posts(host, view.world).any(BrowserPost::keeps_list));
+        let mut hosts = at.as_ref().map_or_else(|| all.clone(), |at| at.resolve(&all, view.world));
+        hosts.retain(|&host| browser_statuses(host, view.world).any(BrowserStatus::keeps_list));
         let mut each = hosts.iter().flat_map(|&host| entries.iter().map(move |&it| (host, it)));
         let odd = each.find(|&(host, (kind, name))| {
             lists(host, kind, view.world).any(|list| list.get(name).is_some() != wanted)
         });
         (odd.is_some() || wanted && hosts.is_empty()).then_some(odd)
     };
-    Some(unless(says, about, of_lists, odd, move |odd, view| {
+    Some(unless(says, about, affects_lists, odd, move |odd, view| {
         let Some((host, (_, name))) = odd else { return "no such list is kept".into() };
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
@@ -235,12 +250,12 @@ fn listed(build: &mut Build<'_>, entry: &Entry, wanted: bool) -> Option<Conditio
 
 /// Returns the servers and domains that `table` names, and a description of them.
 fn entries_in(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     table: &Table,
     span: Span,
 ) -> Option<(Vec<(ListKind, NetbiosName)>, String)> {
     let hosts = table.optional("hosts", |node| named_browsers(build, node))?;
-    let mut words = Vec::from_iter(hosts.as_ref().map(|hosts| build.words().hosts(hosts)));
+    let mut words = Vec::from_iter(hosts.as_ref().map(|hosts| build.describer().hosts(hosts)));
     let servers =
         hosts.iter().flatten().map(|&host| (ListKind::Servers, build.plan.listed_as(host)));
     let mut entries = Vec::from_iter(servers);
@@ -256,23 +271,25 @@ fn entries_in(
     Some((entries, words.join(", ")))
 }
 
-fn browsed(build: &mut Build<'_>, table: &Table, wanted: bool) -> Option<Condition> {
+fn browsed(build: &mut PlanBuilder<'_>, table: &Table, wanted: bool) -> Option<Condition> {
     let hosts = named_browsers(build, table.get("hosts")?)?;
     let shows = table.optional("shows", |node| named_browsers(build, node))?;
-    let is_meant = |host: &HostRef| host.place_in(&hosts).is_some();
-    if !build.plan.facts().any(|(_, Browses(asking))| asking.iter().any(is_meant)) {
+    let is_meant = |host: &HostRef| host.index_in(&hosts).is_some();
+    if !build.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_meant)) {
         let hint = "add a step `browse`, or a workload `browsing`";
-        let mistake = Mistake::new(table.span("hosts"), "none of these hosts ever asks for a list");
+        let mistake =
+            Diagnostic::new(table.span("hosts"), "none of these hosts ever asks for a list");
         build.out.add(mistake.hint(hint).based_on(Basis::Scenario));
     }
-    let what = shows.as_ref().map_or("a list".into(), |shows| build.words().hosts(shows));
-    let (who, does) = (build.words().hosts(&hosts), if wanted { "shows" } else { "does not show" });
+    let what = shows.as_ref().map_or("a list".into(), |shows| build.describer().hosts(shows));
+    let (who, does) =
+        (build.describer().hosts(&hosts), if wanted { "shows" } else { "does not show" });
     let says = format!("browsing at {who} {does} {what}");
     let names = Vec::from_iter(shows.iter().flatten().map(|&host| build.plan.listed_as(host)));
-    let (all, looked_for) = (hosts.clone(), LookedFor(names.clone()));
+    let (all, looked_for) = (hosts.clone(), ExpectedServers(names.clone()));
     let odd = move |view: &View<'_>| {
-        let latest = view.seen::<BrowserWatch>()?.requests.latest.iter();
-        let mut asked = latest.filter(|(host, _)| host.place_in(&all).is_some()).peekable();
+        let latest = view.seen::<BrowserCollector>()?.requests.latest.iter();
+        let mut asked = latest.filter(|(host, _)| host.index_in(&all).is_some()).peekable();
         if asked.peek().is_none() {
             return Some("nobody has browsed yet".to_string());
         }
@@ -286,34 +303,36 @@ fn browsed(build: &mut Build<'_>, table: &Table, wanted: bool) -> Option<Conditi
             })
         })
     };
-    let concerns = |what: &What<'_>| matches!(what.news(), Some(BrowseNews::Ends(..)));
-    Some(unless(says, hosts, concerns, odd, |found, _| found).tells(looked_for))
+    let concerns = |what: &HostEventKind<'_>| {
+        matches!(what.protocol_event(), Some(BrowseRequestEvent::Finished(..)))
+    };
+    Some(unless(says, hosts, concerns, odd, |found, _| found).with_fact(looked_for))
 }
 
-fn frames_sent(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn frames_sent(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let range = build.count_range(table, ["at_least", "at_most"], true);
     let hosts = named_browsers(build, table.get("hosts")?)?;
-    let (who, many) = (build.words().hosts(&hosts), range.in_words(", ", |n| n.to_string()));
+    let (who, many) = (build.describer().hosts(&hosts), range.describe(", ", |n| n.to_string()));
     let says = format!("{} frames of {who}: {many}", table.text("frame")?);
     let which = CountedFrames(table.value("frame")?, hosts.clone());
     let told = which.clone();
-    let stretch = Stretch {
-        judge: Box::new(move |view, within| {
-            let sent = view.seen::<BrowserWitness>().map_or(0, |it| it.sent.within(&which, within));
+    let stretch = IntervalCondition {
+        evaluate: Box::new(move |view, within| {
+            let sent = view.seen::<BrowserOracle>().map_or(0, |it| it.sent.within(&which, within));
             let frames = amounts::plural(sent, "frame");
             (range.holds(sent as u64), format!("{frames} from {} to {}", within.0, within.1))
         }),
-        open: Box::new(|_| None),
+        inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(move |holds| range.is_final(holds)),
     };
-    Some(Condition::new(says, hosts, How::Stretch(stretch)).tells(told))
+    Some(Condition::new(says, hosts, ConditionEvaluation::Interval(stretch)).with_fact(told))
 }
 
 /// Builds a condition that holds unless `odd` finds a counterexample.
 fn unless<T>(
     says: String,
     about: Vec<HostRef>,
-    concerns: fn(&What<'_>) -> bool,
+    concerns: fn(&HostEventKind<'_>) -> bool,
     odd: impl Fn(&View<'_>) -> Option<T> + Clone + Send + Sync + 'static,
     in_words: impl Fn(T, &View<'_>) -> String + Send + Sync + 'static,
 ) -> Condition {

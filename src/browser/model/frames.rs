@@ -20,7 +20,7 @@ impl SentFrames {
 
     pub(super) fn add(&mut self, host: HostRef, kind: FrameKind, at: SimTime) {
         for (CountedFrames(counted, hosts), moments) in &mut self.0 {
-            if *counted == kind && host.place_in(hosts).is_some() {
+            if *counted == kind && host.index_in(hosts).is_some() {
                 moments.push(at);
             }
         }

@@ -26,15 +26,15 @@ mod words;
 use plan::BrowserPlanExt;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Protocol, Ruling, Watching};
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Plugin};
 
 /// The Computer Browser plugin.
-pub static BROWSERS: Protocol = Protocol {
+pub static BROWSERS: Plugin = Plugin {
     steps: steps::STEPS,
     workloads: steps::WORKLOADS,
     probes: steps::PROBES,
     conditions: conditions::CONDITIONS,
-    other_words: &[
+    aliases: &[
         (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
         (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),
         (&["server_string", "srvcomment"], &["comment"]),
@@ -45,10 +45,10 @@ pub static BROWSERS: Protocol = Protocol {
     ],
     setup: Some(&setup::BrowserSetup),
     checks: &[checks::check],
-    watching: Watching {
-        witness: rules::witness,
-        watcher: watch::begin,
-        measures: &[(Heading::Names, watch::requests::MEASURES), (Heading::Names, watch::MEASURES)],
+    instrumentation: Instrumentation {
+        oracle: rules::oracle,
+        collector: watch::collector,
+        metrics: &[(Heading::Names, watch::requests::MEASURES), (Heading::Names, watch::MEASURES)],
         ranks: &[
             ("browser.subnet.", Rank::Detail(10)),
             ("browser.frames.", Rank::Detail(30)),
@@ -57,8 +57,8 @@ pub static BROWSERS: Protocol = Protocol {
         ],
         charts: &watch::CHARTS,
         events: telling::events,
-        rule_books: &[],
-        rules: Some(Ruling {
+        invariant_sets: &[],
+        builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
                 title: rules::TITLE,
                 names: &rules::NAMES,
@@ -66,10 +66,10 @@ pub static BROWSERS: Protocol = Protocol {
             },
             apply_to: |plan| plan.browsers().next().is_some(),
         }),
-        narrator: narrator::narrator,
+        formatter: narrator::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };

@@ -1,43 +1,47 @@
 //! Formats browser events as trace text.
 
-use super::news::{AtBrowser, BrowseNews, BrowserNews};
+use super::news::{BrowseRequestEvent, BrowserEventKind, BrowserProtocolEvent};
 use super::plan::BrowserPlanExt;
-use super::service::posts;
-use super::telling::outcome_in_words;
-use crate::describe::turn_in_words;
+use super::service::browser_statuses;
+use super::telling::describe_browse_outcome;
+use crate::describe::describe_election_step;
 use crate::wire::browse::FrameKind;
 use std::sync::Arc;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
-use winstorm_scenario::{HostRef, Narrator, Plan, Saying, machine_at};
-use winstorm_sim::{Happening, World};
+use winstorm_scenario::{Annotation, EventFormatter, HostRef, Plan, host_name_at};
+use winstorm_sim::{HostEvent, World};
 
-struct BrowserNarrator(Arc<Plan>);
+struct BrowserFormatter(Arc<Plan>);
 
-pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
     plan.browsers().next()?;
-    Some(Box::new(BrowserNarrator(plan.clone())))
+    Some(Box::new(BrowserFormatter(plan.clone())))
 }
 
-impl Narrator for BrowserNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
-        if let Some(BrowseNews::Ends(_, outcome)) = happening.what.news() {
+impl EventFormatter for BrowserFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        if let Some(BrowseRequestEvent::Finished(_, outcome)) = happening.kind.protocol_event() {
             let kind = if outcome.is_ok() { Routine } else { Decision };
-            return Some((kind, format!("browses, and {}", outcome_in_words(outcome)), Vec::new()));
+            return Some((
+                kind,
+                format!("browses, and {}", describe_browse_outcome(outcome)),
+                Vec::new(),
+            ));
         }
-        Some(match &happening.what.news::<BrowserNews>()?.1 {
-            AtBrowser::Contest(domain, turn) => {
+        Some(match &happening.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
+            BrowserEventKind::Contest(domain, turn) => {
                 let domain = domain.text().to_string();
-                (Decision, turn_in_words(*turn, &domain), vec![domain])
+                (Decision, describe_election_step(*turn, &domain), vec![domain])
             }
-            &AtBrowser::Heard(FrameKind::LocalMasterAnnouncement, from) => {
-                let domain = posts(HostRef(happening.host.0), world)
+            &BrowserEventKind::Received(FrameKind::LocalMasterAnnouncement, from) => {
+                let domain = browser_statuses(HostRef(happening.host.0), world)
                     .next()?
                     .electorate
                     .group
                     .text()
                     .to_string();
-                let other = machine_at(&self.0, world, from);
+                let other = host_name_at(&self.0, world, from);
                 (
                     Decision,
                     format!(
@@ -46,7 +50,7 @@ impl Narrator for BrowserNarrator {
                     vec![domain],
                 )
             }
-            AtBrowser::Announced(name, period) => {
+            BrowserEventKind::Announced(name, period) => {
                 let name = name.text().to_string();
                 (
                     Routine,
@@ -54,14 +58,14 @@ impl Narrator for BrowserNarrator {
                     vec![name],
                 )
             }
-            AtBrowser::Listed(_, changes) if !changes.is_empty() => {
+            BrowserEventKind::Listed(_, changes) if !changes.is_empty() => {
                 let names = |new| {
                     changes.iter().filter(move |it| it.1 == new).map(|it| it.0.text().to_string())
                 };
                 let parts = [("adds", true, "to"), ("drops", false, "from")].into_iter();
                 let parts = parts.filter(|part| names(part.1).next().is_some());
                 let parts = parts.map(|(does, new, way)| {
-                    format!("{does} {} {way} its list", some_of(names(new)))
+                    format!("{does} {} {way} its list", abbreviate_list(names(new)))
                 });
                 (
                     Change,
@@ -69,17 +73,17 @@ impl Narrator for BrowserNarrator {
                     names(true).chain(names(false)).collect(),
                 )
             }
-            AtBrowser::Fetched(from, Ok(())) => {
+            BrowserEventKind::Fetched(from, Ok(())) => {
                 (Routine, format!("fetches the list of {}", from.text()), Vec::new())
             }
             // The remaining events already appear in the timeline or as packets.
-            AtBrowser::Post(_)
-            | AtBrowser::Election(..)
-            | AtBrowser::Sent(..)
-            | AtBrowser::Heard(..)
-            | AtBrowser::Listed(..)
-            | AtBrowser::NoDomainMaster
-            | AtBrowser::Fetched(_, Err(_)) => return None,
+            BrowserEventKind::Status(_)
+            | BrowserEventKind::Election(..)
+            | BrowserEventKind::Sent(..)
+            | BrowserEventKind::Received(..)
+            | BrowserEventKind::Listed(..)
+            | BrowserEventKind::NoDomainMaster
+            | BrowserEventKind::Fetched(_, Err(_)) => return None,
         })
     }
 }

@@ -2,10 +2,10 @@
 
 use crate::fetch::FetchFailure;
 use crate::wire::browse::FrameKind;
-use crate::{BrowseFailure, BrowserRole, ElectionCause, ElectionTurn, ListKind};
+use crate::{BrowseFailure, BrowserRole, ElectionCause, ElectionStep, ListKind};
 use winstorm_base::SimDuration;
 use winstorm_sim::net::{InterfaceId, SubnetId};
-use winstorm_sim::{HostId, News};
+use winstorm_sim::{HostId, ProtocolEvent};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Identifies a browser by its host and adapter index.
@@ -21,7 +21,7 @@ pub(super) struct Electorate {
 
 /// The location and role of a browser.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct BrowserPost {
+pub(super) struct BrowserStatus {
     pub electorate: Electorate,
     pub interface: InterfaceId,
     pub role: BrowserRole,
@@ -30,7 +30,7 @@ pub(super) struct BrowserPost {
     pub is_visible: bool,
 }
 
-impl BrowserPost {
+impl BrowserStatus {
     pub(super) fn is_master(&self) -> bool {
         self.role == BrowserRole::Master
     }
@@ -42,22 +42,22 @@ impl BrowserPost {
 
 /// An event of the browser on the adapter with the given index.
 #[derive(Clone, Debug)]
-pub(super) struct BrowserNews(pub u8, pub AtBrowser);
+pub(super) struct BrowserProtocolEvent(pub u8, pub BrowserEventKind);
 
 #[derive(Clone, Debug)]
-pub(super) enum AtBrowser {
+pub(super) enum BrowserEventKind {
     /// The browser's status changed, or the browser is gone (`None`).
-    Post(Option<BrowserPost>),
+    Status(Option<BrowserStatus>),
     /// The browser called an election in this domain.
     Election(NetbiosName, ElectionCause),
     /// The browser's position in this domain's election changed.
-    Contest(NetbiosName, ElectionTurn),
+    Contest(NetbiosName, ElectionStep),
     /// The browser sent a frame in a datagram of the given size in bytes.
     Sent(FrameKind, usize),
     /// The master found no domain master.
     NoDomainMaster,
     /// The master received an election frame or a local master announcement from this address.
-    Heard(FrameKind, std::net::Ipv4Addr),
+    Received(FrameKind, std::net::Ipv4Addr),
     /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
     /// The master accepted a server's announcement with the given period. The period is zero if the
@@ -68,31 +68,31 @@ pub(super) enum AtBrowser {
     Listed(ListKind, Vec<(NetbiosName, bool)>),
 }
 
-impl News for BrowserNews {
+impl ProtocolEvent for BrowserProtocolEvent {
     fn moves_roles(&self) -> bool {
-        matches!(self.1, AtBrowser::Post(_))
+        matches!(self.1, BrowserEventKind::Status(_))
     }
 }
 
 /// The start or end of a user's browse request.
 #[derive(Clone, Debug)]
-pub(super) enum BrowseNews {
+pub(super) enum BrowseRequestEvent {
     /// The request with this ID started.
-    Asks(u32),
+    Started(u32),
     /// The request with this ID finished, with the servers shown or the reason for failure.
-    Ends(u32, Result<Vec<NetbiosName>, BrowseFailure>),
+    Finished(u32, Result<Vec<NetbiosName>, BrowseFailure>),
 }
 
-impl News for BrowseNews {}
+impl ProtocolEvent for BrowseRequestEvent {}
 
 /// The number of bytes that a host sent to fetch or serve a list.
 #[derive(Clone, Debug)]
 pub(super) struct SessionBytes(pub usize);
 
-impl News for SessionBytes {}
+impl ProtocolEvent for SessionBytes {}
 
 /// A browser invariant was violated.
 #[derive(Clone, Debug)]
-pub(super) struct BrowserRuleBroken;
+pub(super) struct BrowserInvariantViolated;
 
-impl News for BrowserRuleBroken {}
+impl ProtocolEvent for BrowserInvariantViolated {}

@@ -7,46 +7,46 @@
 
 use crate::wire::datagram;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_sim::Desk;
+use winstorm_sim::HostContext;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::name_service;
 
 /// The maximum number of wake-ups per second: one to read the clock, one to act on it, and one for
 /// the consequences.
-const TURNS_A_SECOND: u8 = 3;
+const WAKEUPS_PER_SECOND: u8 = 3;
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// Tracks whether other hosts' broadcasts wake the browser of an adapter.
 #[derive(Default, Debug)]
-pub(super) struct Overhearing {
+pub(super) struct Sniffing {
     pub is_wanted: bool,
     /// The end of the second in which the browser was last woken.
     until: SimTime,
     /// The number of wake-ups in the second that ends at `until`.
-    turns: u8,
+    wakeups: u8,
 }
 
-impl Overhearing {
+impl Sniffing {
     /// Returns the time until which wake-ups are suppressed, if they are.
-    pub(super) fn rests_until(&self) -> Option<SimTime> {
-        (self.is_wanted && self.turns >= TURNS_A_SECOND).then_some(self.until)
+    pub(super) fn suppressed_until(&self) -> Option<SimTime> {
+        (self.is_wanted && self.wakeups >= WAKEUPS_PER_SECOND).then_some(self.until)
     }
 
     /// Advances to the current time, adds `turns` wake-ups, and updates the subscription.
-    pub(super) fn count(&mut self, turns: u8, on: SubnetId, desk: &mut Desk<'_>) {
+    pub(super) fn count(&mut self, turns: u8, on: SubnetId, desk: &mut HostContext<'_>) {
         let now = desk.time();
         if now >= self.until {
-            (self.until, self.turns) = (SimTime(now.0 - now.0 % SECOND.0) + SECOND, 0);
+            (self.until, self.wakeups) = (SimTime(now.0 - now.0 % SECOND.0) + SECOND, 0);
         }
-        self.turns = self.turns.saturating_add(turns);
+        self.wakeups = self.wakeups.saturating_add(turns);
         self.apply(true, on, desk);
     }
 
     /// Enables sniffing on subnet `on` if it is wanted and not suppressed. If `open` is `false`,
     /// disables it.
-    pub(super) fn apply(&self, open: bool, on: SubnetId, desk: &mut Desk<'_>) {
+    pub(super) fn apply(&self, open: bool, on: SubnetId, desk: &mut HostContext<'_>) {
         for port in [name_service::PORT, datagram::PORT] {
-            desk.overhear(on, port, open && self.is_wanted && self.turns < TURNS_A_SECOND);
+            desk.sniff(on, port, open && self.is_wanted && self.wakeups < WAKEUPS_PER_SECOND);
         }
     }
 }

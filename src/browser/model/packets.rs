@@ -1,36 +1,40 @@
 //! Describes datagrams, browser frames (MS-BRWS 2.2) and list sessions as text.
 
-use crate::wire::browse::{BrowseFrame, ServerType, name_of, peek_frame};
+use crate::wire::browse::{BrowseFrame, ServerType, peek_frame, to_netbios_name};
 use crate::wire::session::SessionPacket;
 use crate::wire::smb::SmbMessage;
 use crate::wire::{datagram, session, smb};
-use winstorm_base::figures::some_of;
-use winstorm_base::{SimDuration, word_of};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, keyword_of};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::{NetbiosName, Suffix};
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     if header.has_port(session::PORT) {
-        return Some(of_session(payload));
+        return Some(describe_session(payload));
     }
     header.has_port(datagram::PORT).then(|| {
         match (peek_frame(payload), datagram::peek_destination(payload)) {
-            (Some((to, frame)), _) => of_frame(header, to, frame),
+            (Some((to, frame)), _) => from_frame(header, to, frame),
             (None, Some((to, data))) => {
                 let says = format!("a datagram of {} bytes for {to}", data.len());
-                PacketWords { about: vec![to.to_string()], ..PacketWords::new("datagram", says) }
+                PacketDescription {
+                    about: vec![to.to_string()],
+                    ..PacketDescription::new("datagram", says)
+                }
             }
-            (None, None) => {
-                PacketWords::new("datagram", "a fragment of a datagram, or an error about one")
-            }
+            (None, None) => PacketDescription::new(
+                "datagram",
+                "a fragment of a datagram, or an error about one",
+            ),
         }
     })
 }
 
-fn of_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> PacketWords {
-    let text = |name: &[u8]| name_of(name, Suffix::WORKSTATION).text().to_string();
+fn from_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> PacketDescription {
+    let text = |name: &[u8]| to_netbios_name(name, Suffix::WORKSTATION).text().to_string();
     let (domain, ms) = (to.text().to_string(), |ms: u32| SimDuration::from_millis(ms.into()));
     let (mut about, mut transaction) = (domain.clone(), None);
     let asked = |client: std::net::SocketAddrV4, token| {
@@ -74,7 +78,7 @@ fn of_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> P
         }
         BrowseFrame::GetBackupListResponse { token, names } => {
             transaction = asked(header.destination, token);
-            format!("a list of browsers: {}", some_of(names.iter().map(text)))
+            format!("a list of browsers: {}", abbreviate_list(names.iter().map(text)))
         }
         BrowseFrame::BecomeBackup { name } => {
             format!("an order that {} become a backup of {domain}", text(name))
@@ -86,38 +90,43 @@ fn of_frame(header: &PacketHeader, to: NetbiosName, frame: BrowseFrame<'_>) -> P
             format!("an order to reset its browser, options {options}")
         }
     };
-    PacketWords {
+    PacketDescription {
         about: vec![about],
         transaction,
-        ..PacketWords::new(
-            word_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
+        ..PacketDescription::new(
+            keyword_of(frame.kind()).replace('-', " ").replace("election", "election frame"),
             says,
         )
     }
 }
 
-fn of_session(payload: &[u8]) -> PacketWords {
+fn describe_session(payload: &[u8]) -> PacketDescription {
     let part = || {
-        PacketWords::new("browse list", format!("{} bytes of a long browse list", payload.len()))
+        PacketDescription::new(
+            "browse list",
+            format!("{} bytes of a long browse list", payload.len()),
+        )
     };
     let Ok(Some((packet, _))) = SessionPacket::decode(payload) else { return part() };
     let header = match packet {
         SessionPacket::Request([called, _]) => {
-            return PacketWords::new(
+            return PacketDescription::new(
                 "session request",
                 format!("a request for a session with {}", called.0),
             );
         }
         SessionPacket::Accepted => {
-            return PacketWords::new("session accepted", "its consent to the session");
+            return PacketDescription::new("session accepted", "its consent to the session");
         }
         SessionPacket::Refused(code) => {
-            return PacketWords::new(
+            return PacketDescription::new(
                 "session refused",
                 format!("a refusal of the session, code {code:#x}"),
             );
         }
-        SessionPacket::KeepAlive => return PacketWords::routine("keep-alive", "a keep-alive"),
+        SessionPacket::KeepAlive => {
+            return PacketDescription::routine("keep-alive", "a keep-alive");
+        }
         SessionPacket::Message(bytes) => match SmbMessage::decode(bytes) {
             Ok(message) => message.header,
             Err(_) => return part(),
@@ -134,5 +143,5 @@ fn of_session(payload: &[u8]) -> PacketWords {
     };
     let label = format!("{command} {}", if header.is_reply { "reply" } else { "request" });
     let error = (header.status != 0).then(|| format!(" with error {:#x}", header.status));
-    PacketWords::new(&label, format!("an SMB {label}{}", error.unwrap_or_default()))
+    PacketDescription::new(&label, format!("an SMB {label}{}", error.unwrap_or_default()))
 }

@@ -4,7 +4,7 @@ use super::news::Electorate;
 use crate::{BrowserConfig, DomainRole};
 use std::sync::Arc;
 use winstorm_netbios::nbt::model::plan::{DomainRef, NbtPlanExt};
-use winstorm_scenario::{Changed, HostRef, WorldPlan};
+use winstorm_scenario::{HostRef, ParameterOverride, WorldPlan};
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -18,27 +18,27 @@ pub(super) struct BrowserPlan {
     /// The keys set in the scenario entry. They take precedence over the registry.
     pub keys: Vec<String>,
     /// The keys whose values differ from the defaults.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ParameterOverride>,
 }
 
 /// The hosts that make browse requests.
-pub(super) struct Browses(pub Vec<HostRef>);
+pub(super) struct BrowsingHosts(pub Vec<HostRef>);
 
 /// Selects electorates by group and by subnet. A field that is `None` matches all.
 #[derive(Copy, Clone)]
-pub(super) struct Whereabouts {
+pub(super) struct ElectorateFilter {
     pub group: Option<NetbiosName>,
     pub subnet: Option<SubnetId>,
 }
 
-impl Whereabouts {
-    pub(super) fn has(self, it: &Electorate) -> bool {
+impl ElectorateFilter {
+    pub(super) fn matches(self, it: &Electorate) -> bool {
         self.group.is_none_or(|own| own == it.group) && self.subnet.is_none_or(|on| on == it.subnet)
     }
 
     /// Describes the filter as a suffix such as ` of CORP on east`, omitting the parts that are not
     /// set.
-    pub(super) fn in_words(self, plan: &WorldPlan) -> String {
+    pub(super) fn describe(self, plan: &WorldPlan) -> String {
         let of = self.group.map(|group| format!(" of {}", group.text()));
         let on = self.subnet.map(|on| format!(" on {}", plan.subnets[on.index()].name));
         of.into_iter().chain(on).collect()

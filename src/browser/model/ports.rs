@@ -13,6 +13,6 @@ use winstorm_sim::{Addressees, World};
 pub(super) fn open_ports(world: &mut World) {
     world.open_port(PORT, |payload| match peek_frame(payload) {
         Some((to, frame)) => Addressees::All(*topic_of(to, &frame).as_bytes()),
-        None => mailslots::addressees(payload).unwrap_or(Addressees::Nobody),
+        None => mailslots::addressees(payload).unwrap_or(Addressees::NoHosts),
     });
 }

@@ -9,9 +9,9 @@ use winstorm_base::SimDuration;
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser;
 use winstorm_registry::services::browser::{
-    AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS, WrittenSwitch,
+    AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS, TextSwitch,
 };
-use winstorm_scenario::{Build, Values, known_key};
+use winstorm_scenario::{PlanBuilder, RegistryValues, known_key};
 
 /// The valid range of MasterPeriodicity in seconds (Q134985). A master stores it as milliseconds in
 /// 31 bits.
@@ -20,7 +20,7 @@ const MASTER_PERIODS: RangeInclusive<u32> = 300..=2_147_483;
 const BACKUP_PERIODS: RangeInclusive<u32> = 300..=4_294_967;
 
 /// A registry value that has no effect: its key, its name and the reason.
-type IdleValue = (&'static str, &'static str, String);
+type IgnoredValue = (&'static str, &'static str, String);
 
 /// Returns the configuration that the service starts with, after applying `registry`.
 pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc<BrowserConfig> {
@@ -33,17 +33,25 @@ pub(super) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc
 }
 
 /// Warns about registry values that are invalid or have no effect.
-pub(super) fn check_values(build: &mut Build<'_>, plan: &BrowserPlan, said: &Values<'_>) {
-    build.unusable(said.origin, &browser::read(&said.registry).mistakes);
-    READS.iter().for_each(|service| build.unread(said, service));
+pub(super) fn check_values(
+    build: &mut PlanBuilder<'_>,
+    plan: &BrowserPlan,
+    said: &RegistryValues<'_>,
+) {
+    build.warn_unusable_values(said.origin, &browser::read(&said.registry).diagnostics);
+    READS.iter().for_each(|service| build.warn_unread_values(said, service));
     for (key, name, why) in read(plan, &said.registry).1 {
-        let remark =
-            build.at_value(said.origin, &known_key(key), name, format!("`{name}` has no effect"));
-        build.out.remark(remark.hint(why));
+        let remark = build.registry_diagnostic(
+            said.origin,
+            &known_key(key),
+            name,
+            format!("`{name}` has no effect"),
+        );
+        build.out.warn(remark.hint(why));
     }
 }
 
-fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IdleValue>) {
+fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IgnoredValue>) {
     let (mut profile, mut passed) = (plan.config.profile.clone(), Vec::new());
     macro_rules! take {
         ($key:ident, $of:ident: $($name:ident => $field:ident = $value:expr;)*) => {$(
@@ -57,7 +65,7 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IdleVal
             }
         )*};
     }
-    let (browser, server) = browser::read(registry).is;
+    let (browser, server) = browser::read(registry).settings;
     let secs = |value, allowed| time(value, allowed, SimDuration::from_secs);
     take! { PARAMETERS, BrowserParameters:
         MAINTAIN_SERVER_LIST => maintain_server_list = browser.maintain_server_list.map(keeps_list).map(Ok);
@@ -75,21 +83,21 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> (BrowserProfile, Vec<IdleVal
     (profile, passed)
 }
 
-fn keeps_list(said: WrittenSwitch) -> MaintainServerList {
+fn keeps_list(said: TextSwitch) -> MaintainServerList {
     match said {
-        WrittenSwitch::Yes => MaintainServerList::Yes,
-        WrittenSwitch::No => MaintainServerList::No,
-        WrittenSwitch::Auto => MaintainServerList::Auto,
+        TextSwitch::Yes => MaintainServerList::Yes,
+        TextSwitch::No => MaintainServerList::No,
+        TextSwitch::Auto => MaintainServerList::Auto,
     }
 }
 
 /// Interprets IsDomainMaster. Windows Setup writes False even on a PDC, which is still a preferred
 /// master (MS-BRWS 3.3.3).
-fn is_preferred(said: WrittenSwitch) -> Result<Option<bool>, String> {
+fn is_preferred(said: TextSwitch) -> Result<Option<bool>, String> {
     match said {
-        WrittenSwitch::Yes => Ok(Some(true)),
-        WrittenSwitch::No => Ok(None),
-        WrittenSwitch::Auto => Err("write True or False".into()),
+        TextSwitch::Yes => Ok(Some(true)),
+        TextSwitch::No => Ok(None),
+        TextSwitch::Auto => Err("write True or False".into()),
     }
 }
 

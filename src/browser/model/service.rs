@@ -1,14 +1,17 @@
 //! Ports 138 and 139 of a simulated host: connects [`BrowserHost`] to the simulated network and to
 //! the host's NetBT.
 
-use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserPost, Electorate};
-use super::overhearing::Overhearing;
+use super::news::{
+    BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserProtocolEvent, BrowserStatus,
+    Electorate,
+};
+use super::overhearing::Sniffing;
 use super::plan::BrowserPlan;
 use super::registry::configured;
 use super::sessions::SessionStreams;
 use super::telling::log_entry;
 use crate::fetch::{SESSION_PORT, SessionEvent};
-use crate::wire::browse::{FrameKind, name_of, peek_frame};
+use crate::wire::browse::{FrameKind, peek_frame, to_netbios_name};
 use crate::wire::datagram::PORT;
 use crate::{
     BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
@@ -16,13 +19,14 @@ use crate::{
 };
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, SpareOutbox};
+use winstorm_base::{Machine, Now, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
 use winstorm_registry::KeyPath;
 use winstorm_scenario::HostRef;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpStreamId};
 use winstorm_sim::{
-    Adapter, Death, Desk, Ear, Heard, HostNotice, Life, LogEntry, Service, What, World,
+    Adapter, HostContext, HostEventKind, HostNotice, HostState, LogEntry, Received, Service,
+    StopKind, Subscription, World,
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -46,25 +50,34 @@ pub(super) struct BrowserService {
 #[derive(Debug)]
 struct BoundAdapter {
     at: Adapter,
-    overhearing: Overhearing,
+    sniffing: Sniffing,
     /// The status last reported, or `None` before the adapter's browser has started.
-    post: Option<BrowserPost>,
+    status: Option<BrowserStatus>,
 }
 
 /// Returns the current status of the browser on each adapter of `host`.
-pub(super) fn posts(host: HostRef, world: &World) -> impl Iterator<Item = &BrowserPost> {
+pub(super) fn browser_statuses(
+    host: HostRef,
+    world: &World,
+) -> impl Iterator<Item = &BrowserStatus> {
     let service = world.host(host.id()).service::<BrowserService>();
-    service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.post.as_ref())
+    service.into_iter().flat_map(|it| &it.adapters).filter_map(|adapter| adapter.status.as_ref())
 }
 
 /// Returns the current status of one browser.
-pub(super) fn post_at((host, adapter): BrowserId, world: &World) -> Option<&BrowserPost> {
-    world.host(host).service::<BrowserService>()?.adapters.get(usize::from(adapter))?.post.as_ref()
+pub(super) fn browser_status((host, adapter): BrowserId, world: &World) -> Option<&BrowserStatus> {
+    world
+        .host(host)
+        .service::<BrowserService>()?
+        .adapters
+        .get(usize::from(adapter))?
+        .status
+        .as_ref()
 }
 
 /// Returns a browser's server list, or `None` if the browser is not a master.
 pub(super) fn list_as_master(id: BrowserId, world: &World) -> Option<&BrowseList> {
-    post_at(id, world).filter(|post| post.is_master())?;
+    browser_status(id, world).filter(|post| post.is_master())?;
     world.host(id.0).service::<BrowserService>()?.machine.as_ref()?.list(id.1, ListKind::Servers)
 }
 
@@ -76,7 +89,7 @@ pub(super) fn lists(
     world: &World,
 ) -> impl Iterator<Item = &BrowseList> {
     world.host(host.id()).service::<BrowserService>().into_iter().flat_map(move |service| {
-        let keeps = |it: &BoundAdapter| it.post.as_ref().is_some_and(BrowserPost::keeps_list);
+        let keeps = |it: &BoundAdapter| it.status.as_ref().is_some_and(BrowserStatus::keeps_list);
         let keeping = (0..).zip(&service.adapters).filter(move |(_, it)| keeps(it));
         keeping.filter_map(move |(adapter, _)| service.machine.as_ref()?.list(adapter, kind))
     })
@@ -101,29 +114,29 @@ impl BrowserService {
         &mut self,
         request: u32,
         domain: Option<NetbiosName>,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
-        desk.tell_news(BrowseNews::Asks(request));
+        desk.emit_event(BrowseRequestEvent::Started(request));
         if self.machine.is_none() {
-            desk.tell_news(BrowseNews::Ends(request, Err(BrowseFailure::NotReady)));
+            desk.emit_event(BrowseRequestEvent::Finished(request, Err(BrowseFailure::NotReady)));
         }
         let domain = domain.unwrap_or(self.plan.config.domain);
-        self.tell(BrowserInput::Browse { request, domain }, desk);
+        self.handle_input(BrowserInput::Browse { request, domain }, desk);
     }
 
     /// Starts the browser and rereads the registry, as `net start browser` does.
-    pub(super) fn start(&mut self, desk: &mut Desk<'_>) {
-        self.tell(BrowserInput::Configure(configured(&self.plan, desk.registry())), desk);
-        self.tell(BrowserInput::Runs(true), desk);
+    pub(super) fn start(&mut self, desk: &mut HostContext<'_>) {
+        self.handle_input(BrowserInput::Configure(configured(&self.plan, desk.registry())), desk);
+        self.handle_input(BrowserInput::Runs(true), desk);
     }
 
-    pub(super) fn tell(&mut self, input: BrowserInput<'_>, desk: &mut Desk<'_>) {
-        self.act(desk, |machine, now, out| machine.handle(input, now, out));
+    pub(super) fn handle_input(&mut self, input: BrowserInput<'_>, desk: &mut HostContext<'_>) {
+        self.drive(desk, |machine, now, out| machine.handle(input, now, out));
     }
 
-    fn act(
+    fn drive(
         &mut self,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
         act: impl FnOnce(&mut BrowserHost, Now, &mut Outbox<BrowserOutput>),
     ) {
         let Some(machine) = &mut self.machine else { return };
@@ -134,12 +147,12 @@ impl BrowserService {
         out.items = items;
         desk.shared::<SpareOutbox<_>>().put_back(out);
         for adapter in 0..self.adapters.len() {
-            if self.adapters[adapter].post.is_some() {
-                self.tell_post(adapter as u8, desk);
+            if self.adapters[adapter].status.is_some() {
+                self.emit_status(adapter as u8, desk);
             }
         }
         while let Some(stream) = self.streams.broken.pop() {
-            self.tell(BrowserInput::Stream(stream, SessionEvent::Closed), desk);
+            self.handle_input(BrowserInput::Stream(stream, SessionEvent::Closed), desk);
         }
     }
 
@@ -147,7 +160,7 @@ impl BrowserService {
         &mut self,
         output: BrowserOutput,
         out: &Outbox<BrowserOutput>,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         let at = |adapter: u8| self.adapters[usize::from(adapter)].at;
         match output {
@@ -170,54 +183,60 @@ impl BrowserService {
             BrowserOutput::Listen { adapter, topic, on } => {
                 listen(at(adapter).1, topic, on, desk);
                 if !on && self.adapters.len() > 1 {
-                    self.open_ears(true, desk);
+                    self.set_subscriptions(true, desk);
                 }
             }
-            BrowserOutput::Overhear { adapter, on } => {
+            BrowserOutput::Sniff { adapter, on } => {
                 let bound = &mut self.adapters[usize::from(adapter)];
-                bound.overhearing.is_wanted = on;
-                bound.overhearing.count(0, bound.at.1, desk);
+                bound.sniffing.is_wanted = on;
+                bound.sniffing.count(0, bound.at.1, desk);
             }
             BrowserOutput::Browsed { request, servers } => {
                 let shown = servers.map(|list| {
-                    list.iter().map(|entry| name_of(entry.name, Suffix::WORKSTATION)).collect()
+                    list.iter()
+                        .map(|entry| to_netbios_name(entry.name, Suffix::WORKSTATION))
+                        .collect()
                 });
-                desk.tell_news(BrowseNews::Ends(request, shown));
+                desk.emit_event(BrowseRequestEvent::Finished(request, shown));
             }
             BrowserOutput::Observed(adapter, seen) => self.observed(adapter, seen, desk),
         }
     }
 
-    fn observed(&mut self, adapter: u8, seen: BrowserObservation, desk: &mut Desk<'_>) {
+    fn observed(&mut self, adapter: u8, seen: BrowserObservation, desk: &mut HostContext<'_>) {
         let news = match seen {
-            BrowserObservation::Role(_) => return self.tell_post(adapter, desk),
+            BrowserObservation::Role(_) => return self.emit_status(adapter, desk),
             BrowserObservation::Event(event, name) => {
-                return desk.tell(What::Logged(LogEntry { name, ..log_entry(event) }));
+                return desk.emit(HostEventKind::Logged(LogEntry { name, ..log_entry(event) }));
             }
-            BrowserObservation::Contest(turn) => AtBrowser::Contest(self.plan.config.domain, turn),
-            BrowserObservation::NoDomainMaster => AtBrowser::NoDomainMaster,
+            BrowserObservation::Contest(turn) => {
+                BrowserEventKind::Contest(self.plan.config.domain, turn)
+            }
+            BrowserObservation::NoDomainMaster => BrowserEventKind::NoDomainMaster,
             BrowserObservation::Election(cause) => {
-                AtBrowser::Election(self.plan.config.domain, cause)
+                BrowserEventKind::Election(self.plan.config.domain, cause)
             }
             BrowserObservation::ForeignElection(of) => {
-                AtBrowser::Election(of, ElectionCause::ClientUnanswered)
+                BrowserEventKind::Election(of, ElectionCause::ClientUnanswered)
             }
-            BrowserObservation::Listed(kind, changes) => AtBrowser::Listed(kind, changes),
-            BrowserObservation::Fetched(from, outcome) => AtBrowser::Fetched(from, outcome),
-            BrowserObservation::Announced(name, period) => AtBrowser::Announced(name, period),
-            BrowserObservation::Sent(kind, bytes) => AtBrowser::Sent(kind, bytes),
+            BrowserObservation::Listed(kind, changes) => BrowserEventKind::Listed(kind, changes),
+            BrowserObservation::Fetched(from, outcome) => BrowserEventKind::Fetched(from, outcome),
+            BrowserObservation::Announced(name, period) => {
+                BrowserEventKind::Announced(name, period)
+            }
+            BrowserObservation::Sent(kind, bytes) => BrowserEventKind::Sent(kind, bytes),
         };
-        desk.tell_news(BrowserNews(adapter, news));
+        desk.emit_event(BrowserProtocolEvent(adapter, news));
     }
 
     /// Emits the status of an adapter's browser if it has changed, followed by its current server
     /// list.
-    fn tell_post(&mut self, adapter: u8, desk: &mut Desk<'_>) {
+    fn emit_status(&mut self, adapter: u8, desk: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
-        let BoundAdapter { at: (interface, subnet, _), post: told, .. } =
+        let BoundAdapter { at: (interface, subnet, _), status: told, .. } =
             &mut self.adapters[usize::from(adapter)];
         let (config, scope) = (machine.config(), machine.scope().clone());
-        let post = BrowserPost {
+        let post = BrowserStatus {
             electorate: Electorate { subnet: *subnet, group: config.domain, scope },
             interface: *interface,
             role: machine.role(adapter),
@@ -227,157 +246,173 @@ impl BrowserService {
         if told.as_ref() == Some(&post) {
             return;
         }
-        let mut tell = |news| desk.tell_news(BrowserNews(adapter, news));
+        let mut tell = |news| desk.emit_event(BrowserProtocolEvent(adapter, news));
         if told.replace(post.clone()).is_some_and(|old| old.electorate != post.electorate) {
-            tell(AtBrowser::Post(None));
+            tell(BrowserEventKind::Status(None));
         }
         let list = machine.list(adapter, ListKind::Servers).filter(|_| post.keeps_list());
-        tell(AtBrowser::Post(Some(post)));
+        tell(BrowserEventKind::Status(Some(post)));
         if let Some(list) = list {
             let all = list.entries().iter().map(|entry| (entry.name, true));
-            tell(AtBrowser::Listed(ListKind::Servers, all.collect()));
+            tell(BrowserEventKind::Listed(ListKind::Servers, all.collect()));
         }
     }
 
     /// Reports a rival's frame to the single-master invariant, which depends on what arrives rather
     /// than on how the state machine reacts.
-    fn tell_rival(&self, adapter: u8, heard: &Heard<'_>, desk: &mut Desk<'_>) {
-        if self.adapters[usize::from(adapter)].post.as_ref().is_some_and(BrowserPost::is_master)
+    fn emit_rival_frame(&self, adapter: u8, heard: &Received<'_>, desk: &mut HostContext<'_>) {
+        if self.adapters[usize::from(adapter)].status.as_ref().is_some_and(BrowserStatus::is_master)
             && let Some(kind) = peek_frame(heard.bytes).map(|(_, frame)| frame.kind())
             && matches!(kind, FrameKind::LocalMasterAnnouncement | FrameKind::RequestElection)
         {
-            desk.tell_news(BrowserNews(adapter, AtBrowser::Heard(kind, *heard.from.ip())));
+            desk.emit_event(BrowserProtocolEvent(
+                adapter,
+                BrowserEventKind::Received(kind, *heard.from.ip()),
+            ));
         }
     }
 
     /// Subscribes the host to all topics of the state machine, or unsubscribes it from all if
     /// `open` is `false`.
-    fn open_ears(&self, open: bool, desk: &mut Desk<'_>) {
+    fn set_subscriptions(&self, open: bool, desk: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
         for (adapter, bound) in (0..).zip(&self.adapters) {
             machine.topics(adapter).for_each(|topic| listen(bound.at.1, topic, open, desk));
-            bound.overhearing.apply(open, bound.at.1, desk);
+            bound.sniffing.apply(open, bound.at.1, desk);
         }
     }
 }
 
-fn listen(on: SubnetId, topic: NetbiosName, wants: bool, desk: &mut Desk<'_>) {
-    desk.listen(on, PORT, *topic.as_bytes(), if wants { Ear::Member } else { Ear::Deaf });
+fn listen(on: SubnetId, topic: NetbiosName, wants: bool, desk: &mut HostContext<'_>) {
+    desk.listen(
+        on,
+        PORT,
+        *topic.as_bytes(),
+        if wants { Subscription::Member } else { Subscription::Unsubscribed },
+    );
 }
 
 impl Service for BrowserService {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
-        let Heard { broadcast, bytes, .. } = *heard;
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
+        let Received { broadcast, bytes, .. } = *heard;
         for adapter in 0..self.adapters.len() as u8 {
             let (interface, _, address) = self.adapters[usize::from(adapter)].at;
             let arrives =
                 if broadcast { desk.reaches(heard, interface) } else { address == *heard.to.ip() };
             if arrives {
-                self.tell_rival(adapter, heard, desk);
-                self.tell(BrowserInput::Datagram { adapter, broadcast, bytes }, desk);
+                self.emit_rival_frame(adapter, heard, desk);
+                self.handle_input(BrowserInput::Datagram { adapter, broadcast, bytes }, desk);
             }
         }
         None
     }
 
-    fn overheard(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+    fn on_sniffed(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
         for adapter in 0..self.adapters.len() {
             let bound = &mut self.adapters[adapter];
             if desk.reaches(heard, bound.at.0) {
-                bound.overhearing.count(1, bound.at.1, desk);
-                self.tell(BrowserInput::Woken(adapter as u8), desk);
+                bound.sniffing.count(1, bound.at.1, desk);
+                self.handle_input(BrowserInput::Woken(adapter as u8), desk);
             }
         }
     }
 
-    fn stream(&mut self, id: TcpStreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
-        let (stream, event) = self.streams.happened(id, event, desk);
-        self.tell(BrowserInput::Stream(stream, event), desk);
+    fn on_stream_event(
+        &mut self,
+        id: TcpStreamId,
+        event: &StreamEvent,
+        desk: &mut HostContext<'_>,
+    ) {
+        let (stream, event) = self.streams.translate_event(id, event, desk);
+        self.handle_input(BrowserInput::Stream(stream, event), desk);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let rests = self.adapters.iter().filter_map(|it| it.overhearing.rests_until());
+        let rests = self.adapters.iter().filter_map(|it| it.sniffing.suppressed_until());
         rests.chain(self.machine.as_ref()?.next_deadline()).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
-        for bound in self.adapters.iter_mut().filter(|it| it.overhearing.is_wanted) {
-            bound.overhearing.count(0, bound.at.1, desk);
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
+        for bound in self.adapters.iter_mut().filter(|it| it.sniffing.is_wanted) {
+            bound.sniffing.count(0, bound.at.1, desk);
         }
-        self.act(desk, BrowserHost::on_deadline);
+        self.drive(desk, BrowserHost::on_deadline);
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         self.starts += 1;
-        let chance = RestingStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
+        let chance =
+            SuspendedRngStream::new(&format!("host/{}/browser/{}", self.name, self.starts));
         let bound = desk.adapters().map(|at| BoundAdapter {
             at,
-            overhearing: Overhearing::default(),
-            post: None,
+            sniffing: Sniffing::default(),
+            status: None,
         });
         self.adapters = bound.take(u8::MAX.into()).collect();
         self.adapters.shrink_to_fit();
         let addresses = Vec::from_iter(self.adapters.iter().map(|adapter| adapter.at.2));
-        let (config, chance) = (configured(&self.plan, desk.registry()), (desk.streams(), chance));
+        let (config, chance) =
+            (configured(&self.plan, desk.registry()), (desk.rng_factory(), chance));
         self.machine = Some(BrowserHost::new(config, self.computer, self.role, &addresses, chance));
         desk.accept_streams(SESSION_PORT);
-        self.tell(BrowserInput::Boot, desk);
+        self.handle_input(BrowserInput::Boot, desk);
     }
 
-    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
-        self.tell(BrowserInput::ShutDown, desk);
+    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
+        self.handle_input(BrowserInput::ShutDown, desk);
         true
     }
 
-    fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
-        self.open_ears(false, desk);
-        for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.post.is_some()) {
-            desk.tell_news(BrowserNews(adapter, AtBrowser::Post(None)));
+    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
+        self.set_subscriptions(false, desk);
+        for (adapter, _) in (0..).zip(self.adapters.drain(..)).filter(|(_, it)| it.status.is_some())
+        {
+            desk.emit_event(BrowserProtocolEvent(adapter, BrowserEventKind::Status(None)));
         }
         (self.machine, self.streams) = Default::default();
         desk.end_work();
     }
 
-    fn moved(&mut self, _from: SubnetId, desk: &mut Desk<'_>) {
-        if desk.life() == Life::On {
+    fn moved(&mut self, _from: SubnetId, desk: &mut HostContext<'_>) {
+        if desk.host_state() == HostState::On {
             self.resumed(desk);
         }
     }
 
     /// Rebinds the first adapter if the host was moved while it was paused.
-    fn resumed(&mut self, desk: &mut Desk<'_>) {
+    fn resumed(&mut self, desk: &mut HostContext<'_>) {
         if self.adapters.first().is_some_and(|first| first.at != desk.adapter()) {
-            self.open_ears(false, desk);
+            self.set_subscriptions(false, desk);
             self.adapters[0].at = desk.adapter();
-            self.open_ears(true, desk);
-            self.tell(BrowserInput::Moved(desk.adapter().2), desk);
+            self.set_subscriptions(true, desk);
+            self.handle_input(BrowserInput::Moved(desk.adapter().2), desk);
         }
     }
 
     /// Applies MasterPeriodicity, the only value that takes effect without a restart (Q134985).
-    fn registry_changed(&mut self, _key: Option<&KeyPath>, desk: &mut Desk<'_>) {
+    fn registry_changed(&mut self, _key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
         let Some(machine) = &self.machine else { return };
         let period = configured(&self.plan, desk.registry()).profile.master_periodicity;
         if period != machine.config().profile.master_periodicity {
             let mut config = BrowserConfig::clone(machine.config());
             config.profile.master_periodicity = period;
-            self.tell(BrowserInput::Configure(Arc::new(config)), desk);
+            self.handle_input(BrowserInput::Configure(Arc::new(config)), desk);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         match *notice {
-            HostNotice::NameReply(ref reply) => self.tell(BrowserInput::Name(reply), desk),
+            HostNotice::NameReply(ref reply) => self.handle_input(BrowserInput::Name(reply), desk),
             HostNotice::Netbios(true) => self.boot(desk),
-            HostNotice::Netbios(false) => self.gone(Death::ShutDown, desk),
+            HostNotice::Netbios(false) => self.on_host_down(StopKind::ShutDown, desk),
             HostNotice::PrimaryController(is) => {
                 self.role =
                     if is { DomainRole::PrimaryController } else { DomainRole::BackupController };
-                self.tell(BrowserInput::PrimaryController(is), desk);
+                self.handle_input(BrowserInput::PrimaryController(is), desk);
             }
             _ => {}
         }

@@ -5,7 +5,7 @@
 use super::news::SessionBytes;
 use crate::fetch::{FIRST_OWN_STREAM, SessionEvent};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_sim::Desk;
+use winstorm_sim::HostContext;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
 
 #[derive(Default, Debug)]
@@ -22,7 +22,7 @@ impl SessionStreams {
         stream: u32,
         from: Ipv4Addr,
         to: SocketAddrV4,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         match desk.connect(from, to) {
             Some(id) => self.own.push((stream, id)),
@@ -30,25 +30,25 @@ impl SessionStreams {
         }
     }
 
-    pub(super) fn send(&mut self, stream: u32, bytes: &[u8], desk: &mut Desk<'_>) {
+    pub(super) fn send(&mut self, stream: u32, bytes: &[u8], desk: &mut HostContext<'_>) {
         if self.id_of(stream).is_some_and(|id| desk.stream_send(id, bytes)) {
-            return desk.tell_news(SessionBytes(bytes.len()));
+            return desk.emit_event(SessionBytes(bytes.len()));
         }
         self.forget(stream);
         self.broken.push(stream);
     }
 
-    pub(super) fn close(&mut self, stream: u32, desk: &mut Desk<'_>) {
+    pub(super) fn close(&mut self, stream: u32, desk: &mut HostContext<'_>) {
         self.id_of(stream).into_iter().for_each(|id| desk.stream_close(id));
         self.forget(stream);
     }
 
     /// Translates a TCP event into the state machine's stream ID and event.
-    pub(super) fn happened<'a>(
+    pub(super) fn translate_event<'a>(
         &mut self,
         id: TcpStreamId,
         event: &'a StreamEvent,
-        desk: &Desk<'_>,
+        desk: &HostContext<'_>,
     ) -> (u32, SessionEvent<'a>) {
         let stream = self.own.iter().find(|own| own.1 == id).map_or(id.0, |own| own.0);
         let event = match event {

@@ -1,6 +1,6 @@
 //! Reads, explains and installs the `browser` key of a host.
 
-use super::plan::{BrowserPlan, BrowserPlanExt, Browses};
+use super::plan::{BrowserPlan, BrowserPlanExt, BrowsingHosts};
 use super::registry::{check_values, configured};
 use super::service::BrowserService;
 use super::words::{KEYS, PARAMETERS};
@@ -10,20 +10,21 @@ use crate::{
     BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, ElectionCause, MaintainServerList,
 };
 use std::sync::Arc;
-use winstorm_base::Worded;
-use winstorm_netbios::nbt::model::plan::{MoreNames, NbtPlanExt};
-use winstorm_netbios::nbt::model::promised::Given;
+use winstorm_base::EnumNames;
+use winstorm_netbios::nbt::model::plan::{AdditionalNames, NbtPlanExt};
+use winstorm_netbios::nbt::model::promised::NameAssignment;
 use winstorm_netbios::nbt::model::reading::needs_netbt;
 use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::grammar::Brought;
-use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::grammar::ContributedKeys;
+use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::parameters::set_parameters;
 use winstorm_scenario::{
-    Build, Explained, FaultPlan, HostProfile, HostRef, HostTarget, IdleService, IfOwn, Plan,
-    RawWorld, ReadPass, Setup, Sort, Values, WorldPlan, amounts, changes,
+    EntityKind, ExplainSections, FaultPlan, HostProfile, HostRef, HostTarget, IdleService,
+    KeywordMatch, Plan, PlanBuilder, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan,
+    amounts, changes,
 };
 use winstorm_wire::{NameError, NetbiosName, Suffix};
 
@@ -33,11 +34,11 @@ const ALL: &str = "browsers";
 pub(super) struct BrowserSetup;
 
 impl Setup for BrowserSetup {
-    fn keys(&self) -> &'static [Brought] {
+    fn keys(&self) -> &'static [ContributedKeys] {
         KEYS
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
         if pass != ReadPass::Settings {
             return;
         }
@@ -56,17 +57,22 @@ impl Setup for BrowserSetup {
             .for_each(|host| plan_names(&mut build.plan, host));
     }
 
-    fn is_in(&self, plan: &Plan) -> bool {
+    fn is_used_by(&self, plan: &Plan) -> bool {
         plan.browsers().next().is_some()
     }
 
-    fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
+    fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         const WORDS: &[&str] =
             &[ALL, targets::ROLES[0].0, targets::ROLES[1].0, targets::ROLES[2].0];
         if plan.browsers().next().is_some() { WORDS } else { &[] }
     }
 
-    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+    fn select(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<Vec<HostRef>> {
         if let Some(target) = targets::by_role(build, text, span) {
             if target.is_some() {
                 build.out.refuse(span, "nobody is elected before the run", "name the hosts");
@@ -76,12 +82,17 @@ impl Setup for BrowserSetup {
         (text == ALL).then(|| Some(build.plan.browsers().collect()))
     }
 
-    fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+    fn target(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<HostTarget> {
         targets::by_role(build, text, span)
     }
 
-    fn may_mean(&self, text: &str, sort: Sort) -> bool {
-        sort == Sort::Host
+    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
+        sort == EntityKind::Host
             && (text == ALL || targets::ROLES.iter().any(|it| text.starts_with(it.0)))
     }
 
@@ -96,13 +107,23 @@ impl Setup for BrowserSetup {
         READS.iter().map(|service| (service.name, why)).collect()
     }
 
-    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {
+    fn check_edit(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        hosts: &[HostRef],
+        written: &RegistryValues<'_>,
+    ) {
         if let Some(plan) = hosts.iter().find_map(|&host| build.plan.browser_of(host).cloned()) {
             check_values(build, &plan, written);
         }
     }
 
-    fn measured(&self, plan: &WorldPlan, word: &str, _: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(
+        &self,
+        plan: &WorldPlan,
+        word: &str,
+        _: Option<&str>,
+    ) -> Option<Vec<String>> {
         let words = match word {
             "CAUSE" => ElectionCause::WORDS,
             "FRAME" => FrameKind::WORDS,
@@ -112,26 +133,31 @@ impl Setup for BrowserSetup {
         Some(words.iter().map(ToString::to_string).collect())
     }
 
-    fn lacks(&self, plan: &Plan, needs: Needs, _: &[&FaultPlan]) -> Option<&'static str> {
+    fn missing_for_metric(
+        &self,
+        plan: &Plan,
+        needs: MetricRequirement,
+        _: &[&FaultPlan],
+    ) -> Option<&'static str> {
         match needs {
-            Needs::Lists if !self.is_in(plan) => Some("no host has `browser`"),
-            Needs::ListRequests if plan.facts::<Browses>().next().is_none() => {
+            MetricRequirement::Lists if !self.is_used_by(plan) => Some("no host has `browser`"),
+            MetricRequirement::ListRequests if plan.facts::<BrowsingHosts>().next().is_none() => {
                 Some("nobody asks for a list: add a step `browse`, or a workload `browsing`")
             }
             _ => None,
         }
     }
 
-    fn explain(&self, plan: &Plan, said: &mut Explained) {
+    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
         let rows = plan.by_group().filter_map(|(host, hosts)| {
             let who = if hosts.len() > 1 { &plan.group_of(host).template } else { &hosts[0].name };
             let own = plan.browser_of(host)?;
-            Some(vec![who.clone(), own.config.domain.text(), in_words(plan, host, own)])
+            Some(vec![who.clone(), own.config.domain.text(), describe(plan, host, own)])
         });
-        said.behind_hosts.push(("browsers", rows.collect()));
+        said.after_hosts.push(("browsers", rows.collect()));
     }
 
-    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         let plan = raw.plan;
         for (host, own) in plan.host_refs().filter_map(|h| Some((h, plan.browser_of(h)?.clone()))) {
             ports::open_ports(raw.world);
@@ -172,11 +198,13 @@ fn plan_names(plan: &mut WorldPlan, host: HostRef) {
     let domain = plan.workgroup_of(host);
     let of_masters =
         [(domain.with_suffix(Suffix::LOCAL_MASTER), false), (NetbiosName::MSBROWSE, true)];
-    plan.parts.of_mut().extend(of_masters.map(|(name, group)| Given(name, group, Ok(host))));
+    plan.parts
+        .of_mut()
+        .extend(of_masters.map(|(name, group)| NameAssignment(name, group, Ok(host))));
     // A Samba domain master need not be a domain controller. A PDC already has the `<1B>` name.
     let is_pdc = plan.nbt_of(host).is_some_and(|nbt| nbt.role == Role::PrimaryController);
     if !is_pdc && plan.browser_of(host).is_some_and(|it| it.role == DomainRole::PrimaryController) {
-        let more = &mut plan.parts.of_mut::<MoreNames>()[host.index()];
+        let more = &mut plan.parts.of_mut::<AdditionalNames>()[host.index()];
         more.extra.push((domain.with_suffix(Suffix::DOMAIN_MASTER), NameUse::Unique));
     }
 }
@@ -198,7 +226,7 @@ fn version_of(profile: HostProfile) -> (BrowserVersion, u8) {
 }
 
 /// Describes the service as it first starts, with the host's registry applied.
-fn in_words(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
+fn describe(plan: &Plan, host: HostRef, own: &BrowserPlan) -> String {
     let mut registry = Registry::with_hives();
     for file in &plan.group_of(host).registry {
         registry.apply(&file.contents);

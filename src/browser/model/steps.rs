@@ -1,34 +1,35 @@
 //! Steps for browser administration, the browsing workload, and a probe of list lengths.
 
-use super::news::BrowserPost;
-use super::plan::{BrowserPlanExt, Browses};
-use super::service::{BrowserService, lists, posts};
+use super::news::BrowserStatus;
+use super::plan::{BrowserPlanExt, BrowsingHosts};
+use super::service::{BrowserService, browser_statuses, lists};
 use super::targets::{browsers_in, group, named_browsers};
 use crate::wire::browse::{RESET_CLEAR_ALL, RESET_STOP_MASTER};
 use crate::{BrowserInput, BrowserRole, ListKind};
-use winstorm_base::Stream;
+use winstorm_base::RngStream;
 use winstorm_scenario::document::{Item, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Build, HostRef, Next, Probe, Source, Stage, Step, Word, WorkPace, Workload, away, table_word,
-    word,
+    ActionContext, HostRef, Keyword, NextWork, PlanBuilder, Probe, ProbeSource, Step, WorkPace,
+    Workload, keyword, table_keyword, unavailable_reason,
 };
-use winstorm_sim::{Desk, World};
+use winstorm_sim::{HostContext, World};
 use winstorm_wire::NetbiosName;
 
-pub(super) static STEPS: &[Word<Step>] = &[
-    table_word(
+pub(super) static STEPS: &[Keyword<Step>] = &[
+    table_keyword(
         key("browse", Table(&ONCE), "Hosts ask for the list of servers."),
         "Somebody opens the Network Neighborhood, or types `net view`, once.",
         |build, table| {
             let (hosts, domain, says) = request(build, table, "host")?;
-            let step =
-                Step::at_each(&hosts, says, away, move |host, stage| browse(host, domain, stage));
-            Some(step.tells(Browses(hosts)))
+            let step = Step::at_each(&hosts, says, unavailable_reason, move |host, stage| {
+                browse(host, domain, stage)
+            });
+            Some(step.with_fact(BrowsingHosts(hosts)))
         },
     ),
-    word(
+    keyword(
         key("force_election", Hosts, "Hosts call for a browser election on their subnets."),
         "An administrator who does not like the master types `browstat elect`, or `smbcontrol nmbd force-election`.",
         |build, entry| {
@@ -38,62 +39,66 @@ pub(super) static STEPS: &[Word<Step>] = &[
                 "an election is forced",
                 |_| None,
                 |service, desk| {
-                    service.tell(BrowserInput::ForceElection, desk);
+                    service.handle_input(BrowserInput::ForceElection, desk);
                 },
             )
         },
     ),
-    word(
+    keyword(
         key("stop_browser", Hosts, "Stops the browser until it or its host is started again."),
         "`net stop browser`: the machine keeps no list and stands in no election, and goes on announcing itself.",
         |build, entry| {
-            let idle =
-                |it: &BrowserPost| (it.role == BrowserRole::NonBrowser).then_some("is no browser");
+            let idle = |it: &BrowserStatus| {
+                (it.role == BrowserRole::NonBrowser).then_some("is no browser")
+            };
             at_browsers(build, &entry.node, "the browser is stopped", idle, |service, desk| {
-                service.tell(BrowserInput::Runs(false), desk);
+                service.handle_input(BrowserInput::Runs(false), desk);
             })
         },
     ),
-    word(
+    keyword(
         key("start_browser", Hosts, "Starts the browser, which reads its registry anew."),
         "`net start browser`, such as after MaintainServerList or IsDomainMaster was changed.",
         |build, entry| {
-            let idle = |it: &BrowserPost| {
+            let idle = |it: &BrowserStatus| {
                 (it.role != BrowserRole::NonBrowser).then_some("runs it already")
             };
             at_browsers(build, &entry.node, "the browser is started", idle, BrowserService::start)
         },
     ),
-    table_word(
+    table_keyword(
         key("reset_browser", Table(&RESET), "A host tells browsers to step down."),
         "An administrator types `browstat tickle` to be rid of a master, or of a list that is wrong.",
         reset,
     ),
 ];
 
-pub(super) static WORKLOADS: &[Word<Workload>] = &[table_word(
+pub(super) static WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     key("browsing", Table(&BROWSING), "Hosts ask for the list of servers, again and again."),
     "People look for a share or a printer in the Network Neighborhood. One who finds no master forces an election.",
     |build, table| {
         let (pace, request) = (WorkPace::read(build, table), request(build, table, "hosts"));
         let (pace, (hosts, domain, says)) = (pace?, request?);
         let of = table.text("domain").map_or(String::new(), |name| format!(", domain = {name:?}"));
-        let work = move |host, stage: &mut Stage<'_>, stream: &mut Stream| {
+        let work = move |host, stage: &mut ActionContext<'_>, stream: &mut RngStream| {
             if stage.now() >= pace.until {
-                return Next::default();
+                return NextWork::default();
             }
             browse(host, domain, stage);
             let keys = |host: &str| format!("browse = {{ host = {host:?}{of} }}");
-            stage.as_if("step", stage.now(), host, keys);
-            Next { back: None, after: Some(pace.gap(stream)) }
+            stage.record_equivalent_entry("step", stage.now(), host, keys);
+            NextWork { returns_at: None, after: Some(pace.gap(stream)) }
         };
-        let says = format!("{says}, {}", pace.in_words());
-        let first = move |stream: &mut Stream| pace.first(stream);
-        Some(Workload::new(says, hosts.clone(), first, Some(Box::new(work))).tells(Browses(hosts)))
+        let says = format!("{says}, {}", pace.describe());
+        let first = move |stream: &mut RngStream| pace.first(stream);
+        Some(
+            Workload::new(says, hosts.clone(), first, Some(Box::new(work)))
+                .with_fact(BrowsingHosts(hosts)),
+        )
     },
 )];
 
-pub(super) static PROBES: &[Word<Probe>] = &[word(
+pub(super) static PROBES: &[Keyword<Probe>] = &[keyword(
     key(
         "browse_list",
         Hosts,
@@ -102,9 +107,9 @@ pub(super) static PROBES: &[Word<Probe>] = &[word(
     "What `browstat view` counts at one browser after the other, to find where a list gets stuck.",
     |build, entry| {
         let hosts = named_browsers(build, &entry.node)?;
-        let says = format!("servers in the browse list of {}", build.words().hosts(&hosts));
+        let says = format!("servers in the browse list of {}", build.describer().hosts(&hosts));
         let lines = hosts.iter().map(|&host| build.plan.name_of(host).to_string()).collect();
-        let look = Source::World(Box::new(move |_, world| {
+        let look = ProbeSource::World(Box::new(move |_, world| {
             let length =
                 |&host| lists(host, ListKind::Servers, world).map(|it| it.entries().len()).max();
             hosts.iter().map(|host| length(host).map_or(f64::NAN, |n| n as f64)).collect()
@@ -116,19 +121,19 @@ pub(super) static PROBES: &[Word<Probe>] = &[word(
 const DOMAIN: Key =
     key("domain", Ref("domain"), "Whose list. Default: that of the host's own domain.");
 static ONCE: Spec =
-    spec("a request for a browse list", &[must("host", Hosts, "Who asks."), DOMAIN]);
+    spec("a request for a browse list", &[required_key("host", Hosts, "Who asks."), DOMAIN]);
 static BROWSING: Spec = Spec {
     more: WorkPace::KEYS,
-    ..spec("a browsing workload", &[must("hosts", Hosts, "Who asks."), DOMAIN])
+    ..spec("a browsing workload", &[required_key("hosts", Hosts, "Who asks."), DOMAIN])
 };
 static RESET: Spec = spec(
     "a reset of browsers",
     &[
-        must("from", Hosts, "Who sends the frame."),
+        required_key("from", Hosts, "Who sends the frame."),
         key("to", Ref("host"), "To which browser. Default: to all of the subnet."),
         key(
             "what",
-            Word(&["stop-master", "clear-all"]),
+            Keyword(&["stop-master", "clear-all"]),
             "Default stop-master; clear-all ends backups too.",
         ),
     ],
@@ -136,7 +141,7 @@ static RESET: Spec = spec(
 
 /// Reads a browse request. Returns the requesting hosts, the domain, and a description.
 fn request(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     table: &Table,
     who: &str,
 ) -> Option<(Vec<HostRef>, Option<NetbiosName>, String)> {
@@ -144,21 +149,21 @@ fn request(
     let (domain, hosts) = (table.optional("domain", |node| group(build, node))?, hosts?);
     let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
     let ask = if hosts.len() == 1 { "asks" } else { "ask" };
-    let says = format!("{} {ask} for the browse list{of}", build.words().hosts(&hosts));
+    let says = format!("{} {ask} for the browse list{of}", build.describer().hosts(&hosts));
     Some((hosts, domain, says))
 }
 
-fn browse(host: HostRef, domain: Option<NetbiosName>, stage: &mut Stage<'_>) {
-    if away(host, stage.world).is_none() {
+fn browse(host: HostRef, domain: Option<NetbiosName>, stage: &mut ActionContext<'_>) {
+    if unavailable_reason(host, stage.world).is_none() {
         let request = stage.next_request();
-        stage.awaits(request);
+        stage.track_request(request);
         stage.world.with(host.id(), stage.sched, |service: &mut BrowserService, desk| {
             service.browse(request, domain, desk);
         });
     }
 }
 
-fn reset(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn reset(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let to = table.optional("to", |node| {
         build.host(node).filter(|_| named_browsers(build, node).is_some())
     })?;
@@ -175,7 +180,7 @@ fn reset(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         &says,
         |_| None,
         move |service, desk| {
-            service.tell(BrowserInput::Reset(to, bits), desk);
+            service.handle_input(BrowserInput::Reset(to, bits), desk);
         },
     )
 }
@@ -184,27 +189,29 @@ fn reset(build: &mut Build<'_>, table: &Table) -> Option<Step> {
 ///
 /// A host is skipped if `idle` returns a reason why the step would have no effect there.
 fn at_browsers(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     node: &Item,
     what: &str,
-    idle: fn(&BrowserPost) -> Option<&'static str>,
-    act: impl Fn(&mut BrowserService, &mut Desk<'_>) + Send + Sync + 'static,
+    idle: fn(&BrowserStatus) -> Option<&'static str>,
+    act: impl Fn(&mut BrowserService, &mut HostContext<'_>) + Send + Sync + 'static,
 ) -> Option<Step> {
     let target = browsers_in(build, node)?;
-    let (says, by) = (format!("{}: {what}", build.words().target(&target)), target.hosts.clone());
+    let (says, by) =
+        (format!("{}: {what}", build.describer().target(&target)), target.hosts.clone());
     let why_not = move |host, world: &World| {
-        away(host, world)
-            .or(posts(host, world).next().map_or(Some("is not on the network yet"), idle))
+        unavailable_reason(host, world).or(browser_statuses(host, world)
+            .next()
+            .map_or(Some("is not on the network yet"), idle))
     };
     let mut step = Step::new(says, move |stage| {
         let hosts = stage.targets(&target);
-        stage.remark_idle(&hosts, why_not);
+        stage.note_no_effect(&hosts, why_not);
         for host in hosts {
             if why_not(host, stage.world).is_none() {
                 stage.world.with(host.id(), stage.sched, &act);
             }
         }
     });
-    step.by = by;
+    step.performed_by = by;
     Some(step)
 }

@@ -2,14 +2,14 @@
 
 use crate::wire::browse::FrameKind;
 use crate::wire::datagram::DatagramFlags;
-use crate::{BrowserMistake, BrowserProfile, BrowserRole, ElectionCause, MaintainServerList};
+use crate::{BrowserInjectedBug, BrowserProfile, BrowserRole, ElectionCause, MaintainServerList};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Brought, Spec, key, spec};
+use winstorm_scenario::grammar::{ContributedKeys, Spec, key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, parameters, words};
 
 words! { MaintainServerList { "auto" => Auto, "yes" => Yes, "no" => No } }
 
-words! { BrowserMistake {
+words! { BrowserInjectedBug {
     "uptime-in-seconds" => UptimeInSeconds,
     "ignores-other-masters" => IgnoresOtherMasters,
     "loser-keeps-name" => LoserKeepsName,
@@ -17,9 +17,9 @@ words! { BrowserMistake {
     "expires-after-one-period" => ExpiresAfterOnePeriod,
 } }
 
-pub(super) static KEYS: &[Brought] = &[Brought {
+pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
     to: "a host",
-    behind: "",
+    after: "",
     keys: &[key(
         "browser",
         Either(&[Switch, Table(&SERVICE)]),

@@ -14,7 +14,7 @@ use crate::wire::mailslot::{MailslotStyle, MailslotWrite};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream, WallTime};
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
 use winstorm_wire::name_service::{NameFlags, NodeStatusName, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -39,7 +39,7 @@ pub struct Bench {
 }
 
 pub fn name(text: &str, suffix: u8) -> NetbiosName {
-    name_of(text.as_bytes(), Suffix(suffix))
+    to_netbios_name(text.as_bytes(), Suffix(suffix))
 }
 
 fn address(host: usize) -> Ipv4Addr {
@@ -80,12 +80,12 @@ impl Bench {
         set(&mut profile);
         let (config, own) =
             (Arc::new(BrowserConfig { profile, domain: name("LAB", 0) }), format!("H{n}"));
-        let chance = (Streams::new(self.seed), RestingStream::new(&own));
+        let chance = (RngFactory::new(self.seed), SuspendedRngStream::new(&own));
         self.hosts.push((
             self.subnet,
             Some(BrowserHost::new(config, name(&own, 0), role, &[address(n)], chance)),
         ));
-        self.tell(n, BrowserInput::Boot)
+        self.input(n, BrowserInput::Boot)
     }
 
     pub fn kill(&mut self, n: usize) -> &mut Bench {
@@ -93,19 +93,19 @@ impl Bench {
         self
     }
 
-    pub fn tell(&mut self, n: usize, input: BrowserInput<'_>) -> &mut Bench {
-        self.hand(n, input);
+    pub fn input(&mut self, n: usize, input: BrowserInput<'_>) -> &mut Bench {
+        self.deliver(n, input);
         self.wait(0)
     }
 
     /// Broadcasts a frame on subnet 0 from a host outside the test network.
-    pub fn say(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
+    pub fn inject(&mut self, to: NetbiosName, frame: BrowseFrame<'_>) -> &mut Bench {
         let mut data = Vec::new();
         frame.encode(&mut data);
-        self.say_bytes(to, &data)
+        self.inject_bytes(to, &data)
     }
 
-    pub fn say_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
+    pub fn inject_bytes(&mut self, to: NetbiosName, data: &[u8]) -> &mut Bench {
         let write = MailslotWrite::new(MailslotStyle::Plain, crate::wire::mailslot::BROWSE, data);
         let (mut out, input) = (
             Outbox::default(),
@@ -127,11 +127,11 @@ impl Bench {
     }
 
     pub fn announce(&mut self, said: ServerAnnouncement<'_>) -> &mut Bench {
-        self.say(name("LAB", 0x1D), BrowseFrame::HostAnnouncement(said))
+        self.inject(name("LAB", 0x1D), BrowseFrame::HostAnnouncement(said))
     }
 
     pub fn browse(&mut self, n: usize) -> Result<FetchedList, BrowseFailure> {
-        self.tell(n, BrowserInput::Browse { request: 1, domain: name("LAB", 0) }).wait(200);
+        self.input(n, BrowserInput::Browse { request: 1, domain: name("LAB", 0) }).wait(200);
         assert_eq!(self.shown.len(), 1, "it is answered once");
         self.shown.remove(0)
     }
@@ -210,14 +210,14 @@ impl Bench {
         }
     }
 
-    fn hand(&mut self, n: usize, input: BrowserInput<'_>) {
+    fn deliver(&mut self, n: usize, input: BrowserInput<'_>) {
         self.act(n, |host, now, out| host.handle(input, now, out));
     }
 
     fn broadcast(&mut self, subnet: u8, bytes: &[u8]) {
         for n in 0..self.hosts.len() {
             if self.hosts[n].0 == subnet && self.deaf != Some(n) {
-                self.hand(n, BrowserInput::Datagram { adapter: 0, broadcast: true, bytes });
+                self.deliver(n, BrowserInput::Datagram { adapter: 0, broadcast: true, bytes });
             }
         }
     }
@@ -229,7 +229,7 @@ impl Bench {
                 let bytes = out.bytes(bytes);
                 self.sent.push((n, bytes.to_vec()));
                 match to {
-                    Some(to) => self.hand(
+                    Some(to) => self.deliver(
                         at(to),
                         BrowserInput::Datagram { adapter: 0, broadcast: false, bytes },
                     ),
@@ -240,29 +240,30 @@ impl Bench {
                 self.connects += 1;
                 let (own, other) = ((n, stream), (at(to), self.connects));
                 self.streams.extend([(own, other), (other, own)]);
-                self.hand(
+                self.deliver(
                     other.0,
                     BrowserInput::Stream(other.1, SessionEvent::Accepted { adapter: 0 }),
                 );
-                self.hand(n, BrowserInput::Stream(stream, SessionEvent::Connected));
+                self.deliver(n, BrowserInput::Stream(stream, SessionEvent::Connected));
             }
             BrowserOutput::StreamSend { stream, bytes } => {
                 let (to, stream) = self.streams[&(n, stream)];
                 // Streams do not preserve message boundaries.
                 for piece in out.bytes(bytes).chunks(37) {
-                    self.hand(to, BrowserInput::Stream(stream, SessionEvent::Data(piece)));
+                    self.deliver(to, BrowserInput::Stream(stream, SessionEvent::Data(piece)));
                 }
             }
             BrowserOutput::StreamClose { stream } => {
                 let (to, stream) = self.streams[&(n, stream)];
-                self.hand(to, BrowserInput::Stream(stream, SessionEvent::Closed));
+                self.deliver(to, BrowserInput::Stream(stream, SessionEvent::Closed));
             }
-            BrowserOutput::Call(call) => {
-                self.reply(n, call).iter().for_each(|reply| self.hand(n, BrowserInput::Name(reply)))
-            }
+            BrowserOutput::Call(call) => self
+                .reply(n, call)
+                .iter()
+                .for_each(|reply| self.deliver(n, BrowserInput::Name(reply))),
             BrowserOutput::Browsed { servers, .. } => self.shown.push(servers),
             BrowserOutput::Observed(_, seen) => self.seen.push((n, seen)),
-            BrowserOutput::Listen { .. } | BrowserOutput::Overhear { .. } => {}
+            BrowserOutput::Listen { .. } | BrowserOutput::Sniff { .. } => {}
         }
     }
 

@@ -48,7 +48,7 @@ fn criteria_are_those_of_logs_and_captures() {
     ];
     for (host, criteria) in real {
         assert_eq!(
-            Bench::of(&[host]).tell(0, BrowserInput::ForceElection).wait(20).criteria(0),
+            Bench::of(&[host]).input(0, BrowserInput::ForceElection).wait(20).criteria(0),
             criteria,
             "{host:?}"
         );
@@ -65,7 +65,7 @@ fn the_version_counts_before_the_criteria() {
             ..Default::default()
         });
         assert_eq!(
-            Bench::of(&[(Nt40, Server)]).say(name("LAB", 0x1E), frame).with_role(Master).len(),
+            Bench::of(&[(Nt40, Server)]).inject(name("LAB", 0x1E), frame).with_role(Master).len(),
             masters
         );
     }
@@ -95,14 +95,14 @@ fn a_master_that_stops_has_a_successor() {
         bench
             .add(Nt40, Server, |profile| profile.maintain_server_list = MaintainServerList::No)
             .wait(10);
-        assert_eq!(bench.tell(0, input).wait(50).with_role(Master), [1]);
+        assert_eq!(bench.input(0, input).wait(50).with_role(Master), [1]);
         assert_eq!(bench.list(1, ListKind::Servers), list);
     }
 }
 
 // browser rule: election/client, client/6118
 #[test]
-fn nobody_misses_a_dead_master_until_a_client_does() {
+fn a_dead_master_goes_unnoticed_until_a_client_browses() {
     let mut bench = Bench::of(&[(Nt40, Server), (Nt40, Workstation)]);
     assert!(bench.kill(0).wait(7200).with_role(Master).is_empty());
     assert_eq!(bench.browse(1), Err(BrowseFailure::NoMaster));
@@ -113,11 +113,11 @@ fn nobody_misses_a_dead_master_until_a_client_does() {
 }
 
 #[test]
-fn impatient_clients_do_not_put_the_end_off() {
+fn repeated_forced_elections_do_not_postpone_the_result() {
     let mut bench = Bench::default();
     bench.add(Nt40, Workstation, |_| {});
     for _ in 0..20 {
-        bench.say(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(1);
+        bench.inject(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(1);
     }
     assert_eq!(bench.with_role(Master), [0]);
 }
@@ -129,7 +129,7 @@ fn a_candidate_gives_up_against_one_that_never_stops() {
     let frame = BrowseFrame::RequestElection(ElectionRequest { version: 1, ..Default::default() });
     assert_eq!(
         (0..99).position(|_| bench
-            .say(name("LAB", 0x1E), frame)
+            .inject(name("LAB", 0x1E), frame)
             .wait(1)
             .with_role(Master)
             .is_empty()),
@@ -153,7 +153,7 @@ fn a_backup_misses_the_master_and_goes_on_with_its_list() {
 
 // browser rule: election/two-masters, election/yields-to-controller, election/pdc-stays, event/8003
 #[test]
-fn a_master_that_hears_another() {
+fn a_master_that_detects_another_master() {
     let cases = [
         (Server, ServerType::NT, false, true),
         (Server, ServerType::BDC, false, false),
@@ -165,7 +165,7 @@ fn a_master_that_hears_another() {
             server_type: rival | ServerType::MASTER_BROWSER,
             ..server("RIVAL", 60)
         };
-        bench.say(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said));
+        bench.inject(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said));
         assert_eq!(
             (bench.with_role(Master) == [0], bench.has_called(0, ElectionCause::TwoMasters)),
             (stays, elects)
@@ -192,8 +192,8 @@ fn a_deaf_host_wins_and_is_refused_every_310_seconds() {
 fn the_mastership_goes_with_the_primary_controller() {
     let mut bench = Bench::of(&[(Nt40, PrimaryController), (Nt40, BackupController)]);
     bench
-        .tell(0, BrowserInput::PrimaryController(false))
-        .tell(1, BrowserInput::PrimaryController(true))
+        .input(0, BrowserInput::PrimaryController(false))
+        .input(1, BrowserInput::PrimaryController(true))
         .wait(20);
     assert_eq!((bench.with_role(Master), bench.with_role(Backup)), (vec![1], vec![0]));
 }
@@ -213,7 +213,7 @@ fn a_reset_ends_a_mastership_unless_it_is_refused() {
             .add(W2k, Workstation, |_| {})
             .wait(60);
         assert_eq!(
-            bench.tell(1, BrowserInput::Reset(Some(name("H0", 0)), bits)).with_role(Master) == [0],
+            bench.input(1, BrowserInput::Reset(Some(name("H0", 0)), bits)).with_role(Master) == [0],
             stays
         );
     }
@@ -221,11 +221,11 @@ fn a_reset_ends_a_mastership_unless_it_is_refused() {
 
 // browser rule: event/8004, event/8006
 #[test]
-fn what_makes_no_sense_is_logged() {
+fn invalid_frames_are_logged() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
     bench
-        .say(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H0" })
-        .say_bytes(name("LAB", 0x1E), &[8, 1]);
+        .inject(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H0" })
+        .inject_bytes(name("LAB", 0x1E), &[8, 1]);
     assert_eq!((bench.events(0), bench.with_role(Master)), (vec![8004, 8006], vec![0]));
 }
 

@@ -11,7 +11,7 @@ use winstorm_wire::name_calls::FoundDomainMaster;
 
 // browser rule: list/local-first
 #[test]
-fn a_list_is_a_map_and_tells_every_change() {
+fn a_list_is_a_map_and_reports_every_change() {
     let step = (0..3usize, prop::collection::vec(b'A'..b'K', 1..6));
     proptest!(|(steps in prop::collection::vec(step, 0..20))| check_list(steps));
 }
@@ -19,7 +19,7 @@ fn a_list_is_a_map_and_tells_every_change() {
 fn check_list(steps: Vec<(usize, Vec<u8>)>) {
     let (mut list, mut model, mut told) = (BrowseList::default(), BTreeMap::new(), BTreeSet::new());
     for (from, names) in steps {
-        let from = [KnownFrom::Subnet, KnownFrom::Above, KnownFrom::Wins][from];
+        let from = [EntrySource::Subnet, EntrySource::Above, EntrySource::Wins][from];
         let entry = |&name: &u8| {
             BrowseEntry::new(
                 ServerEntry {
@@ -32,12 +32,12 @@ fn check_list(steps: Vec<(usize, Vec<u8>)>) {
                 SimTime::MAX,
             )
         };
-        let changes = if from == KnownFrom::Subnet {
+        let changes = if from == EntrySource::Subnet {
             model.insert(names[0], from);
             list.put(entry(&names[0]), 99)
         } else {
             model.retain(|name, own| {
-                *own == KnownFrom::Subnet || *own != from && !names.contains(name)
+                *own == EntrySource::Subnet || *own != from && !names.contains(name)
             });
             names.iter().for_each(|&name| _ = model.entry(name).or_insert(from));
             list.merge(names.iter().map(entry).collect(), Some(from), 99)
@@ -52,8 +52,8 @@ fn check_list(steps: Vec<(usize, Vec<u8>)>) {
         );
         assert!(told.iter().eq(model.keys()));
         assert_eq!(
-            list.local() as usize,
-            model.values().filter(|&&from| from == KnownFrom::Subnet).count()
+            list.local_count() as usize,
+            model.values().filter(|&&from| from == EntrySource::Subnet).count()
         );
     }
 }
@@ -91,14 +91,14 @@ fn a_list_takes_no_more_than_its_limit() {
 #[test]
 fn a_domain_lingers_for_45_minutes() {
     let mut bench = Bench::of(&[(Nt40, Server)]);
-    bench.say(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(server("OTHER", 900)));
+    bench.inject(NetbiosName::MSBROWSE, BrowseFrame::DomainAnnouncement(server("OTHER", 900)));
     assert_eq!(bench.wait(2699).list(0, Domains), "LAB OTHER");
     assert_eq!(bench.wait(1).list(0, Domains), "LAB");
 }
 
 // browser rule: backup/quota, backup/freeze, backup/cap, backup/surplus
 #[test]
-fn a_backup_is_drafted_for_every_32_servers() {
+fn a_backup_is_promoted_for_every_32_servers() {
     for (version, servers, backups) in [(Nt40, 31, 1), (Nt40, 32, 2), (Nt40, 130, 5), (W2k, 130, 3)]
     {
         let mut bench = Bench::of(&[(version, Workstation); 7]);
@@ -111,7 +111,7 @@ fn a_backup_is_drafted_for_every_32_servers() {
 
 // browser rule: backup/standing, backup/replaced
 #[test]
-fn nobody_is_drafted_beside_three_controllers() {
+fn no_backup_is_promoted_when_three_controllers_exist() {
     let mut bench = Bench::of(&[(Nt40, BackupController); 4]);
     assert_eq!(bench.add(Nt40, Workstation, |_| {}).wait(3000).with_role(Backup), [1, 2, 3]);
     assert_eq!(bench.kill(1).wait(2200).with_role(Backup), [2, 3, 4]);
@@ -143,7 +143,7 @@ fn only_two_new_systems_pass_on_more_than_64_kb() {
         let mut bench = Bench::of(&[(master, Server), (client, Workstation)]);
         (0..5000).for_each(|n| _ = bench.announce(server(&format!("S{n:04}"), 720)));
         let list = bench.browse(1).unwrap();
-        assert_eq!((list.iter().len(), list.is_cut), (shown, shown < 5000));
+        assert_eq!((list.iter().len(), list.is_truncated), (shown, shown < 5000));
         assert!(list.iter().is_sorted_by(|a, b| a.name < b.name));
     }
 }
@@ -166,7 +166,7 @@ fn a_session_is_used_again_for_ten_minutes() {
         })
     );
     assert_eq!((bench.browse(1), bench.connects), (Ok(list), 1));
-    assert!(bench.tell(1, BrowserInput::Runs(false)).wait(401).browse(1).is_ok());
+    assert!(bench.input(1, BrowserInput::Runs(false)).wait(401).browse(1).is_ok());
     assert_eq!(bench.connects, 2);
 }
 
@@ -182,7 +182,7 @@ fn a_client_asks_anew_when_its_three_browsers_have_failed() {
     }
     assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 1);
     bench.add(Nt40, Server, |_| {}).wait(10);
-    (0..4).rev().for_each(|n| _ = bench.tell(n, BrowserInput::Runs(false)));
+    (0..4).rev().for_each(|n| _ = bench.input(n, BrowserInput::Runs(false)));
     let before = bench.wait(60).connects;
     assert!(bench.browse(4).is_ok());
     assert_eq!(

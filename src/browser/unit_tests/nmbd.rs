@@ -12,12 +12,12 @@ fn two() -> Bench {
 #[test]
 fn a_broadcast_is_answered_at_once_and_twice() {
     let mut bench = two();
-    bench.say(name("LAB", 0x1D), BrowseFrame::GetBackupListRequest { count: 4, token: 7 });
-    bench.say(
+    bench.inject(name("LAB", 0x1D), BrowseFrame::GetBackupListRequest { count: 4, token: 7 });
+    bench.inject(
         name("LAB", 0x1E),
         BrowseFrame::AnnouncementRequest { unused: 0, name: b"X", nul_first: false },
     );
-    bench.say(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H1" });
+    bench.inject(name("LAB", 0x1E), BrowseFrame::BecomeBackup { name: b"H1" });
     let mut room = Vec::new();
     let answer = BrowseFrame::GetBackupListResponse {
         token: 7,
@@ -50,12 +50,12 @@ fn a_period_of_no_whole_second_never_ends() {
 #[test]
 fn a_former_master_keeps_a_bit() {
     let mut bench = Bench::of(&[(Samba, Server)]);
-    bench.say(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(30);
+    bench.inject(name("LAB", 0x1E), BrowseFrame::RequestElection(Default::default())).wait(30);
     let said =
         ServerAnnouncement { server_type: ServerType::MASTER_BROWSER, ..server("RIVAL", 60) };
     assert!(
         bench
-            .say(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said))
+            .inject(name("LAB", 0x1E), BrowseFrame::LocalMasterAnnouncement(said))
             .with_role(Master)
             .is_empty()
     );
@@ -79,7 +79,7 @@ fn a_member_that_finds_no_master_forces_an_election_without_a_name() {
 
 // browser rule: samba/nine-days
 #[test]
-fn what_was_fetched_stays_nine_days() {
+fn fetched_entries_stay_for_nine_days() {
     let mut bench = Bench::of(&[(Samba, PrimaryController)]);
     bench.announce(server("A", 60)).subnet = 1;
     bench.add(Samba, Server, |_| {}).wait(9 * 86_400);
@@ -89,7 +89,7 @@ fn what_was_fetched_stays_nine_days() {
 
 // browser rule: samba/stuck
 #[test]
-fn one_that_was_refused_may_never_claim_again() {
+fn a_refused_nmbd_may_never_register_again() {
     for is_stuck in [false, true] {
         let mut bench = Bench::of(&[(Samba, Server)]);
         bench.deaf = Some(0);

@@ -14,7 +14,7 @@ mod server_type;
 pub use codec::peek_frame;
 pub use criteria::Criteria;
 pub(super) use names::before_nul;
-pub use names::{BackupNames, PaddedName, name_of};
+pub use names::{BackupNames, PaddedName, to_netbios_name};
 pub use server_type::ServerType;
 
 use thiserror::Error;

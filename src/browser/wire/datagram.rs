@@ -9,7 +9,7 @@
 
 use std::net::SocketAddrV4;
 use thiserror::Error;
-use winstorm_base::{ByteReader, Misread};
+use winstorm_base::{BinaryFormatError, ByteReader};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, first_level};
 
@@ -154,18 +154,18 @@ impl DatagramFlags {
 
     /// The flags that nmbd sends regardless of its configuration: an M node (measured on nmbd
     /// 4.17).
-    pub const SAMBA: DatagramFlags = DatagramFlags::of(NodeType::M);
+    pub const SAMBA: DatagramFlags = DatagramFlags::for_node_type(NodeType::M);
     /// The flags observed from NT 4.0: an M node, with one reserved bit set.
     pub const NT4: DatagramFlags = DatagramFlags(0x1A);
 
     /// Returns the flags of an unfragmented datagram from a node of this type. Windows encodes an H
     /// node with the value that RFC 1002 assigns to a distribution server.
-    pub const fn of(node_type: NodeType) -> DatagramFlags {
+    pub const fn for_node_type(node_type: NodeType) -> DatagramFlags {
         DatagramFlags(node_type.bits() << 2 | DatagramFlags::FIRST)
     }
 
     /// Returns these flags with the fragmentation bits replaced.
-    pub const fn of_fragment(self, is_first: bool, has_more: bool) -> DatagramFlags {
+    pub const fn for_fragment(self, is_first: bool, has_more: bool) -> DatagramFlags {
         let first = if is_first { DatagramFlags::FIRST } else { 0 };
         let more = if has_more { DatagramFlags::MORE } else { 0 };
         DatagramFlags(self.0 & !(DatagramFlags::FIRST | DatagramFlags::MORE) | first | more)
@@ -267,8 +267,8 @@ impl<'a> DataSection<'a> {
     }
 }
 
-impl Misread for DatagramError {
-    const HIGHEST_FIRST: bool = true;
+impl BinaryFormatError for DatagramError {
+    const BIG_ENDIAN: bool = true;
     fn truncated(len: usize) -> DatagramError {
         DatagramError::Truncated(len)
     }
@@ -280,7 +280,7 @@ fn read_data<'a>(
     reader: &mut ByteReader<'a, DatagramError>,
 ) -> Result<DatagramBody<'a>, DatagramError> {
     let (length, offset) = (reader.u16()?, reader.u16()?);
-    let (said, found) = (usize::from(length), usize::from(offset) + reader.left());
+    let (said, found) = (usize::from(length), usize::from(offset) + reader.remaining());
     let wrong_length = DatagramError::Length { said: length, found };
     if flags.has_more() || offset > 0 {
         let fragment = DatagramBody::Fragment { kind, length, offset, part: reader.rest() };
@@ -297,6 +297,6 @@ fn read_name(
     reader: &mut ByteReader<'_, DatagramError>,
 ) -> Result<(NetbiosName, ScopeId), DatagramError> {
     let (name, scope, len) =
-        first_level::decode(reader.ahead()).map_err(|_| DatagramError::BadName)?;
+        first_level::decode(reader.peek_rest()).map_err(|_| DatagramError::BadName)?;
     reader.take(len).map(|_| (name, scope))
 }

@@ -6,7 +6,7 @@
 //! decoded write encodes to the same bytes.
 
 use thiserror::Error;
-use winstorm_base::{ByteReader, Misread};
+use winstorm_base::{BinaryFormatError, ByteReader};
 
 /// The mailslot of the browser service.
 pub const BROWSE: &[u8] = b"\\MAILSLOT\\BROWSE";
@@ -49,7 +49,7 @@ pub struct MailslotEnvelope<'a> {
     pub parameter_offset: u16,
     /// MaxParameterCount, MaxDataCount, MaxSetupCount and a reserved byte: limits for a response
     /// that is never sent.
-    pub answer_limits: [u8; 6],
+    pub response_limits: [u8; 6],
     /// The transaction flags; 2 means one-way.
     pub flags: u16,
     pub timeout_ms: u32,
@@ -97,7 +97,7 @@ const CLASS_UNRELIABLE: u16 = 2;
 const ONE_WAY: u16 = 2;
 const NT_TIMEOUT_MS: u32 = 1000;
 /// The offset of the mailslot name from the start of the SMB header.
-const NAME_AT: usize = 69;
+const NAME_OFFSET: usize = 69;
 /// The header fields that the NT redirector sends: Flags 0x18, Flags2 0x0004, process id 0xFEFF.
 const REDIRECTOR_HEADER: [u8; 27] =
     *b"\0\0\0\0\x18\x04\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\xFF\xFE\0\0\0\0";
@@ -106,7 +106,7 @@ impl<'a> MailslotWrite<'a> {
     /// Creates a mailslot write with the envelope that `style` uses. `name` excludes the NUL.
     pub fn new(style: MailslotStyle, name: &'a [u8], data: &'a [u8]) -> MailslotWrite<'a> {
         let bare = MailslotEnvelope { class: CLASS_UNRELIABLE, ..MailslotEnvelope::default() };
-        let name_end = NAME_AT + name.len() + 1;
+        let name_end = NAME_OFFSET + name.len() + 1;
         let envelope = match style {
             MailslotStyle::Plain => MailslotEnvelope { priority: 1, ..bare },
             MailslotStyle::NtBrowser => {
@@ -115,7 +115,7 @@ impl<'a> MailslotWrite<'a> {
             MailslotStyle::NtServer => MailslotEnvelope { timeout_ms: NT_TIMEOUT_MS, ..bare },
             MailslotStyle::NtProgram => MailslotEnvelope {
                 smb_header: REDIRECTOR_HEADER,
-                answer_limits: [2, 0, 0, 0, 0, 0],
+                response_limits: [2, 0, 0, 0, 0, 0],
                 flags: ONE_WAY,
                 parameter_offset: name_end.next_multiple_of(4) as u16,
                 padding: &[0; 3][..name_end.next_multiple_of(4) - name_end],
@@ -137,11 +137,12 @@ impl<'a> MailslotWrite<'a> {
         }
         let (mut envelope, count, offset) = read_words(&mut reader)?;
         let byte_count = reader.u16()?;
-        let before_data = reader.take(usize::from(offset).saturating_sub(NAME_AT))?;
+        let before_data = reader.take(usize::from(offset).saturating_sub(NAME_OFFSET))?;
         let nul =
             before_data.iter().position(|&b| b == 0).ok_or(MailslotError::BadOffset(offset))?;
         let data = reader.take(usize::from(count))?;
-        envelope.byte_count_excess = byte_count.wrapping_sub((reader.at() - NAME_AT) as u16);
+        envelope.byte_count_excess =
+            byte_count.wrapping_sub((reader.position() - NAME_OFFSET) as u16);
         (envelope.padding, envelope.trailing) = (&before_data[nul + 1..], reader.rest());
         Ok(MailslotWrite { name: &before_data[..nul], data, envelope })
     }
@@ -158,12 +159,12 @@ impl<'a> MailslotWrite<'a> {
             words.iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
         };
         let (envelope, count) = (&self.envelope, self.data.len() as u16);
-        let byte_count = (self.data_offset() - NAME_AT + self.data.len()) as u16;
+        let byte_count = (self.data_offset() - NAME_OFFSET + self.data.len()) as u16;
         out.extend_from_slice(TRANSACTION);
         out.extend_from_slice(&envelope.smb_header);
         out.push(WORD_COUNT);
         words(out, &[envelope.parameter_counts[0], count]);
-        out.extend_from_slice(&envelope.answer_limits);
+        out.extend_from_slice(&envelope.response_limits);
         words(out, &[envelope.flags]);
         out.extend_from_slice(&envelope.timeout_ms.to_le_bytes());
         words(out, &[envelope.reserved.0, envelope.parameter_counts[1], envelope.parameter_offset]);
@@ -177,12 +178,12 @@ impl<'a> MailslotWrite<'a> {
     }
 
     fn data_offset(&self) -> usize {
-        NAME_AT + self.name.len() + 1 + self.envelope.padding.len()
+        NAME_OFFSET + self.name.len() + 1 + self.envelope.padding.len()
     }
 }
 
-impl Misread for MailslotError {
-    const HIGHEST_FIRST: bool = false;
+impl BinaryFormatError for MailslotError {
+    const BIG_ENDIAN: bool = false;
     fn truncated(len: usize) -> MailslotError {
         MailslotError::Truncated(len)
     }
@@ -209,7 +210,7 @@ fn read_words<'a>(
         smb_header,
         parameter_counts: [total_parameters, parameters],
         parameter_offset,
-        answer_limits,
+        response_limits: answer_limits,
         flags,
         timeout_ms,
         reserved: (reserved2, reserved3),

@@ -24,7 +24,7 @@ pub enum SessionPacket<'a> {
 /// The error for a stream that does not start with a supported session packet.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("the stream holds no NetBIOS session packet")]
-pub struct NoSessionPacket;
+pub struct InvalidSessionPacket;
 
 impl<'a> SessionPacket<'a> {
     /// Decodes the first packet in `stream` and returns it with its encoded length, or `None` if it
@@ -33,12 +33,14 @@ impl<'a> SessionPacket<'a> {
     /// # Errors
     ///
     /// Fails if the type is unknown, a reserved flag is set, or the body is invalid for the type.
-    pub fn decode(stream: &'a [u8]) -> Result<Option<(SessionPacket<'a>, usize)>, NoSessionPacket> {
+    pub fn decode(
+        stream: &'a [u8],
+    ) -> Result<Option<(SessionPacket<'a>, usize)>, InvalidSessionPacket> {
         let Some((&[kind, flags, high, low], rest)) = stream.split_first_chunk() else {
             return Ok(None);
         };
         if flags > 1 {
-            return Err(NoSessionPacket);
+            return Err(InvalidSessionPacket);
         }
         let Some(body) = rest.get(..u32::from_be_bytes([0, flags, high, low]) as usize) else {
             return Ok(None);
@@ -46,7 +48,7 @@ impl<'a> SessionPacket<'a> {
         let packet = match (kind, body) {
             (0x00, _) => SessionPacket::Message(body),
             (0x81, _) => {
-                let name = |bytes| first_level::decode(bytes).map_err(|_| NoSessionPacket);
+                let name = |bytes| first_level::decode(bytes).map_err(|_| InvalidSessionPacket);
                 let called = name(body)?;
                 let calling = name(&body[called.2..])?;
                 SessionPacket::Request([called, calling].map(|(name, scope, _)| (name, scope)))
@@ -54,7 +56,7 @@ impl<'a> SessionPacket<'a> {
             (0x82, []) => SessionPacket::Accepted,
             (0x83, &[code]) => SessionPacket::Refused(code),
             (0x85, []) => SessionPacket::KeepAlive,
-            _ => return Err(NoSessionPacket),
+            _ => return Err(InvalidSessionPacket),
         };
         Ok(Some((packet, HEADER_LEN + body.len())))
     }
@@ -62,19 +64,21 @@ impl<'a> SessionPacket<'a> {
     /// Appends the encoded packet to `out`.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            SessionPacket::Message(bytes) => framed(0x00, out, |out| out.extend_from_slice(bytes)),
-            SessionPacket::Request(names) => framed(0x81, out, |out| {
+            SessionPacket::Message(bytes) => {
+                write_frame(0x00, out, |out| out.extend_from_slice(bytes))
+            }
+            SessionPacket::Request(names) => write_frame(0x81, out, |out| {
                 names.iter().for_each(|(name, scope)| first_level::encode(name, scope, out));
             }),
-            SessionPacket::Accepted => framed(0x82, out, |_| {}),
-            SessionPacket::Refused(code) => framed(0x83, out, |out| out.push(*code)),
-            SessionPacket::KeepAlive => framed(0x85, out, |_| {}),
+            SessionPacket::Accepted => write_frame(0x82, out, |_| {}),
+            SessionPacket::Refused(code) => write_frame(0x83, out, |out| out.push(*code)),
+            SessionPacket::KeepAlive => write_frame(0x85, out, |_| {}),
         }
     }
 }
 
 /// Appends a session header of type `kind`, followed by the body that `write` produces.
-pub(super) fn framed(kind: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+pub(super) fn write_frame(kind: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     out.extend_from_slice(&[0; HEADER_LEN]);
     write(out);

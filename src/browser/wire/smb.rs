@@ -4,8 +4,8 @@
 pub mod compose;
 pub mod rap;
 
-use crate::wire::session::framed;
-use winstorm_base::{ByteReader, Misread};
+use crate::wire::session::write_frame;
+use winstorm_base::{BinaryFormatError, ByteReader};
 
 /// SMB_COM_TRANSACTION.
 pub const TRANSACTION: u8 = 0x25;
@@ -26,7 +26,7 @@ pub const NOT_SUPPORTED: u32 = 0xFFFF_0002;
 /// The dialect index with which a server rejects all offered dialects.
 pub const NO_DIALECT: u16 = 0xFFFF;
 
-const MARK: &[u8] = b"\xFFSMB";
+const PROTOCOL_ID: &[u8] = b"\xFFSMB";
 const HEADER_LEN: usize = 32;
 const REPLY: u8 = 0x80;
 /// Header flags: paths are case-insensitive and canonicalised.
@@ -37,16 +37,16 @@ const FLAGS2: u16 = 0x0001;
 /// The error for an SMB1 message that is malformed or lacks the fields that its command requires.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("the SMB1 message is damaged")]
-pub struct DamagedSmb;
+pub struct MalformedSmb;
 
-impl Misread for DamagedSmb {
-    const HIGHEST_FIRST: bool = false;
-    fn truncated(_: usize) -> DamagedSmb {
-        DamagedSmb
+impl BinaryFormatError for MalformedSmb {
+    const BIG_ENDIAN: bool = false;
+    fn truncated(_: usize) -> MalformedSmb {
+        MalformedSmb
     }
 }
 
-type SmbReader<'a> = ByteReader<'a, DamagedSmb>;
+type SmbReader<'a> = ByteReader<'a, MalformedSmb>;
 
 /// The fields of an SMB header that winstorm uses.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -82,7 +82,7 @@ pub struct TransactionPart<'a> {
     /// The total lengths in bytes of the parameters and of the data.
     pub totals: [u16; 2],
     /// This message's fragments of the parameters and of the data, each with its displacement.
-    pub shares: [(&'a [u8], u16); 2],
+    pub fragments: [(&'a [u8], u16); 2],
 }
 
 fn push_words(words: &[u16], out: &mut Vec<u8>) {
@@ -93,8 +93,8 @@ impl SmbHeader {
     /// Appends a session message made of this header and `blocks`. Each block is a pair of
     /// parameter words and data byte strings.
     pub fn encode(&self, blocks: &[(&[u16], &[&[u8]])], out: &mut Vec<u8>) {
-        framed(0, out, |out| {
-            out.extend_from_slice(MARK);
+        write_frame(0, out, |out| {
+            out.extend_from_slice(PROTOCOL_ID);
             out.push(self.command);
             out.extend_from_slice(&self.status.to_le_bytes());
             out.push(if self.is_reply { FLAGS | REPLY } else { FLAGS });
@@ -117,9 +117,9 @@ impl<'a> SmbMessage<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if the message is truncated or is not SMB1.
-    pub fn decode(whole: &'a [u8]) -> Result<SmbMessage<'a>, DamagedSmb> {
-        let mut reader = SmbReader::new(whole.strip_prefix(MARK).ok_or(DamagedSmb)?);
+    /// Returns [`MalformedSmb`] if the message is truncated or is not SMB1.
+    pub fn decode(whole: &'a [u8]) -> Result<SmbMessage<'a>, MalformedSmb> {
+        let mut reader = SmbReader::new(whole.strip_prefix(PROTOCOL_ID).ok_or(MalformedSmb)?);
         let (command, status, is_reply) = (reader.u8()?, reader.u32()?, reader.u8()? & REPLY != 0);
         // Skip Flags2, the high half of the process id, the signature and two reserved bytes.
         reader.take(14)?;
@@ -135,16 +135,20 @@ impl<'a> SmbMessage<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if the message has too few words.
-    pub fn word(&self, place: usize) -> Result<u16, DamagedSmb> {
-        SmbReader::new(self.words.get(2 * place..).ok_or(DamagedSmb)?).u16()
+    /// Returns [`MalformedSmb`] if the message has too few words.
+    pub fn word(&self, place: usize) -> Result<u16, MalformedSmb> {
+        SmbReader::new(self.words.get(2 * place..).ok_or(MalformedSmb)?).u16()
     }
 
     /// Returns the bytes whose length is in the word at index `place` and whose offset is in the
     /// following word.
-    fn counted(&self, place: usize) -> Result<&'a [u8], DamagedSmb> {
+    fn counted_bytes(&self, place: usize) -> Result<&'a [u8], MalformedSmb> {
         let (count, offset) = (usize::from(self.word(place)?), usize::from(self.word(place + 1)?));
-        if count == 0 { Ok(&[]) } else { self.whole.get(offset..offset + count).ok_or(DamagedSmb) }
+        if count == 0 {
+            Ok(&[])
+        } else {
+            self.whole.get(offset..offset + count).ok_or(MalformedSmb)
+        }
     }
 
     /// Returns the index of NT LM 0.12 among the dialects in a negotiate request, or `None` if it
@@ -159,8 +163,8 @@ impl<'a> SmbMessage<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if the message has too few words.
-    pub fn session_setup(&self) -> Result<(u16, bool), DamagedSmb> {
+    /// Returns [`MalformedSmb`] if the message has too few words.
+    pub fn session_setup(&self) -> Result<(u16, bool), MalformedSmb> {
         Ok((self.word(2)?, self.word(0)? as u8 == TREE_CONNECT))
     }
 
@@ -169,18 +173,19 @@ impl<'a> SmbMessage<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if a word is missing or the parameters lie outside the message.
-    pub fn transaction(&self) -> Result<(&'a [u8], u16), DamagedSmb> {
-        Ok((self.counted(9)?, self.word(3)?))
+    /// Returns [`MalformedSmb`] if a word is missing or the parameters lie outside the message.
+    pub fn transaction(&self) -> Result<(&'a [u8], u16), MalformedSmb> {
+        Ok((self.counted_bytes(9)?, self.word(3)?))
     }
 
     /// Interprets the message as one part of a transaction response.
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if a word is missing or a fragment lies outside the message.
-    pub fn transaction_part(&self) -> Result<TransactionPart<'a>, DamagedSmb> {
-        let shares = [(self.counted(3)?, self.word(5)?), (self.counted(6)?, self.word(8)?)];
-        Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], shares })
+    /// Returns [`MalformedSmb`] if a word is missing or a fragment lies outside the message.
+    pub fn transaction_part(&self) -> Result<TransactionPart<'a>, MalformedSmb> {
+        let shares =
+            [(self.counted_bytes(3)?, self.word(5)?), (self.counted_bytes(6)?, self.word(8)?)];
+        Ok(TransactionPart { totals: [self.word(0)?, self.word(1)?], fragments: shares })
     }
 }

@@ -21,7 +21,7 @@ impl Database {
     /// Returns the ID of a new, empty group and the changes that create it.
     pub fn create_group(&self, group: &GroupConfig) -> (GroupId, Vec<DbChange>) {
         let last = self.groups().last().map(|(id, _)| id.0);
-        let id = GroupId(self.unused("Groups", last));
+        let id = GroupId(self.next_unused_number("Groups", last));
         (id, layout::group_keys(self.instance(), id, group))
     }
 
@@ -56,7 +56,7 @@ impl Database {
     ) -> Result<Vec<(ResourceId, Vec<DbChange>)>, ClusterError> {
         let mut contains: BTreeMap<GroupId, Vec<String>> = BTreeMap::new();
         let last = self.resources(config).last().map(|(id, _)| id.0);
-        let first = self.unused("Resources", last);
+        let first = self.next_unused_number("Resources", last);
         let mut created = Vec::with_capacity(resources.len());
         for (number, resource) in (first..).zip(resources) {
             if let Entry::Vacant(entry) = contains.entry(resource.group) {
@@ -99,7 +99,7 @@ impl Database {
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
         for (name, group) in self.key("Groups").into_iter().flat_map(RegKey::keys) {
-            changes.extend(without(&format!("Groups\\{name}"), group, "Contains", &guid));
+            changes.extend(remove_from_list(&format!("Groups\\{name}"), group, "Contains", &guid));
         }
         Ok(changes)
     }
@@ -121,7 +121,7 @@ impl Database {
 
     /// Returns the first number above all that are or were used below the key `above`. `last` is
     /// the highest number in use.
-    fn unused(&self, above: &str, last: Option<u16>) -> u16 {
+    fn next_unused_number(&self, above: &str, last: Option<u16>) -> u16 {
         let retired = self.key(above).and_then(|key| number(key, LAST_NUMBER));
         let retired = retired.and_then(|number| u16::try_from(number).ok());
         last.max(retired).map_or(0, |last| last + 1)
@@ -238,7 +238,7 @@ impl Database {
                 if above == "Resources" && list(key, value).eq([number.as_str()]) {
                     continue;
                 }
-                changes.extend(without(&format!("{above}\\{name}"), key, value, &number));
+                changes.extend(remove_from_list(&format!("{above}\\{name}"), key, value, &number));
             }
         }
         Ok(changes)
@@ -247,7 +247,7 @@ impl Database {
 
 /// Returns the change that removes `entry` from a list value, or `None` if the list does not
 /// contain it.
-fn without(path: &str, key: &RegKey, name: &str, entry: &str) -> Option<DbChange> {
+fn remove_from_list(path: &str, key: &RegKey, name: &str, entry: &str) -> Option<DbChange> {
     let is = |other: &&str| other.eq_ignore_ascii_case(entry);
     list(key, name).find(is)?;
     let rest = list(key, name).filter(|other| !is(other)).map(Into::into).collect();

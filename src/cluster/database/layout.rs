@@ -6,7 +6,7 @@ use crate::{
     NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, RestartAction,
 };
 use winstorm_base::SimDuration;
-use winstorm_registry::is_name;
+use winstorm_registry::names_equal;
 
 /// The value that means "none" or "unlimited" in the database.
 pub(super) const NONE: u32 = u32::MAX;
@@ -82,13 +82,13 @@ const SETUP_KEYS: [&str; 7] =
     ["Nodes", "Groups", "Resources", "ResourceTypes", "Networks", "NetworkInterfaces", "Quorum"];
 
 /// Returns `true` if a change may affect the typed view. Changes to programs' own keys do not.
-pub(in super::super) fn is_about_setup(change: &DbChange) -> bool {
+pub(in super::super) fn affects_configuration(change: &DbChange) -> bool {
     let (DbChange::CreateKey(key)
     | DbChange::DeleteKey(key)
     | DbChange::SetValue { key, .. }
     | DbChange::DeleteValue { key, .. }) = change;
     let top = key.split('\\').next().unwrap_or_default();
-    top.is_empty() || SETUP_KEYS.iter().any(|name| is_name(name, top))
+    top.is_empty() || SETUP_KEYS.iter().any(|name| names_equal(name, top))
 }
 
 /// Returns the changes that create the hive as Setup leaves it.

@@ -29,9 +29,9 @@ mod read;
 mod tests;
 
 use crate::{ClusterConfig, DbChange, DbData};
-pub(super) use layout::is_about_setup;
+pub(super) use layout::affects_configuration;
 use winstorm_registry::{
-    Caller, Checks, KeyPath, RegKey, Registry, RegistryError, Restore, Value, is_name,
+    Caller, Checks, KeyPath, RegKey, Registry, RegistryError, RestoreOptions, Value, names_equal,
 };
 
 /// The process and account under which the service saves and loads hives.
@@ -68,20 +68,20 @@ impl Database {
 
     /// Imports the keys below `HKLM\Cluster` from another registry, such as an export.
     ///
-    /// The keys and values that identify this cluster are not changed; see [`Database::keeps`].
-    pub fn take_in(&mut self, other: &Registry) {
+    /// The keys and values that identify this cluster are not changed; see [`Database::is_protected`].
+    pub fn import(&mut self, other: &Registry) {
         let mut open = vec![hive_path()];
         while let Some(path) = open.pop() {
             let Some(key) = other.key(&path) else { continue };
             let below =
                 path.as_str().strip_prefix(HIVE).unwrap_or_default().trim_start_matches('\\');
-            if Database::keeps(below, None) {
+            if Database::is_protected(below, None) {
                 continue;
             }
             // Errors are ignored because the paths, names and data come from a valid registry.
             let _ = self.hive.create(&path);
             for (name, value) in
-                key.values().filter(|(name, _)| !Database::keeps(below, Some(name)))
+                key.values().filter(|(name, _)| !Database::is_protected(below, Some(name)))
             {
                 let _ = self.hive.set(&path, name, value.clone());
             }
@@ -93,15 +93,15 @@ impl Database {
     /// it.
     ///
     /// The cluster's identity, its nodes and the location of its quorum are protected.
-    pub fn keeps(key: &str, value: Option<&str>) -> bool {
+    pub fn is_protected(key: &str, value: Option<&str>) -> bool {
         let is_any = |names: &[&str]| {
-            value.is_some_and(|value| names.iter().any(|name| is_name(name, value)))
+            value.is_some_and(|value| names.iter().any(|name| names_equal(name, value)))
         };
         let top = key.split('\\').next().unwrap_or_default();
         match top {
             "" => is_any(&["ClusterName", "ClusterInstanceID", SEQUENCE]),
-            _ if is_name(top, "Quorum") => is_any(&["Type", "Resource", "Path"]),
-            _ => is_name(top, "Nodes"),
+            _ if names_equal(top, "Quorum") => is_any(&["Type", "Resource", "Path"]),
+            _ => names_equal(top, "Nodes"),
         }
     }
 
@@ -122,7 +122,7 @@ impl Database {
     /// Returns an error if the bytes are not a cluster hive, or have damage that `checks` detects.
     pub fn load_with(bytes: &[u8], checks: Checks) -> Result<Database, RegistryError> {
         let mut database = Database { sequence: 0, hive: Registry::new() };
-        let how = Restore { checks, ..Restore::by(CALLER) };
+        let how = RestoreOptions { checks, ..RestoreOptions::new(CALLER) };
         database.hive.restore(&hive_path(), bytes, &how)?;
         if let Some(Value::Binary(number)) = database.root().value(SEQUENCE)
             && let Ok(number) = <[u8; 8]>::try_from(&number[..])

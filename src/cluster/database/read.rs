@@ -105,7 +105,7 @@ impl Database {
 
     /// Returns whether the resource was individually set online (`true`) or offline (`false`), or
     /// `None` if it follows its group.
-    pub fn wished(&self, resource: ResourceId) -> Option<bool> {
+    pub fn persistent_state(&self, resource: ResourceId) -> Option<bool> {
         let key = self.resource_key(resource)?;
         number(key, "PersistentState").map(|state| state != 0)
     }

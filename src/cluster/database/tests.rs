@@ -169,7 +169,7 @@ fn resources_and_groups_come_and_go() {
     let new = resource("Share", share, id.0, &[]);
     let (share, changes) = database.create_resource(&new, &config).unwrap();
     database.apply(&changes).unwrap();
-    assert_eq!((share, database.wished(share)), (ResourceId(5), Some(false)));
+    assert_eq!((share, database.persistent_state(share)), (ResourceId(5), Some(false)));
     assert_eq!(database.resources(&config)[5].1, new);
     let wrong = resource("Wrong", ResourceKind::TimeService, id.0, &[2]);
     assert_eq!(database.create_resource(&wrong, &config), Err(ClusterError(5002)));

@@ -5,8 +5,8 @@
 use super::group::Activity;
 use super::resource::Hold;
 use super::timers::Timer;
-use super::{Failover, ProposedFor, Requester};
-use crate::step::{Asker, Notice, Turn};
+use super::{Failover, ProposalPurpose, Requester};
+use crate::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
 use crate::{
     ClusterError, ClusterOutput, Control, DbChange, DbData, GroupId, NodeId, OwnerChange,
@@ -24,7 +24,7 @@ impl Failover {
         &mut self,
         origin: Requester,
         result: Result<(), ClusterError>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         match origin {
             Requester::Local { request } => {
@@ -37,7 +37,12 @@ impl Failover {
     }
 
     /// Executes a request, or forwards it to the node that can.
-    pub(super) fn carry_out(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
+    pub(super) fn carry_out(
+        &mut self,
+        origin: Requester,
+        control: &Control,
+        step: &mut ClusterContext<'_>,
+    ) {
         let Some(what) = for_owner(control) else {
             return self.carry_out_here(origin, control, step);
         };
@@ -60,7 +65,8 @@ impl Failover {
                 }
                 if let Control::AddCheckpoint { resource, key } = control {
                     // The key must be saved from the owner's registry.
-                    let asker = Asker::Failover(self.expect_answer(ProposedFor::Answer(origin)));
+                    let asker =
+                        Proposer::Failover(self.expect_answer(ProposalPurpose::Answer(origin)));
                     let (resource, key) = (*resource, key.clone());
                     return step.notice(Notice::AddCheckpoint { asker, resource, key });
                 }
@@ -78,27 +84,37 @@ impl Failover {
     }
 
     /// Deletes a resource unless it is running, which only its owner knows.
-    fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut Turn<'_>) {
+    fn delete(&mut self, origin: Requester, id: ResourceId, step: &mut ClusterContext<'_>) {
         let state = self.resources[&id].state();
         if !matches!(state, ResourceState::Offline | ResourceState::Failed) {
             return self.answer(origin, Err(errors::RESOURCE_ONLINE), step);
         }
-        let asker = Asker::Failover(self.expect_answer(ProposedFor::Answer(origin)));
+        let asker = Proposer::Failover(self.expect_answer(ProposalPurpose::Answer(origin)));
         step.notice(Notice::DeleteResource { asker, resource: id });
     }
 
-    fn conclude(&mut self, origin: Requester, outcome: ControlOutcome, step: &mut Turn<'_>) {
+    fn conclude(
+        &mut self,
+        origin: Requester,
+        outcome: ControlOutcome,
+        step: &mut ClusterContext<'_>,
+    ) {
         match outcome {
             Ok(changes) if changes.is_empty() => self.answer(origin, Ok(()), step),
             Ok(changes) => {
-                self.propose(Update::Database(changes), ProposedFor::Answer(origin), step);
+                self.propose(Update::Database(changes), ProposalPurpose::Answer(origin), step);
             }
             Err(error) => self.answer(origin, Err(error), step),
         }
     }
 
     /// Executes a request about nodes, which any node can propose.
-    fn carry_out_here(&mut self, origin: Requester, control: &Control, step: &mut Turn<'_>) {
+    fn carry_out_here(
+        &mut self,
+        origin: Requester,
+        control: &Control,
+        step: &mut ClusterContext<'_>,
+    ) {
         match *control {
             Control::PauseNode(node) | Control::ResumeNode(node) => {
                 let paused = *control == Control::PauseNode(node);
@@ -110,7 +126,7 @@ impl Failover {
                     self.answer(origin, Ok(()), step);
                 } else {
                     let update = Update::NodePaused { node, paused };
-                    self.propose(update, ProposedFor::Answer(origin), step);
+                    self.propose(update, ProposalPurpose::Answer(origin), step);
                 }
             }
             _ => self.answer(origin, Err(errors::INVALID_FUNCTION), step),
@@ -122,7 +138,7 @@ impl Failover {
         &mut self,
         id: GroupId,
         control: &Control,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> ControlOutcome {
         if self.stop.is_some() {
             return Err(errors::SHUTTING_DOWN);
@@ -138,7 +154,7 @@ impl Failover {
                 }
                 let others =
                     self.closure(resource, |failover, id| &failover.resources[&id].needed_by);
-                Ok(self.wishes(&others, false))
+                Ok(self.persistent_state_changes(&others, false))
             }
             Control::FailResource(resource) => {
                 let known = &self.resources[&resource];
@@ -158,7 +174,7 @@ impl Failover {
         }
     }
 
-    fn online_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) -> ControlOutcome {
+    fn online_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) -> ControlOutcome {
         let resource = &self.resources[&id];
         if !resource.can_run_on(step.me) {
             return Err(errors::NOT_POSSIBLE_OWNER);
@@ -168,34 +184,34 @@ impl Failover {
             return Err(errors::CANT_HOST);
         }
         let all = self.closure(id, |failover, id| &failover.resources[&id].needs);
-        self.forgive(&all);
+        self.clear_failure_history(&all);
         self.release_group(group);
-        Ok(self.wishes(&all, true))
+        Ok(self.persistent_state_changes(&all, true))
     }
 
-    fn online_group(&mut self, id: GroupId, step: &mut Turn<'_>) -> ControlOutcome {
+    fn online_group(&mut self, id: GroupId, step: &mut ClusterContext<'_>) -> ControlOutcome {
         let group = &self.groups[&id];
         if !self.can_host(group, step.me) {
             return Err(errors::CANT_HOST);
         }
         let all = group.resources.iter().copied().collect();
-        self.forgive(&all);
+        self.clear_failure_history(&all);
         self.release_group(id);
-        Ok(self.group_wish(id, true))
+        Ok(self.group_state_changes(id, true))
     }
 
     fn offline_group(&mut self, id: GroupId) -> ControlOutcome {
         if self.groups[&id].holds_quorum {
             return Err(errors::INVALID_ON_QUORUM);
         }
-        Ok(self.group_wish(id, false))
+        Ok(self.group_state_changes(id, false))
     }
 
     fn move_group(
         &mut self,
         id: GroupId,
         to: Option<NodeId>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> ControlOutcome {
         let group = &self.groups[&id];
         let pending = |id: &ResourceId| self.resources[id].is_pending();
@@ -239,49 +255,50 @@ impl Failover {
 
     /// Clears the holds and restart history of resources, as an administrator's request to bring
     /// them online does.
-    fn forgive(&mut self, ids: &BTreeSet<ResourceId>) {
+    fn clear_failure_history(&mut self, ids: &BTreeSet<ResourceId>) {
         for &id in ids {
             let resource = self.resource_mut(id);
             resource.hold = Hold::Free;
             resource.restarts.clear();
             self.timers.clear(Timer::Restart(id));
             self.timers.clear(Timer::Retry(id));
-            self.touch(id);
+            self.mark_dirty(id);
         }
     }
 
     /// Returns the database changes that set the persistent state of those resources for which it
     /// differs.
-    fn wishes(&self, ids: &BTreeSet<ResourceId>, online: bool) -> Vec<DbChange> {
+    fn persistent_state_changes(&self, ids: &BTreeSet<ResourceId>, online: bool) -> Vec<DbChange> {
         let differs = |id: &&ResourceId| {
             let resource = &self.resources[*id];
             let group = self.groups.get(&resource.config.group);
-            let now = resource.wished.or(group.map(|group| group.config.online_at_start));
+            let now = resource.persistent_state.or(group.map(|group| group.config.online_at_start));
             now != Some(online)
         };
-        let wish =
-            |id: &ResourceId| wish(format!("Resources\\{}", self.resources[id].guid), online);
+        let wish = |id: &ResourceId| {
+            set_persistent_state(format!("Resources\\{}", self.resources[id].guid), online)
+        };
         ids.iter().filter(differs).map(wish).collect()
     }
 
     /// Returns the database changes that set a group's persistent state and override conflicting
     /// states of its resources.
-    fn group_wish(&self, id: GroupId, online: bool) -> Vec<DbChange> {
+    fn group_state_changes(&self, id: GroupId, online: bool) -> Vec<DbChange> {
         let group = &self.groups[&id];
         let mut changes = Vec::new();
         if group.config.online_at_start != online {
-            changes.push(wish(format!("Groups\\{}", group.guid), online));
+            changes.push(set_persistent_state(format!("Groups\\{}", group.guid), online));
         }
-        let other = |id: &&ResourceId| self.resources[*id].wished == Some(!online);
+        let other = |id: &&ResourceId| self.resources[*id].persistent_state == Some(!online);
         let resources = group.resources.iter().filter(other);
-        changes.extend(
-            resources.map(|id| wish(format!("Resources\\{}", self.resources[id].guid), online)),
-        );
+        changes.extend(resources.map(|id| {
+            set_persistent_state(format!("Resources\\{}", self.resources[id].guid), online)
+        }));
         changes
     }
 }
 
-fn wish(key: String, online: bool) -> DbChange {
+fn set_persistent_state(key: String, online: bool) -> DbChange {
     DbChange::SetValue { key, name: "PersistentState".into(), data: DbData::Number(online.into()) }
 }
 

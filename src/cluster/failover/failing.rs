@@ -6,9 +6,10 @@ use super::Failover;
 use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
-use crate::step::Turn;
+use crate::step::ClusterContext;
 use crate::{
-    ClusterEvent, GaveUp, GroupId, OwnerChange, ResourceId, ResourceKind, RestartAction, Sighting,
+    ClusterEvent, ClusterObservation, GiveUpReason, GroupId, OwnerChange, ResourceId, ResourceKind,
+    RestartAction,
 };
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
@@ -18,7 +19,7 @@ impl Failover {
     ///
     /// Polls occur at whole intervals after the resource went online. A failed LooksAlive poll
     /// triggers IsAlive immediately, and the result of IsAlive decides.
-    pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn plan_poll(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         let resource = &self.resources[&id];
         let (looks_alive, is_alive) = resource.health;
@@ -35,7 +36,7 @@ impl Failover {
     }
 
     /// Handles a poll that finds a resource dead.
-    pub(super) fn polled(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn polled(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         if self.resources.get(&id).is_some_and(|r| r.phase == ResourcePhase::Online && !r.health.1)
         {
             self.failed(id, step);
@@ -43,18 +44,18 @@ impl Failover {
     }
 
     /// Fails a resource that has not reported for its PendingTimeout.
-    pub(super) fn silent_too_long(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn on_pending_timeout(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         if self.resources.contains_key(&id) {
             self.failed(id, step);
         }
     }
 
     /// Handles a resource failure: terminates the resource and applies its restart policy.
-    pub(super) fn failed(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn failed(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let resource = self.resource_mut(id);
         let phase = resource.phase;
         match phase {
-            ResourcePhase::Idle | ResourcePhase::Saving | ResourcePhase::Giving => return,
+            ResourcePhase::Idle | ResourcePhase::Saving | ResourcePhase::ReleasingDisk => return,
             ResourcePhase::Restoring
             | ResourcePhase::Starting
             | ResourcePhase::Online
@@ -65,7 +66,7 @@ impl Failover {
             step.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
         step.log(ClusterEvent::ResourceFailed { resource: id });
-        self.wind_up(id, step);
+        self.clean_up_failed(id, step);
         // A resource that was going offline needs no restart.
         if phase != ResourcePhase::Stopping {
             self.follow_policy(id, step);
@@ -73,18 +74,18 @@ impl Failover {
     }
 
     /// Terminates whatever is left of a failed resource.
-    fn wind_up(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn clean_up_failed(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         if self.resources[&id].phase == ResourcePhase::Restoring {
             // A restore in progress cannot be cancelled, so abort once it completes.
             self.resource_mut(id).abort = true;
-            self.tell(id, step);
+            self.report_state(id, step);
         } else {
             self.terminate(id, step);
         }
-        self.touch(id);
+        self.mark_dirty(id);
     }
 
-    fn follow_policy(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn follow_policy(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         let resource = self.resource_mut(id);
         let threshold = resource.config.restart_threshold.unwrap_or(profile.restart_threshold);
@@ -92,35 +93,47 @@ impl Failover {
         // number of failures that cause a failover.
         let tolerated = threshold.saturating_sub(u32::from(profile.threshold_counts_failures));
         let period = resource.config.restart_period.unwrap_or(profile.restart_period);
-        let counted = within(&mut resource.restarts, period, step.now.time);
+        let counted = count_recent(&mut resource.restarts, period, step.now.time);
         match resource.config.restart_action {
             RestartAction::None => {
                 resource.hold = Hold::GivenUp;
-                step.observe(Sighting::GaveUp { resource: id, why: GaveUp::NeverRestarted });
+                step.observe(ClusterObservation::GaveUp {
+                    resource: id,
+                    why: GiveUpReason::NeverRestarted,
+                });
             }
             RestartAction::Restart | RestartAction::AffectGroup if counted < tolerated => {
                 resource.restarts.push_back(step.now.time);
                 self.restart_later(id, step);
             }
             RestartAction::Restart => {
-                self.give_up(id, GaveUp::Restarts { allowed: threshold, within: period }, step);
+                self.give_up(
+                    id,
+                    GiveUpReason::Restarts { allowed: threshold, within: period },
+                    step,
+                );
             }
             RestartAction::AffectGroup => self.fail_over(id, step),
         }
     }
 
-    fn restart_later(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn restart_later(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.resource_mut(id).hold = Hold::Delay;
         self.timers.set(Timer::Restart(id), step.now.time + step.config.profile.restart_delay);
     }
 
     /// Leaves a resource failed until its retry period has passed.
-    pub(super) fn give_up(&mut self, id: ResourceId, why: GaveUp, step: &mut Turn<'_>) {
-        step.observe(Sighting::GaveUp { resource: id, why });
+    pub(super) fn give_up(
+        &mut self,
+        id: ResourceId,
+        why: GiveUpReason,
+        step: &mut ClusterContext<'_>,
+    ) {
+        step.observe(ClusterObservation::GaveUp { resource: id, why });
         self.retry_later(id, step);
     }
 
-    fn retry_later(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn retry_later(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.resource_mut(id).hold = Hold::GivenUp;
         let period = step.config.profile.retry_period;
         if !period.is_zero() {
@@ -130,14 +143,14 @@ impl Failover {
 
     /// Fails over the group of a resource that has failed too often, unless the group has exceeded
     /// its failover threshold.
-    fn fail_over(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn fail_over(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let group_id = self.resources[&id].config.group;
         let now = step.now.time;
         let Some(group) = self.groups.get_mut(&group_id) else {
-            return self.give_up(id, GaveUp::NoOtherNode, step);
+            return self.give_up(id, GiveUpReason::NoOtherNode, step);
         };
         let period = group.config.failover_period;
-        let counted = within(&mut group.failovers, period, now);
+        let counted = count_recent(&mut group.failovers, period, now);
         let used_up = group.config.failover_threshold.filter(|&threshold| counted >= threshold);
         let allowed = used_up.is_none();
         let group = &self.groups[&group_id];
@@ -150,9 +163,11 @@ impl Failover {
                 self.leave(group_id, to, OwnerChange::FailedOver);
             }
             None => {
-                let failovers = |allowed| GaveUp::Failovers { allowed, within: period };
+                let failovers = |allowed| GiveUpReason::Failovers { allowed, within: period };
                 match steady {
-                    true => self.give_up(id, used_up.map_or(GaveUp::NoOtherNode, failovers), step),
+                    true => {
+                        self.give_up(id, used_up.map_or(GiveUpReason::NoOtherNode, failovers), step)
+                    }
                     // The group is already moving to another node.
                     false => self.retry_later(id, step),
                 }
@@ -168,7 +183,7 @@ impl Failover {
     pub(super) fn release(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.hold = Hold::Free;
-            self.touch(id);
+            self.mark_dirty(id);
         }
     }
 
@@ -194,7 +209,7 @@ impl Failover {
     ///
     /// One monitor hosts all resources of the node except those with a separate monitor. Disks stay
     /// with the disk driver and are not affected.
-    pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn monitor_died(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let alone = self.resources[&id].config.separate_monitor;
         let inside: Vec<ResourceId> = self
             .resources
@@ -218,7 +233,7 @@ impl Failover {
         for id in inside {
             let was_stopping = self.resources[&id].phase == ResourcePhase::Stopping;
             self.resource_mut(id).failed = true;
-            self.wind_up(id, step);
+            self.clean_up_failed(id, step);
             match self.resources[&id].config.restart_action {
                 _ if was_stopping => {}
                 RestartAction::None => self.restart_later(id, step),
@@ -236,7 +251,7 @@ fn next_poll(since: SimTime, every: SimDuration, now: SimTime) -> SimTime {
 }
 
 /// Discards the times that are not within `period` before `now`, and returns how many remain.
-fn within(times: &mut VecDeque<SimTime>, period: SimDuration, now: SimTime) -> u32 {
+fn count_recent(times: &mut VecDeque<SimTime>, period: SimDuration, now: SimTime) -> u32 {
     while times.front().is_some_and(|&time| now.since(time) >= period) {
         times.pop_front();
     }

@@ -13,7 +13,7 @@ pub(super) enum Activity {
     /// The group's resources are going offline so that it can move to another node.
     Leaving { to: NodeId, reason: OwnerChange },
     /// All resources are offline, and the handover proposal with this number is pending.
-    Handing { number: u32 },
+    HandingOver { number: u32 },
     /// The node is stopping and no other node can take the group, so its resources are going
     /// offline.
     Closing,

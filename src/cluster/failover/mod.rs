@@ -30,11 +30,11 @@ mod stopping;
 mod tests;
 mod timers;
 
-use super::step::{Notice, Turn};
+use super::step::{ClusterContext, Notice};
 use crate::wire::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
 use crate::{
-    ClusterError, ClusterEvent, Control, Database, DiskId, FailureCause, GroupId, NodeId, NodeSet,
-    ResourceConfig, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
+    ClusterError, ClusterEvent, ClusterObservation, Control, Database, DiskId, FailureCause,
+    GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, ResourceState, Update,
 };
 use group::{Activity, Group};
 use resource::{Resource, ResourcePhase};
@@ -58,7 +58,7 @@ pub(super) struct Failover {
     /// The groups to reconcile before the current call returns.
     dirty: BTreeSet<GroupId>,
     /// This node's outstanding proposals, by proposal number.
-    proposals: BTreeMap<u32, ProposedFor>,
+    proposals: BTreeMap<u32, ProposalPurpose>,
     last_proposal: u32,
     /// The node that each forwarded request was sent to, by request ID.
     forwarded: BTreeMap<u32, NodeId>,
@@ -69,7 +69,7 @@ pub(super) struct Failover {
 
 /// The purpose of a proposal, which determines how its result is handled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum ProposedFor {
+enum ProposalPurpose {
     Claim(GroupId),
     Handover(GroupId),
     Answer(Requester),
@@ -96,7 +96,7 @@ impl Failover {
     ///
     /// New resources start offline, deleted ones are dropped, and changed properties apply from
     /// their next use.
-    pub fn load(&mut self, database: &Database, step: &mut Turn<'_>) {
+    pub fn load(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         let quorum = database.quorum_resource();
         let mut gone: BTreeSet<ResourceId> = self.resources.keys().copied().collect();
         for (id, config) in database.resources(step.config) {
@@ -111,7 +111,7 @@ impl Failover {
             let resource =
                 self.resources.entry(id).or_insert_with(|| Resource::new(config.clone()));
             resource.config = config;
-            resource.wished = database.wished(id);
+            resource.persistent_state = database.persistent_state(id);
             resource.guid = database.resource_guid(id);
             resource.is_quorum = quorum == Some(id);
         }
@@ -119,7 +119,7 @@ impl Failover {
             self.drop_resource(id, step);
         }
         self.load_groups(database);
-        self.tie(quorum);
+        self.resolve_dependencies(quorum);
         self.nodes = database.nodes();
         if !self.members.is_empty() {
             self.settle_vacancies(step);
@@ -148,7 +148,7 @@ impl Failover {
     ///
     /// A resource that is part of a cycle or depends on a missing resource is left out of the order
     /// and never starts.
-    fn tie(&mut self, quorum: Option<ResourceId>) {
+    fn resolve_dependencies(&mut self, quorum: Option<ResourceId>) {
         let group_of = |id: ResourceId, resources: &BTreeMap<ResourceId, Resource>| {
             resources.get(&id).map(|resource| resource.config.group)
         };
@@ -199,7 +199,7 @@ impl Failover {
 
     /// Takes ownership of every group after this node has formed the cluster, and starts the
     /// resources that it can.
-    pub fn formed(&mut self, step: &mut Turn<'_>) {
+    pub fn formed(&mut self, step: &mut ClusterContext<'_>) {
         self.members = NodeSet::only(step.me);
         let ids: Vec<GroupId> = self.groups.keys().copied().collect();
         for id in ids {
@@ -208,7 +208,7 @@ impl Failover {
             group.generation += 1;
             group.vacant = false;
             step.notice(Notice::GroupMoved { group: id, to: step.me });
-            step.observe(Sighting::GroupTaken(id));
+            step.observe(ClusterObservation::GroupTaken(id));
             self.dirty.insert(id);
         }
         self.settle(step);
@@ -256,7 +256,7 @@ impl Failover {
 
     /// Loads the sponsor's snapshot, which precedes this node's `NodeUp` update, and then applies
     /// that update.
-    pub fn joined(&mut self, snapshot: &[u8], step: &mut Turn<'_>) {
+    pub fn joined(&mut self, snapshot: &[u8], step: &mut ClusterContext<'_>) {
         // If the snapshot cannot be decoded, every group is left without an owner until its next
         // owner change corrects the table.
         if let Ok(table) = OwnerTable::decode(snapshot) {
@@ -281,12 +281,12 @@ impl Failover {
         members: NodeSet,
         left: NodeSet,
         quorum_owner: Option<NodeId>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         self.members = members;
         self.quorum_owner = quorum_owner;
-        self.paused = self.paused.and(members);
-        self.stopping = self.stopping.and(members);
+        self.paused = self.paused.intersection(members);
+        self.stopping = self.stopping.intersection(members);
         let lost: Vec<u32> = self
             .forwarded
             .iter()
@@ -307,7 +307,7 @@ impl Failover {
     /// Every member calls this at the same point in the update order; the joining node does so
     /// through `joined`. Groups that the node owned before it died become vacant, and groups that
     /// prefer it may fail back.
-    pub fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
+    pub fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         self.members.insert(node);
         self.paused.remove(node);
         self.stopping.remove(node);
@@ -317,14 +317,14 @@ impl Failover {
             self.dirty.insert(id);
         }
         if self.stop.is_some() && node != step.me {
-            self.tell_stopping(NodeSet::only(node), step);
+            self.announce_stopping(NodeSet::only(node), step);
         }
         self.settle_vacancies(step);
         self.settle(step);
     }
 
     /// Applies a global update that concerns group ownership or paused nodes.
-    pub fn apply(&mut self, update: &Update, step: &mut Turn<'_>) {
+    pub fn apply(&mut self, update: &Update, step: &mut ClusterContext<'_>) {
         match *update {
             Update::GroupOwner { group, node, generation, reason } => {
                 self.owner_changed(group, node, generation, reason, step);
@@ -342,18 +342,28 @@ impl Failover {
 
     /// Handles the result of a proposal by the failover manager: it has been applied on all
     /// members, or never will be.
-    pub fn proposed(&mut self, number: u32, result: Result<(), ClusterError>, step: &mut Turn<'_>) {
+    pub fn proposed(
+        &mut self,
+        number: u32,
+        result: Result<(), ClusterError>,
+        step: &mut ClusterContext<'_>,
+    ) {
         match self.proposals.remove(&number) {
-            Some(ProposedFor::Answer(origin)) => self.answer(origin, result, step),
-            Some(ProposedFor::Claim(group)) => self.claim_answered(group, step),
-            Some(ProposedFor::Handover(group)) => self.handover_answered(group, number, step),
+            Some(ProposalPurpose::Answer(origin)) => self.answer(origin, result, step),
+            Some(ProposalPurpose::Claim(group)) => self.claim_answered(group, step),
+            Some(ProposalPurpose::Handover(group)) => self.handover_answered(group, number, step),
             None => {}
         }
         self.settle(step);
     }
 
     /// Handles an event from a resource DLL.
-    pub fn resource(&mut self, id: ResourceId, event: ResourceEvent, step: &mut Turn<'_>) {
+    pub fn resource(
+        &mut self,
+        id: ResourceId,
+        event: ResourceEvent,
+        step: &mut ClusterContext<'_>,
+    ) {
         let Some(phase) = self.resources.get(&id).map(|resource| resource.phase) else { return };
         match event {
             ResourceEvent::Online if phase == ResourcePhase::Starting => self.went_online(id, step),
@@ -362,7 +372,7 @@ impl Failover {
             }
             ResourceEvent::Failed | ResourceEvent::FailedFor(_) | ResourceEvent::Offline => {
                 if let ResourceEvent::FailedFor(cause) = event {
-                    step.log(entry(id, cause));
+                    step.log(failure_event(id, cause));
                 }
                 self.failed(id, step);
             }
@@ -381,46 +391,46 @@ impl Failover {
     /// necessary.
     ///
     /// `ClusterOutput::Answer` is emitted immediately, or once the owner has accepted the request.
-    pub fn control(&mut self, request: u32, control: &Control, step: &mut Turn<'_>) {
+    pub fn control(&mut self, request: u32, control: &Control, step: &mut ClusterContext<'_>) {
         self.carry_out(Requester::Local { request }, control, step);
         self.settle(step);
     }
 
     /// Handles the completed restore of a resource's keys, after which the resource may start.
-    pub fn restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub fn restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.keys_restored(id, step);
         self.settle(step);
     }
 
     /// Handles the completed save of a resource's keys.
-    pub fn saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub fn saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.keys_saved(id, step);
         self.settle(step);
     }
 
     /// Handles the result of an attempt to mount a disk on this node.
-    pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut Turn<'_>) {
+    pub fn disk_online(&mut self, disk: DiskId, ok: bool, step: &mut ClusterContext<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Starting) else { return };
         match ok {
             true if self.resources[&id].abort => self.give_disk(id, step),
             true => self.went_online(id, step),
-            false if self.resources[&id].abort => self.idle(id, step),
+            false if self.resources[&id].abort => self.set_idle(id, step),
             false => self.failed(id, step),
         }
         self.settle(step);
     }
 
     /// Handles the completed release of a disk.
-    pub fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let closed = self.stop.as_ref().is_some_and(|stop| stop.done);
-        let phase = if closed { ResourcePhase::Online } else { ResourcePhase::Giving };
+        let phase = if closed { ResourcePhase::Online } else { ResourcePhase::ReleasingDisk };
         let Some(id) = self.with_disk(disk, phase) else { return };
-        self.idle(id, step);
+        self.set_idle(id, step);
         self.settle(step);
     }
 
     /// Fails the resource of a disk whose reservation was lost.
-    pub fn disk_lost(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub fn disk_lost(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let Some(id) = self.with_disk(disk, ResourcePhase::Online) else { return };
         self.failed(id, step);
         self.settle(step);
@@ -433,7 +443,7 @@ impl Failover {
     }
 
     /// Handles a message from another node's failover manager.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         match FailoverMessage::decode(body) {
             Ok(FailoverMessage::Request { request, what }) => {
                 let Some(control) = controls::control_of(what) else { return };
@@ -453,10 +463,10 @@ impl Failover {
     }
 
     /// Handles all expired timers.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         while let Some(timer) = self.timers.pop_due(step.now.time) {
             match timer {
-                Timer::Pending(id) => self.silent_too_long(id, step),
+                Timer::Pending(id) => self.on_pending_timeout(id, step),
                 Timer::Poll(id) => self.polled(id, step),
                 Timer::Restart(id) => self.release(id),
                 Timer::Retry(id) => self.retry(id),
@@ -465,7 +475,7 @@ impl Failover {
                     self.dirty.insert(id);
                 }
                 Timer::Claim(id) => self.claim_if_vacant(id, step),
-                Timer::Budget => self.budget_over(step),
+                Timer::Budget => self.on_shutdown_timeout(step),
             }
             self.settle(step);
         }
@@ -477,12 +487,12 @@ impl Failover {
     }
 
     /// Reconciles the dirty groups until none is left.
-    fn settle(&mut self, step: &mut Turn<'_>) {
+    fn settle(&mut self, step: &mut ClusterContext<'_>) {
         loop {
             while let Some(id) = self.dirty.pop_first() {
-                self.look_at(id, step);
+                self.reconcile(id, step);
             }
-            self.go_on_stopping(step);
+            self.advance_stop(step);
             if self.dirty.is_empty() {
                 break;
             }
@@ -505,7 +515,7 @@ impl Failover {
     }
 
     /// Marks the resource's group for reconciliation.
-    fn touch(&mut self, id: ResourceId) {
+    fn mark_dirty(&mut self, id: ResourceId) {
         if let Some(resource) = self.resources.get(&id)
             && self.groups.contains_key(&resource.config.group)
         {
@@ -514,18 +524,18 @@ impl Failover {
     }
 
     /// Emits the resource's state if it differs from the state last reported.
-    fn tell(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn report_state(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let resource = self.resource_mut(id);
         let state = resource.state();
-        if resource.told != state {
-            resource.told = state;
+        if resource.reported_state != state {
+            resource.reported_state = state;
             step.resource_state(id, state);
         }
     }
 }
 
 /// Returns the event log entry for a failure cause.
-fn entry(resource: ResourceId, cause: FailureCause) -> ClusterEvent {
+fn failure_event(resource: ResourceId, cause: FailureCause) -> ClusterEvent {
     match cause {
         FailureCause::NetbiosInterface => ClusterEvent::NetbiosInterfaceFailed { resource },
         FailureCause::TcpIpInterface => ClusterEvent::TcpIpInterfaceFailed { resource },

@@ -5,14 +5,14 @@ use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::resource::ResourcePhase;
 use super::timers::Timer;
-use super::{Failover, ProposedFor};
-use crate::step::{Asker, Notice, Turn};
-use crate::{Failback, GroupId, NodeId, OwnerChange, ResourceId, Sighting, Update};
+use super::{Failover, ProposalPurpose};
+use crate::step::{ClusterContext, Notice, Proposer};
+use crate::{ClusterObservation, Failback, GroupId, NodeId, OwnerChange, ResourceId, Update};
 use winstorm_base::SimDuration;
 
 /// The additional wait of each successive candidate before it claims a vacant group, so that a
 /// first choice that cannot act does not block the others. Chosen for this model.
-const CLAIM_PATIENCE: SimDuration = SimDuration::from_secs(5);
+const CLAIM_DELAY: SimDuration = SimDuration::from_secs(5);
 /// The delay before a failed proposal is retried. Chosen for this model.
 const PROPOSE_AGAIN: SimDuration = SimDuration::from_secs(1);
 /// The maximum number of failover times kept per group. A higher threshold acts as no limit; real
@@ -25,16 +25,16 @@ impl Failover {
     pub(super) fn propose(
         &mut self,
         update: Update,
-        proposal: ProposedFor,
-        step: &mut Turn<'_>,
+        proposal: ProposalPurpose,
+        step: &mut ClusterContext<'_>,
     ) -> u32 {
         let number = self.expect_answer(proposal);
-        step.notice(Notice::Propose { asker: Asker::Failover(number), update });
+        step.notice(Notice::Propose { asker: Proposer::Failover(number), update });
         number
     }
 
     /// Records an outstanding proposal and returns the number that its result will carry.
-    pub(super) fn expect_answer(&mut self, proposal: ProposedFor) -> u32 {
+    pub(super) fn expect_answer(&mut self, proposal: ProposalPurpose) -> u32 {
         self.last_proposal = self.last_proposal.wrapping_add(1);
         self.proposals.insert(self.last_proposal, proposal);
         self.last_proposal
@@ -48,7 +48,7 @@ impl Failover {
         node: NodeId,
         generation: u32,
         reason: OwnerChange,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Some(group) = self.groups.get(&id) else { return };
         if group.generation != generation {
@@ -69,40 +69,40 @@ impl Failover {
         self.timers.clear(Timer::Claim(id));
         step.notice(Notice::GroupMoved { group: id, to: node });
         if was_mine && node != step.me {
-            self.lost(id, step);
+            self.on_group_lost(id, step);
         }
         if !was_mine && node == step.me {
-            self.taken(id, reason, step);
+            self.on_group_taken(id, reason, step);
         }
         self.settle_vacancies(step);
     }
 
     /// Cleans up after a group has passed to another node.
-    fn lost(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    fn on_group_lost(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let group = self.group_mut(id);
-        let given = matches!(group.activity, Activity::Handing { .. });
+        let given = matches!(group.activity, Activity::HandingOver { .. });
         group.activity = Activity::Steady;
         group.failback_due = false;
         group.given_up = false;
         for resource in group.resources.clone() {
-            self.cut_off(resource, step);
+            self.force_stop(resource, step);
         }
         self.timers.clear(Timer::Failback(id));
         self.timers.clear(Timer::Handover(id));
         if !given {
-            step.observe(Sighting::GroupGiven(id));
+            step.observe(ClusterObservation::GroupGiven(id));
         }
     }
 
     /// Takes over a group that has passed to this node.
-    fn taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut Turn<'_>) {
+    fn on_group_taken(&mut self, id: GroupId, reason: OwnerChange, step: &mut ClusterContext<'_>) {
         if self.stop.as_ref().is_some_and(|stop| stop.done) {
             // This node has already finished stopping. A remaining node claims the group once it
             // has left.
             self.group_mut(id).activity = Activity::Closing;
             return;
         }
-        step.observe(Sighting::GroupTaken(id));
+        step.observe(ClusterObservation::GroupTaken(id));
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
         group.given_up = false;
@@ -122,7 +122,7 @@ impl Failover {
     }
 
     /// Advances the current activity of a group that this node owns.
-    pub(super) fn go_on(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    pub(super) fn advance_group(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let group = &self.groups[&id];
         let idle = self.is_idle(group);
         match group.activity {
@@ -140,19 +140,19 @@ impl Failover {
                     Some(other) if self.stop.is_some() || reason == OwnerChange::FailedOver => {
                         self.leave(id, other, reason);
                     }
-                    _ => self.stay(id),
+                    _ => self.cancel_move(id),
                 }
             }
             Activity::Leaving { to, reason } if idle => self.hand_over(id, to, reason, step),
             Activity::Steady
             | Activity::Leaving { .. }
-            | Activity::Handing { .. }
+            | Activity::HandingOver { .. }
             | Activity::Closing => {}
         }
     }
 
     /// Cancels the move of a group that has no destination left.
-    fn stay(&mut self, id: GroupId) {
+    fn cancel_move(&mut self, id: GroupId) {
         self.group_mut(id).activity = Activity::Steady;
         self.dirty.insert(id);
     }
@@ -161,28 +161,39 @@ impl Failover {
     pub(super) fn is_idle(&self, group: &Group) -> bool {
         let idle =
             |id: &ResourceId| self.resources.get(id).is_none_or(|r| r.phase == ResourcePhase::Idle);
-        group.resources.iter().all(|id| idle(id) || self.stays(*id))
+        group.resources.iter().all(|id| idle(id) || self.is_retained_quorum(*id))
     }
 
     /// Proposes the new owner once all resources are offline. From here on, this node is no longer
     /// reported as the owner.
-    fn hand_over(&mut self, id: GroupId, to: NodeId, reason: OwnerChange, step: &mut Turn<'_>) {
-        step.observe(Sighting::GroupGiven(id));
+    fn hand_over(
+        &mut self,
+        id: GroupId,
+        to: NodeId,
+        reason: OwnerChange,
+        step: &mut ClusterContext<'_>,
+    ) {
+        step.observe(ClusterObservation::GroupGiven(id));
         let generation = self.groups[&id].generation;
         let update = Update::GroupOwner { group: id, node: to, generation, reason };
-        let number = self.propose(update, ProposedFor::Handover(id), step);
-        self.group_mut(id).activity = Activity::Handing { number };
+        let number = self.propose(update, ProposalPurpose::Handover(id), step);
+        self.group_mut(id).activity = Activity::HandingOver { number };
     }
 
     /// Handles the result of a handover proposal. If the update was applied, the group has already
     /// left; otherwise this node keeps it.
-    pub(super) fn handover_answered(&mut self, id: GroupId, number: u32, step: &mut Turn<'_>) {
+    pub(super) fn handover_answered(
+        &mut self,
+        id: GroupId,
+        number: u32,
+        step: &mut ClusterContext<'_>,
+    ) {
         let Some(group) = self.groups.get_mut(&id) else { return };
-        if group.activity != (Activity::Handing { number }) {
+        if group.activity != (Activity::HandingOver { number }) {
             return;
         }
         group.activity = Activity::Steady;
-        step.observe(Sighting::GroupTaken(id));
+        step.observe(ClusterObservation::GroupTaken(id));
         if self.stop.is_some() {
             self.timers.set(Timer::Handover(id), step.now.time + PROPOSE_AGAIN);
         }
@@ -191,18 +202,18 @@ impl Failover {
 
     /// Claims the vacant groups for which this node is the first candidate, and schedules later
     /// claims for the others.
-    pub(super) fn settle_vacancies(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn settle_vacancies(&mut self, step: &mut ClusterContext<'_>) {
         if !self.members.contains(step.me) {
             return;
         }
         let vacant: Vec<GroupId> =
             self.groups.iter().filter(|(_, g)| self.is_vacant(g)).map(|(&id, _)| id).collect();
         for id in vacant {
-            let heirs = self.heirs(id, &self.groups[&id], step.config);
+            let heirs = self.claim_candidates(id, &self.groups[&id], step.config);
             match heirs.iter().position(|&node| node == step.me) {
                 Some(0) => self.claim_if_vacant(id, step),
                 Some(rank) if !self.timers.is_set(Timer::Claim(id)) => {
-                    let patience = CLAIM_PATIENCE.nanos().saturating_mul(rank as u64);
+                    let patience = CLAIM_DELAY.nanos().saturating_mul(rank as u64);
                     let at = step.now.time + SimDuration::from_nanos(patience);
                     self.timers.set(Timer::Claim(id), at);
                 }
@@ -217,23 +228,24 @@ impl Failover {
     }
 
     /// Claims a group if it is still vacant and this node is a candidate for it.
-    pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    pub(super) fn claim_if_vacant(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
         };
-        let is_heir = self.heirs(id, group, step.config).contains(&step.me);
-        let claimed = self.proposals.values().any(|&proposal| proposal == ProposedFor::Claim(id));
+        let is_heir = self.claim_candidates(id, group, step.config).contains(&step.me);
+        let claimed =
+            self.proposals.values().any(|&proposal| proposal == ProposalPurpose::Claim(id));
         if !is_heir || claimed {
             return;
         }
         let (node, generation) = (step.me, group.generation);
         let reason = OwnerChange::Claimed;
         let update = Update::GroupOwner { group: id, node, generation, reason };
-        self.propose(update, ProposedFor::Claim(id), step);
+        self.propose(update, ProposalPurpose::Claim(id), step);
     }
 
     /// Handles the result of a claim, scheduling another if the group is still vacant.
-    pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    pub(super) fn claim_answered(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
         // Either the claim failed, or an earlier claim won and its node has since died.
         if self.is_vacant(group) {
@@ -243,7 +255,7 @@ impl Failover {
 
     /// Fails a group back to a more preferred node, if the policy and the time of day allow it and
     /// no resource is pending.
-    fn fail_back(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    fn fail_back(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let group = &self.groups[&id];
         let target = self.failback_target(group, step.me);
         let wait = failback_wait(group.config.failback, step.now.wall);

@@ -21,7 +21,7 @@ pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
 }
 
 /// Returns `list` rotated to start at the node after `from`.
-pub(super) fn after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId> {
+pub(super) fn rotated_after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId> {
     let place = from.and_then(|from| list.iter().position(|&node| node == from));
     let Some(place) = place else { return list.to_vec() };
     list[place + 1..].iter().chain(&list[..=place]).copied().collect()
@@ -37,11 +37,11 @@ impl Failover {
 
     /// Returns `true` if the group can be given to the node now.
     pub(super) fn can_take(&self, group: &Group, node: NodeId) -> bool {
-        self.takers().contains(node) && self.can_host(group, node)
+        self.available_members().contains(node) && self.can_host(group, node)
     }
 
     /// Returns the members that accept groups: those that are neither paused nor stopping.
-    fn takers(&self) -> NodeSet {
+    fn available_members(&self) -> NodeSet {
         self.members.without(self.paused).without(self.stopping)
     }
 
@@ -57,7 +57,7 @@ impl Failover {
         let wraps = group.config.preferred_owners.is_empty() || config.profile.preferred_list_wraps;
         let order = match list.iter().position(|&node| node == from) {
             Some(place) if !wraps => list[place + 1..].to_vec(),
-            _ => after(&list, Some(from)),
+            _ => rotated_after(&list, Some(from)),
         };
         order.into_iter().find(|&node| node != from && self.can_take(group, node))
     }
@@ -75,8 +75,13 @@ impl Failover {
     }
 
     /// Returns the candidates for a group whose owner has left, first choice first.
-    pub(super) fn heirs(&self, id: GroupId, group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
-        let order = after(&node_list(group, config), group.owner);
+    pub(super) fn claim_candidates(
+        &self,
+        id: GroupId,
+        group: &Group,
+        config: &ClusterConfig,
+    ) -> Vec<NodeId> {
+        let order = rotated_after(&node_list(group, config), group.owner);
         let choose = |fits: &dyn Fn(NodeId) -> bool| -> Vec<NodeId> {
             order.iter().copied().filter(|&node| fits(node)).collect()
         };
@@ -94,7 +99,7 @@ impl Failover {
             heirs = choose(&|node| staying.contains(node) && self.can_host(group, node));
         }
         if heirs.is_empty() {
-            heirs = choose(&|node| self.takers().contains(node));
+            heirs = choose(&|node| self.available_members().contains(node));
         }
         if heirs.is_empty() {
             heirs = choose(&|node| staying.contains(node));

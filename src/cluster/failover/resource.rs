@@ -21,7 +21,7 @@ pub(super) enum ResourcePhase {
     /// The resource's registry keys are being saved.
     Saving,
     /// The resource's disk is being released.
-    Giving,
+    ReleasingDisk,
 }
 
 /// The reason that a resource that should be online is not started.
@@ -42,7 +42,7 @@ pub(super) struct Resource {
     /// The name of the resource's key below `Resources` in the database.
     pub guid: String,
     /// Whether the database sets the resource online or offline, or `None` if it follows its group.
-    pub wished: Option<bool>,
+    pub persistent_state: Option<bool>,
     /// Whether this is the quorum resource, which has no checkpoints, starts first and stops last.
     pub is_quorum: bool,
     /// The resources in the group that must be online before this one.
@@ -56,7 +56,7 @@ pub(super) struct Resource {
     pub abort: bool,
     pub hold: Hold,
     /// The state that was last reported.
-    pub told: ResourceState,
+    pub reported_state: ResourceState,
     /// The times of the restarts within the restart period.
     pub restarts: VecDeque<SimTime>,
     /// The results that the next LooksAlive and IsAlive polls will return.
@@ -70,7 +70,7 @@ impl Resource {
         Resource {
             config,
             guid: String::new(),
-            wished: None,
+            persistent_state: None,
             is_quorum: false,
             needs: Vec::new(),
             needed_by: Vec::new(),
@@ -78,7 +78,7 @@ impl Resource {
             failed: false,
             abort: false,
             hold: Hold::Free,
-            told: ResourceState::Offline,
+            reported_state: ResourceState::Offline,
             restarts: VecDeque::new(),
             health: (true, true),
             online_at: SimTime::ZERO,
@@ -92,7 +92,7 @@ impl Resource {
             ResourcePhase::Online => ResourceState::Online,
             _ if self.failed => ResourceState::Failed,
             ResourcePhase::Idle => ResourceState::Offline,
-            ResourcePhase::Stopping | ResourcePhase::Saving | ResourcePhase::Giving => {
+            ResourcePhase::Stopping | ResourcePhase::Saving | ResourcePhase::ReleasingDisk => {
                 ResourceState::OfflinePending
             }
         }

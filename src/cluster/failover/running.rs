@@ -8,20 +8,22 @@ use super::group::Activity;
 use super::resource::{Hold, ResourcePhase};
 use super::timers::Timer;
 use super::{Failover, Group};
-use crate::step::{Notice, Turn};
-use crate::{ClusterEvent, ClusterOutput, GaveUp, GroupId, ResourceCall, ResourceId, ResourceKind};
+use crate::step::{ClusterContext, Notice};
+use crate::{
+    ClusterEvent, ClusterOutput, GiveUpReason, GroupId, ResourceCall, ResourceId, ResourceKind,
+};
 use std::collections::BTreeSet;
 
 impl Failover {
     /// Reconciles a group that this node owns: stops and starts the resources that are ready, then
     /// advances the group's activity.
-    pub(super) fn look_at(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    pub(super) fn reconcile(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_mine(group, step.me)) else {
             return;
         };
         let order = group.resources.clone();
         let may_start = self.stop.is_none() && self.can_host(group, step.me);
-        let sound = self.sound(group);
+        let sound = self.runnable_resources(group);
         for &resource in order.iter().rev() {
             let runs = self.resources[&resource].phase;
             let runs = matches!(
@@ -31,7 +33,7 @@ impl Failover {
             if runs
                 && !sound.contains(&resource)
                 && self.dependents_idle(resource)
-                && !self.stays(resource)
+                && !self.is_retained_quorum(resource)
             {
                 self.stop_resource(resource, step);
             }
@@ -45,19 +47,19 @@ impl Failover {
                 self.start(resource, step);
             }
         }
-        self.go_on(id, step);
+        self.advance_group(id, step);
     }
 
     /// Returns the resources of a group that should be online and whose dependencies all are, and
     /// should be, online.
-    fn sound(&self, group: &Group) -> BTreeSet<ResourceId> {
+    fn runnable_resources(&self, group: &Group) -> BTreeSet<ResourceId> {
         let mut sound = BTreeSet::new();
         if group.activity != Activity::Steady || group.given_up {
             return sound;
         }
         for &id in &group.resources {
             let resource = &self.resources[&id];
-            let wanted = resource.wished.unwrap_or(group.config.online_at_start);
+            let wanted = resource.persistent_state.unwrap_or(group.config.online_at_start);
             let stands = |on: &ResourceId| {
                 sound.contains(on) && self.resources[on].phase == ResourcePhase::Online
             };
@@ -70,7 +72,7 @@ impl Failover {
 
     /// Returns `true` for the quorum resource of a stopping node that cannot hand its group over.
     /// The node releases that resource itself, after the last checkpoint.
-    pub(super) fn stays(&self, id: ResourceId) -> bool {
+    pub(super) fn is_retained_quorum(&self, id: ResourceId) -> bool {
         let resource = &self.resources[&id];
         let group = self.groups.get(&resource.config.group);
         resource.is_quorum && group.is_some_and(|group| group.activity == Activity::Closing)
@@ -88,7 +90,7 @@ impl Failover {
     }
 
     /// Starts to bring a resource online.
-    fn start(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn start(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let full = self.monitored() >= step.config.profile.resources_max as usize;
         let restore_first = !step.config.profile.planted.restore_after_online;
         let resource = self.resource_mut(id);
@@ -98,14 +100,14 @@ impl Failover {
         if full && step.config.profile.resources_max_enforced {
             // Error 5076: the resource monitors are at capacity.
             resource.failed = true;
-            self.give_up(id, GaveUp::NoRoom, step);
-            self.tell(id, step);
+            self.give_up(id, GiveUpReason::NoRoom, step);
+            self.report_state(id, step);
             return;
         }
         if restore_first && !resource.is_quorum {
             resource.phase = ResourcePhase::Restoring;
             step.notice(Notice::RestoreKeys { resource: id });
-            self.tell(id, step);
+            self.report_state(id, step);
         } else {
             self.call_online(id, step);
         }
@@ -116,10 +118,10 @@ impl Failover {
     }
 
     /// Continues the startup of a resource whose keys have been restored.
-    pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn keys_restored(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let Some(resource) = self.resources.get(&id) else { return };
         match resource.phase {
-            ResourcePhase::Restoring if resource.abort => self.idle(id, step),
+            ResourcePhase::Restoring if resource.abort => self.set_idle(id, step),
             ResourcePhase::Restoring => self.call_online(id, step),
             // Injected bug: the keys were restored after the resource started.
             ResourcePhase::Online if step.config.profile.planted.restore_after_online => {
@@ -129,9 +131,9 @@ impl Failover {
         }
     }
 
-    fn call_online(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn call_online(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.resource_mut(id).phase = ResourcePhase::Starting;
-        self.tell(id, step);
+        self.report_state(id, step);
         match self.resources[&id].config.kind {
             ResourceKind::PhysicalDisk { disk, skip_chkdsk, conditional_mount } => {
                 if usize::from(disk.0) < step.config.disks.len() {
@@ -150,7 +152,7 @@ impl Failover {
 
     /// Restarts the pending timer after a progress report. PendingTimeout limits the time between
     /// reports, not the total time.
-    pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn still_pending(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let resource = &self.resources[&id];
         if matches!(resource.phase, ResourcePhase::Starting | ResourcePhase::Stopping)
             && resource.disk().is_none()
@@ -159,14 +161,14 @@ impl Failover {
         }
     }
 
-    fn await_report(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn await_report(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let timeout = self.resources[&id].config.pending_timeout;
         let timeout = timeout.unwrap_or(step.config.profile.pending_timeout);
         self.timers.set(Timer::Pending(id), step.now.time + timeout);
     }
 
     /// Records that a resource is online, and starts to watch its keys and poll it.
-    pub(super) fn went_online(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn went_online(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.timers.clear(Timer::Pending(id));
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Online;
@@ -177,13 +179,13 @@ impl Failover {
                 false => Notice::WatchKeys { resource: id },
             });
         }
-        self.tell(id, step);
+        self.report_state(id, step);
         self.plan_poll(id, step);
-        self.touch(id);
+        self.mark_dirty(id);
     }
 
     /// Starts to take a resource offline. Its dependents must already be idle.
-    fn stop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    fn stop_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.timers.clear(Timer::Poll(id));
         let kill = step.config.profile.service_kill;
         let shutting_down = self.stop.as_ref().is_some_and(|stop| stop.shutting_down);
@@ -206,19 +208,19 @@ impl Failover {
                 if is_service && shutting_down && !kill.is_zero() {
                     self.timers.set(Timer::Kill(id), step.now.time + kill);
                 }
-                self.tell(id, step);
+                self.report_state(id, step);
             }
             _ => {}
         }
     }
 
     /// Saves the keys of a resource that has stopped gracefully.
-    pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn went_offline(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.save_keys(id, true, step);
     }
 
     /// Kills a generic service that did not stop in time, and treats it as stopped.
-    pub(super) fn kill(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn kill(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         if self.resources.get(&id).is_some_and(|resource| resource.phase == ResourcePhase::Stopping)
         {
             step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
@@ -227,14 +229,14 @@ impl Failover {
     }
 
     /// Stops a resource immediately.
-    pub(super) fn terminate(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn terminate(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         if self.resources[&id].disk().is_none() {
             step.out.push(ClusterOutput::Resource { resource: id, call: ResourceCall::Terminate });
         }
         self.save_keys(id, step.config.profile.checkpoint_save_on_failure, step);
     }
 
-    fn save_keys(&mut self, id: ResourceId, save: bool, step: &mut Turn<'_>) {
+    fn save_keys(&mut self, id: ResourceId, save: bool, step: &mut ClusterContext<'_>) {
         self.timers.clear(Timer::Pending(id));
         self.timers.clear(Timer::Kill(id));
         self.timers.clear(Timer::Poll(id));
@@ -245,44 +247,44 @@ impl Failover {
         }
         resource.phase = ResourcePhase::Saving;
         step.notice(Notice::SaveKeys { resource: id, save });
-        self.tell(id, step);
+        self.report_state(id, step);
     }
 
     /// Continues the shutdown of a resource whose keys have been saved.
-    pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn keys_saved(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         match self.resources.get(&id) {
             Some(resource) if resource.phase != ResourcePhase::Saving => {}
             Some(resource) if resource.disk().is_some() => self.give_disk(id, step),
-            Some(_) => self.idle(id, step),
+            Some(_) => self.set_idle(id, step),
             None => {}
         }
     }
 
     /// Releases the disk of a resource.
-    pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn give_disk(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let known = step.config.disks.len();
         let resource = self.resource_mut(id);
-        resource.phase = ResourcePhase::Giving;
+        resource.phase = ResourcePhase::ReleasingDisk;
         let orderly = !resource.failed;
         let disk = resource.disk().filter(|disk| usize::from(disk.0) < known);
-        self.tell(id, step);
+        self.report_state(id, step);
         match disk {
             Some(disk) => step.notice(Notice::GiveDisk { disk, orderly }),
-            None => self.idle(id, step),
+            None => self.set_idle(id, step),
         }
     }
 
     /// Records that a resource has fully stopped on this node.
-    pub(super) fn idle(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn set_idle(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         let resource = self.resource_mut(id);
         resource.phase = ResourcePhase::Idle;
         resource.abort = false;
-        self.tell(id, step);
-        self.touch(id);
+        self.report_state(id, step);
+        self.mark_dirty(id);
     }
 
     /// Stops a resource and resets its state without waiting for any reply.
-    pub(super) fn cut_off(&mut self, id: ResourceId, step: &mut Turn<'_>) {
+    pub(super) fn force_stop(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
         self.timers.clear_resource(id);
         let known = step.config.disks.len();
         let resource = self.resource_mut(id);
@@ -304,12 +306,12 @@ impl Failover {
         resource.abort = false;
         resource.hold = Hold::Free;
         resource.restarts.clear();
-        self.tell(id, step);
+        self.report_state(id, step);
     }
 
     /// Stops and removes a deleted resource.
-    pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut Turn<'_>) {
-        self.cut_off(id, step);
+    pub(super) fn drop_resource(&mut self, id: ResourceId, step: &mut ClusterContext<'_>) {
+        self.force_stop(id, step);
         self.resources.remove(&id);
     }
 }

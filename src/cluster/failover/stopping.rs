@@ -3,12 +3,12 @@
 use super::group::{Activity, Group};
 use super::resource::ResourcePhase;
 use super::timers::Timer;
-use super::{Failover, ProposedFor, Requester, Stop};
-use crate::step::{Notice, Turn};
+use super::{Failover, ProposalPurpose, Requester, Stop};
+use crate::step::{ClusterContext, Notice};
 use crate::wire::{FailoverMessage, RpcKind, errors};
 use crate::{
-    ClusterOutput, GroupId, NodeId, NodeSet, OwnerChange, ResourceCall, ResourceId, ResourceState,
-    Sighting,
+    ClusterObservation, ClusterOutput, GroupId, NodeId, NodeSet, OwnerChange, ResourceCall,
+    ResourceId, ResourceState,
 };
 
 impl Failover {
@@ -17,13 +17,13 @@ impl Failover {
     ///
     /// During system shutdown there is a time limit, after which the remaining resources are forced
     /// to stop (Q252974).
-    pub fn stop(&mut self, shutting_down: bool, step: &mut Turn<'_>) {
+    pub fn stop(&mut self, shutting_down: bool, step: &mut ClusterContext<'_>) {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
                 self.stop = Some(Stop { shutting_down, done: false });
                 self.stopping.insert(step.me);
-                self.tell_stopping(self.members, step);
+                self.announce_stopping(self.members, step);
             }
         }
         if shutting_down && !self.timers.is_set(Timer::Budget) {
@@ -36,14 +36,14 @@ impl Failover {
 
     /// Tells `members` that this node takes no more groups. Otherwise two nodes that stop together
     /// would hand their groups to each other.
-    pub(super) fn tell_stopping(&mut self, members: NodeSet, step: &mut Turn<'_>) {
+    pub(super) fn announce_stopping(&mut self, members: NodeSet, step: &mut ClusterContext<'_>) {
         for to in members.without(NodeSet::only(step.me)).iter() {
             step.send(to, RpcKind::Failover, &FailoverMessage::Stopping);
         }
     }
 
     /// Moves a group off this stopping node, or takes it offline if no node can take it.
-    pub(super) fn evacuate(&mut self, id: GroupId, step: &mut Turn<'_>) {
+    pub(super) fn evacuate(&mut self, id: GroupId, step: &mut ClusterContext<'_>) {
         let group = &self.groups[&id];
         // The quorum's group goes last, because the other groups save their checkpoints on it.
         let waits = group.holds_quorum && self.others_left(id, step.me);
@@ -70,7 +70,7 @@ impl Failover {
     }
 
     /// Advances a graceful stop: moves the quorum's group once the others are done, then finishes.
-    pub(super) fn go_on_stopping(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn advance_stop(&mut self, step: &mut ClusterContext<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
         }
@@ -89,10 +89,12 @@ impl Failover {
         }
     }
 
-    fn all_offline(&mut self, step: &mut Turn<'_>) {
+    fn all_offline(&mut self, step: &mut ClusterContext<'_>) {
         for (&id, group) in &self.groups {
-            if self.is_mine(group, step.me) && !matches!(group.activity, Activity::Handing { .. }) {
-                step.observe(Sighting::GroupGiven(id));
+            if self.is_mine(group, step.me)
+                && !matches!(group.activity, Activity::HandingOver { .. })
+            {
+                step.observe(ClusterObservation::GroupGiven(id));
             }
         }
         if let Some(stop) = &mut self.stop {
@@ -106,13 +108,13 @@ impl Failover {
     ///
     /// The remaining resources are forced to stop, disks are released with their writes unfinished,
     /// and other nodes claim the groups.
-    pub(super) fn budget_over(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn on_shutdown_timeout(&mut self, step: &mut ClusterContext<'_>) {
         if self.stop.as_ref().is_none_or(|stop| stop.done) {
             return;
         }
         let ids: Vec<ResourceId> = self.resources.keys().copied().collect();
         for id in ids {
-            self.cut_off(id, step);
+            self.force_stop(id, step);
         }
         self.all_offline(step);
         for group in self.groups.values_mut() {
@@ -124,25 +126,25 @@ impl Failover {
 
     /// Terminates all resources immediately and resets all state. The disk driver gives up the
     /// disks.
-    pub fn halt(&mut self, step: &mut Turn<'_>) {
+    pub fn halt(&mut self, step: &mut ClusterContext<'_>) {
         for (&id, resource) in &self.resources {
             if resource.phase != ResourcePhase::Idle && resource.disk().is_none() {
                 let call = ResourceCall::Terminate;
                 step.out.push(ClusterOutput::Resource { resource: id, call });
             }
-            if resource.told != ResourceState::Offline {
+            if resource.reported_state != ResourceState::Offline {
                 step.resource_state(id, ResourceState::Offline);
             }
         }
         let done = self.stop.as_ref().is_some_and(|stop| stop.done);
         for (&id, group) in &self.groups {
-            let given = done || matches!(group.activity, Activity::Handing { .. });
+            let given = done || matches!(group.activity, Activity::HandingOver { .. });
             if self.is_mine(group, step.me) && !given {
-                step.observe(Sighting::GroupGiven(id));
+                step.observe(ClusterObservation::GroupGiven(id));
             }
         }
         let asked = self.proposals.values().filter_map(|proposal| match proposal {
-            ProposedFor::Answer(Requester::Local { request }) => Some(*request),
+            ProposalPurpose::Answer(Requester::Local { request }) => Some(*request),
             _ => None,
         });
         for request in asked.chain(self.forwarded.keys().copied()) {

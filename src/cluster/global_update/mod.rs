@@ -18,12 +18,12 @@
 
 mod repair;
 
-use super::step::{Asker, Notice, Turn};
+use super::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{
-    Decoded, Numbered, RepairReport, RpcKind, UpdateMessage, UpdateOrder, UpdateOrigin, Wire,
-    errors,
+    DecodeResult, RepairReport, RpcKind, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin,
+    Wire, errors,
 };
-use crate::{ClusterError, HaltReason, NodeId, NodeSet, Sighting, Update};
+use crate::{ClusterError, ClusterObservation, HaltReason, NodeId, NodeSet, Update};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The maximum number of queued proposals on a node. Further ones are refused with error 170
@@ -32,9 +32,9 @@ const PROPOSALS_MAX: usize = 4096;
 
 /// An update that this node has proposed.
 #[derive(Clone, Debug)]
-struct WantedUpdate {
+struct QueuedProposal {
     number: u32,
-    asker: Asker,
+    asker: Proposer,
     update: Update,
 }
 
@@ -46,10 +46,10 @@ enum Sending {
     /// The node has requested the lock from the locker.
     Requested { origin: UpdateOrigin, update: Update },
     /// The change is being written to the quorum log.
-    Logging(Numbered),
+    Logging(SequencedUpdate),
     /// The update is being delivered. `left` holds the nodes that have yet to receive it, starting
     /// with the locker.
-    Spreading { what: Numbered, left: VecDeque<NodeId>, waiting_for: NodeId },
+    Spreading { what: SequencedUpdate, left: VecDeque<NodeId>, waiting_for: NodeId },
 }
 
 /// The update lock, as the locker keeps it.
@@ -67,15 +67,15 @@ pub(super) struct GlobalUpdates {
     members: NodeSet,
     locker: Option<NodeId>,
     sequence: u64,
-    last: Option<Numbered>,
+    last: Option<SequencedUpdate>,
     /// The newest applied update from each originating node.
     seen: BTreeMap<NodeId, UpdateOrigin>,
-    proposals: VecDeque<WantedUpdate>,
+    proposals: VecDeque<QueuedProposal>,
     next_number: u32,
     /// The quorum owner to which the first queued proposal was forwarded.
     asked: Option<NodeId>,
     /// On the quorum owner, the database changes that other nodes have forwarded.
-    guests: VecDeque<(UpdateOrigin, Update)>,
+    forwarded: VecDeque<(UpdateOrigin, Update)>,
     sending: Sending,
     /// The number of this node's latest lock request. Grants for older requests are ignored.
     request: u32,
@@ -104,7 +104,7 @@ impl GlobalUpdates {
     }
 
     /// Initializes the state after this node has formed a cluster whose last update is `sequence`.
-    pub fn formed(&mut self, sequence: u64, step: &mut Turn<'_>) {
+    pub fn formed(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
         self.members = NodeSet::only(step.me);
         self.locker = Some(step.me);
         self.sequence = sequence;
@@ -123,7 +123,7 @@ impl GlobalUpdates {
     /// # Errors
     ///
     /// Returns an error if `snapshot` cannot be decoded.
-    pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> Decoded<()> {
+    pub fn load(&mut self, members: NodeSet, snapshot: &[u8]) -> DecodeResult<()> {
         let order = UpdateOrder::decode(snapshot)?;
         (self.members, self.locker, self.sequence) = (members, order.locker, order.sequence);
         self.seen = order.seen.into_iter().map(|origin| (origin.node, origin)).collect();
@@ -131,11 +131,11 @@ impl GlobalUpdates {
     }
 
     /// Sets the node that holds the quorum, through which all database changes are sent.
-    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
+    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
         if self.quorum_owner != owner {
             self.quorum_owner = owner;
             if owner.is_some_and(|owner| owner != step.me) {
-                self.guests.clear();
+                self.forwarded.clear();
             }
             // Resend any proposal that went to the previous owner. If it was already applied, its
             // origin identifies it as a duplicate.
@@ -145,13 +145,13 @@ impl GlobalUpdates {
     }
 
     /// Queues an update for proposal. Completes with a `Proposed` notice.
-    pub fn propose(&mut self, asker: Asker, update: Update, step: &mut Turn<'_>) {
+    pub fn propose(&mut self, asker: Proposer, update: Update, step: &mut ClusterContext<'_>) {
         if self.proposals.len() >= PROPOSALS_MAX {
             let result = Err(errors::BUSY);
             return step.notice(Notice::Proposed { asker, result });
         }
         self.next_number += 1;
-        self.proposals.push_back(WantedUpdate { number: self.next_number, asker, update });
+        self.proposals.push_back(QueuedProposal { number: self.next_number, asker, update });
         self.next_proposal(step);
     }
 
@@ -166,11 +166,11 @@ impl GlobalUpdates {
     }
 
     /// Starts the next update, unless one is in progress.
-    fn next_proposal(&mut self, step: &mut Turn<'_>) {
+    fn next_proposal(&mut self, step: &mut ClusterContext<'_>) {
         if self.repairing || self.sending != Sending::No || !self.members.contains(step.me) {
             return;
         }
-        if let Some((origin, update)) = self.guests.front().cloned()
+        if let Some((origin, update)) = self.forwarded.front().cloned()
             && self.quorum_owner == Some(step.me)
         {
             return self.request(origin, update, step);
@@ -192,7 +192,7 @@ impl GlobalUpdates {
         }
     }
 
-    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut Turn<'_>) {
+    fn request(&mut self, origin: UpdateOrigin, update: Update, step: &mut ClusterContext<'_>) {
         let Some(locker) = self.locker else { return };
         self.sending = Sending::Requested { origin, update };
         self.request += 1;
@@ -204,7 +204,7 @@ impl GlobalUpdates {
     }
 
     /// Handles a member's lock request on the locker.
-    fn requested(&mut self, by: NodeId, number: u32, step: &mut Turn<'_>) {
+    fn requested(&mut self, by: NodeId, number: u32, step: &mut ClusterContext<'_>) {
         // A new request supersedes the member's previous one.
         if self.lock.holder.is_some_and(|(holder, _)| holder == by) {
             self.lock.holder = None;
@@ -214,7 +214,7 @@ impl GlobalUpdates {
         self.grant(step);
     }
 
-    fn grant(&mut self, step: &mut Turn<'_>) {
+    fn grant(&mut self, step: &mut ClusterContext<'_>) {
         if self.repairing || self.lock.holder.is_some() || self.locker != Some(step.me) {
             return;
         }
@@ -228,7 +228,7 @@ impl GlobalUpdates {
         }
     }
 
-    fn unlocked(&mut self, by: NodeId, number: u32, step: &mut Turn<'_>) {
+    fn unlocked(&mut self, by: NodeId, number: u32, step: &mut ClusterContext<'_>) {
         if self.lock.holder == Some((by, number)) {
             self.lock.holder = None;
             self.grant(step);
@@ -236,21 +236,21 @@ impl GlobalUpdates {
     }
 
     /// Handles the grant of the lock on the sender.
-    fn granted(&mut self, number: u32, sequence: u64, step: &mut Turn<'_>) {
+    fn granted(&mut self, number: u32, sequence: u64, step: &mut ClusterContext<'_>) {
         if self.repairing || number != self.request {
             // The grant predates the locker's notice that members left, so it is void.
             return;
         }
         let Sending::Requested { origin, update } = self.sending.clone() else { return };
         if self.is_seen(origin) {
-            return self.sent(origin, Ok(()), step);
+            return self.finish_sending(origin, Ok(()), step);
         }
         if let Update::NodeUp { after, .. } = update
             && after + 1 != sequence
         {
-            return self.sent(origin, Err(errors::SEQUENCE_CHANGED), step);
+            return self.finish_sending(origin, Err(errors::SEQUENCE_CHANGED), step);
         }
-        let what = Numbered { sequence, origin, update };
+        let what = SequencedUpdate { sequence, origin, update };
         match &what.update {
             Update::Database(changes) => {
                 step.notice(Notice::WriteLog { sequence, changes: changes.clone() });
@@ -261,7 +261,12 @@ impl GlobalUpdates {
     }
 
     /// Handles the result of writing the change to the quorum log.
-    pub fn logged(&mut self, sequence: u64, logged: Result<(), ClusterError>, step: &mut Turn<'_>) {
+    pub fn logged(
+        &mut self,
+        sequence: u64,
+        logged: Result<(), ClusterError>,
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.stale_logs > 0 {
             self.stale_logs -= 1;
             return;
@@ -272,11 +277,11 @@ impl GlobalUpdates {
         }
         match logged {
             Ok(()) => self.spread(what, step),
-            Err(error) => self.sent(what.origin, Err(error), step),
+            Err(error) => self.finish_sending(what.origin, Err(error), step),
         }
     }
 
-    fn spread(&mut self, what: Numbered, step: &mut Turn<'_>) {
+    fn spread(&mut self, what: SequencedUpdate, step: &mut ClusterContext<'_>) {
         let mut order: VecDeque<NodeId> = VecDeque::new();
         order.extend(self.locker);
         order.push_back(step.me);
@@ -291,11 +296,11 @@ impl GlobalUpdates {
             }
         }
         self.sending = Sending::Spreading { what, left, waiting_for: NodeId(0) };
-        self.spread_on(step);
+        self.deliver_to_next(step);
     }
 
     /// Delivers the update to the next node, or finishes it if none is left.
-    fn spread_on(&mut self, step: &mut Turn<'_>) {
+    fn deliver_to_next(&mut self, step: &mut ClusterContext<'_>) {
         loop {
             let Sending::Spreading { what, left, waiting_for } = &mut self.sending else { return };
             let Some(next) = left.pop_front() else { break };
@@ -310,19 +315,19 @@ impl GlobalUpdates {
             let what = what.clone();
             if let Update::Database(_) = what.update {
                 let digest = what.update.digest();
-                step.observe(Sighting::Committed { sequence: what.sequence, digest });
+                step.observe(ClusterObservation::Committed { sequence: what.sequence, digest });
             }
-            self.sent(what.origin, Ok(()), step);
+            self.finish_sending(what.origin, Ok(()), step);
         }
     }
 
     /// Ends this node's turn as the sender: releases the lock, reports the result and starts the
     /// next proposal.
-    fn sent(
+    fn finish_sending(
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         self.sending = Sending::No;
         self.unlock(step);
@@ -330,7 +335,7 @@ impl GlobalUpdates {
         self.next_proposal(step);
     }
 
-    fn unlock(&mut self, step: &mut Turn<'_>) {
+    fn unlock(&mut self, step: &mut ClusterContext<'_>) {
         match self.locker {
             Some(locker) if locker == step.me => self.unlocked(step.me, self.request, step),
             Some(locker) => send(locker, UpdateMessage::Unlock { number: self.request }, step),
@@ -343,9 +348,9 @@ impl GlobalUpdates {
         &mut self,
         origin: UpdateOrigin,
         result: Result<(), ClusterError>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        self.guests.retain(|(guest, _)| *guest != origin);
+        self.forwarded.retain(|(guest, _)| *guest != origin);
         if origin.node == step.me {
             if origin.start == self.start
                 && self.proposals.front().is_some_and(|p| p.number == origin.number)
@@ -374,7 +379,7 @@ impl GlobalUpdates {
 
     /// Applies an update unless it has already been applied. Every member applies updates in
     /// sequence order.
-    fn apply(&mut self, what: Numbered, step: &mut Turn<'_>) {
+    fn apply(&mut self, what: SequencedUpdate, step: &mut ClusterContext<'_>) {
         if what.sequence <= self.sequence {
             return;
         }
@@ -390,13 +395,13 @@ impl GlobalUpdates {
             self.members.insert(node);
         }
         let digest = what.update.digest();
-        step.observe(Sighting::Applied { sequence: what.sequence, digest });
+        step.observe(ClusterObservation::Applied { sequence: what.sequence, digest });
         step.notice(Notice::Apply { sequence: what.sequence, update: what.update.clone() });
         self.last = Some(what);
     }
 
     /// Handles a global update message from another node. Undecodable messages are ignored.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         // Only a damaged or foreign node sends undecodable messages.
         let Ok(message) = UpdateMessage::decode(body) else { return };
         match message {
@@ -406,8 +411,8 @@ impl GlobalUpdates {
                     // has.
                 } else if self.is_seen(origin) && !self.repairing {
                     self.finish(origin, Ok(()), step);
-                } else if !self.guests.iter().any(|(guest, _)| *guest == origin) {
-                    self.guests.push_back((origin, update));
+                } else if !self.forwarded.iter().any(|(guest, _)| *guest == origin) {
+                    self.forwarded.push_back((origin, update));
                     self.next_proposal(step);
                 }
             }
@@ -428,7 +433,7 @@ impl GlobalUpdates {
                     && *waiting_for == from
                     && !self.repairing
                 {
-                    self.spread_on(step);
+                    self.deliver_to_next(step);
                 }
                 if sequence == self.sequence && self.catching_up.contains(from) {
                     self.catching_up.remove(from);
@@ -449,7 +454,7 @@ impl GlobalUpdates {
     }
 }
 
-fn send(to: NodeId, message: UpdateMessage, step: &mut Turn<'_>) {
+fn send(to: NodeId, message: UpdateMessage, step: &mut ClusterContext<'_>) {
     step.send(to, RpcKind::GlobalUpdate, &message);
 }
 

@@ -1,21 +1,21 @@
 //! Repair of the updates that were in flight when members left.
 
 use super::{GlobalUpdates, Lock, Sending, send};
-use crate::step::Turn;
-use crate::wire::{Numbered, RepairReport, UpdateMessage};
-use crate::{NodeSet, Sighting, Update};
+use crate::step::ClusterContext;
+use crate::wire::{RepairReport, SequencedUpdate, UpdateMessage};
+use crate::{ClusterObservation, NodeSet, Update};
 
 impl GlobalUpdates {
     /// Starts the repair after a regroup, which completes or restarts the updates in flight.
     ///
     /// `epoch` distinguishes this repair from the previous one, which may have had the same
     /// members.
-    pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut Turn<'_>) {
+    pub fn members_changed(&mut self, members: NodeSet, epoch: u64, step: &mut ClusterContext<'_>) {
         let was_locker = self.locker;
         self.members = members;
         self.epoch = epoch;
         self.seen.retain(|node, _| step.config.node(*node).is_some());
-        self.guests.retain(|(origin, _)| members.contains(origin.node));
+        self.forwarded.retain(|(origin, _)| members.contains(origin.node));
         if !self.locker.is_some_and(|locker| members.contains(locker)) {
             self.locker = members.lowest();
         }
@@ -24,9 +24,9 @@ impl GlobalUpdates {
         self.catching_up = NodeSet::EMPTY;
         self.asked = None;
         let skips = step.config.profile.planted.no_locker_succession && was_locker != self.locker;
-        let mut known: Vec<Numbered> = self.last.clone().into_iter().collect();
+        let mut known: Vec<SequencedUpdate> = self.last.clone().into_iter().collect();
         match std::mem::replace(&mut self.sending, Sending::No) {
-            Sending::Logging(Numbered { origin, update, .. }) => {
+            Sending::Logging(SequencedUpdate { origin, update, .. }) => {
                 // The change may be in the log and nowhere else, so request the lock again. Replay
                 // keeps the later of two records with the same sequence number.
                 self.stale_logs += 1;
@@ -54,7 +54,7 @@ impl GlobalUpdates {
 
     /// On the locker, once every member has reported, sends each member the reported updates that
     /// it lacks.
-    pub(super) fn repair(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn repair(&mut self, step: &mut ClusterContext<'_>) {
         let reported =
             |node| self.reports.get(&node).is_some_and(|report| report.epoch == self.epoch);
         let all = self.members.iter().all(reported);
@@ -68,11 +68,11 @@ impl GlobalUpdates {
                 .filter(|(node, _)| self.members.contains(**node))
                 .map(|(_, it)| it.sequence)
         };
-        step.observe(Sighting::Repairs {
+        step.observe(ClusterObservation::Repairs {
             newest: has().max().unwrap_or(0),
             oldest: has().min().unwrap_or(0),
         });
-        let mut known: Vec<Numbered> = Vec::new();
+        let mut known: Vec<SequencedUpdate> = Vec::new();
         for what in reports.values().flat_map(|report| &report.known) {
             if !known.contains(what) {
                 known.push(what.clone());
@@ -95,7 +95,7 @@ impl GlobalUpdates {
 
     /// On the locker, ends the repair once all members have caught up. No update is reported as
     /// done before then.
-    pub(super) fn caught_up(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn caught_up(&mut self, step: &mut ClusterContext<'_>) {
         if !self.catching_up.is_empty() {
             return;
         }
@@ -108,7 +108,7 @@ impl GlobalUpdates {
 
     /// Resumes normal operation after a repair. This node's update is proposed again if no member
     /// has it.
-    pub(super) fn repaired(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn repaired(&mut self, step: &mut ClusterContext<'_>) {
         self.repairing = false;
         let was = std::mem::replace(&mut self.sending, Sending::No);
         let origin = match was {
@@ -117,7 +117,7 @@ impl GlobalUpdates {
                     && self.is_seen(what.origin)
                 {
                     let digest = what.update.digest();
-                    step.observe(Sighting::Committed { sequence: what.sequence, digest });
+                    step.observe(ClusterObservation::Committed { sequence: what.sequence, digest });
                 }
                 Some(what.origin)
             }

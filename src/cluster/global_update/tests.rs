@@ -4,14 +4,14 @@
 //! acknowledged update may be lost.
 
 use super::*;
-use crate::unit_tests::lab::{Around, Lab, cluster};
+use crate::unit_tests::lab::{Harness, Lab, cluster};
 use crate::{ClusterError, ClusterProfile, DbChange, DbData, NodeId, NodeSet, QuorumKind, Update};
-use winstorm_base::Streams;
+use winstorm_base::RngFactory;
 
-type UpdateLab = Lab<AroundUpdates>;
+type UpdateLab = Lab<UpdateEnvironment>;
 
 #[derive(Default)]
-struct AroundUpdates {
+struct UpdateEnvironment {
     nodes: Vec<GlobalUpdates>,
     alive: NodeSet,
     /// The messages in flight, in order, keyed by sender and receiver.
@@ -25,21 +25,21 @@ struct AroundUpdates {
     refused: Vec<u32>,
     halted: bool,
     /// The membership changes that each node has yet to be notified of.
-    to_tell: Vec<VecDeque<NodeSet>>,
+    pending_memberships: Vec<VecDeque<NodeSet>>,
 }
 
-impl Around for AroundUpdates {
-    type Later = std::convert::Infallible;
+impl Harness for UpdateEnvironment {
+    type Event = std::convert::Infallible;
 
     /// Time does not advance here; the next event is chosen at random.
-    fn happen(_: &mut UpdateLab, _: Self::Later) {}
+    fn handle_event(_: &mut UpdateLab, _: Self::Event) {}
 }
 
 impl UpdateLab {
     fn new(count: u8, profile: ClusterProfile, seed: u64) -> UpdateLab {
         let mut config = cluster(count, 0, 0, profile);
         config.quorum = QuorumKind::Local;
-        let around = AroundUpdates {
+        let around = UpdateEnvironment {
             nodes: (0..count).map(|_| GlobalUpdates::new(1)).collect(),
             alive: config.node_ids().collect(),
             wires: BTreeMap::new(),
@@ -48,9 +48,9 @@ impl UpdateLab {
             done: vec![Vec::new(); count.into()],
             refused: Vec::new(),
             halted: false,
-            to_tell: vec![VecDeque::new(); count.into()],
+            pending_memberships: vec![VecDeque::new(); count.into()],
         };
-        let mut lab = Lab::of(around, config, seed);
+        let mut lab = Lab::with_harness(around, config, seed);
         lab.act(NodeId(1), |gum, step| gum.formed(0, step));
         let all = lab.alive;
         let snapshot = lab.nodes[0].snapshot();
@@ -64,7 +64,7 @@ impl UpdateLab {
         lab
     }
 
-    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut Turn<'_>)) {
+    fn act(&mut self, node: NodeId, act: impl FnOnce(&mut GlobalUpdates, &mut ClusterContext<'_>)) {
         let i = node.0 as usize - 1;
         let (_, notices) = self.turn(node, |around, step| act(&mut around.nodes[i], step));
         for notice in notices {
@@ -74,7 +74,7 @@ impl UpdateLab {
                 }
                 Notice::Apply { sequence, update } => self.applied[i].push((sequence, update)),
                 Notice::WriteLog { sequence, .. } => self.logging[i].push_back(sequence),
-                Notice::Proposed { asker: Asker::Control(number), result } => match result {
+                Notice::Proposed { asker: Proposer::Control(number), result } => match result {
                     Ok(()) => self.done[i].push(number),
                     Err(error) => self.refused.push(error.0),
                 },
@@ -98,7 +98,7 @@ impl UpdateLab {
             if !self.logging[i].is_empty() {
                 choices.push((1, node, node));
             }
-            if !self.to_tell[i].is_empty() {
+            if !self.pending_memberships[i].is_empty() {
                 choices.push((2, node, node));
             }
         }
@@ -118,7 +118,7 @@ impl UpdateLab {
                 self.act(to, |gum, step| gum.logged(sequence, Ok(()), step));
             }
             _ => {
-                let members = self.to_tell[i].pop_front().expect("members");
+                let members = self.pending_memberships[i].pop_front().expect("members");
                 // From now on the node receives nothing from the members that left.
                 self.wires
                     .retain(|&(from, to), _| to != NodeId(i as u8 + 1) || members.contains(from));
@@ -137,12 +137,12 @@ impl UpdateLab {
     fn kill(&mut self, node: NodeId) {
         self.alive.remove(node);
         // The node's last messages may never have been transmitted.
-        for (_, queue) in self.around.wires.range_mut((node, NodeId(0))..=(node, NodeId::MAX)) {
+        for (_, queue) in self.harness.wires.range_mut((node, NodeId(0))..=(node, NodeId::MAX)) {
             let keeps = self.chance.below(queue.len() as u64 + 1) as usize;
             queue.truncate(keeps);
         }
         for other in self.alive.iter() {
-            self.around.to_tell[other.0 as usize - 1].push_back(self.around.alive);
+            self.harness.pending_memberships[other.0 as usize - 1].push_back(self.harness.alive);
         }
     }
 
@@ -155,7 +155,7 @@ impl UpdateLab {
                 data: DbData::Number(number),
             }]),
         };
-        self.act(node, |gum, step| gum.propose(Asker::Control(number), update, step));
+        self.act(node, |gum, step| gum.propose(Proposer::Control(number), update, step));
     }
 
     /// Runs with random proposals and node deaths until nothing is left to do. The error describes
@@ -180,10 +180,10 @@ impl UpdateLab {
             }
         }
         while self.any_step() {}
-        self.judge()
+        self.check_invariants()
     }
 
-    fn judge(&self) -> Result<(), String> {
+    fn check_invariants(&self) -> Result<(), String> {
         if self.halted {
             return Err("a node missed an update".into());
         }
@@ -233,7 +233,7 @@ fn every_member_applies_the_same_in_the_same_order() {
 
 // cluster rule: database/sender-dies
 #[test]
-fn what_one_survivor_has_all_survivors_have() {
+fn an_update_on_one_survivor_reaches_all_survivors() {
     for seed in 0..3000 {
         let nodes = 2 + (seed % 5) as u8;
         let mut lab = UpdateLab::new(nodes, ClusterProfile::w2k(4), seed);
@@ -243,7 +243,7 @@ fn what_one_survivor_has_all_survivors_have() {
 
 // cluster rule: database/sender-dies
 #[test]
-fn without_succession_of_the_locker_histories_part() {
+fn without_locker_succession_histories_diverge() {
     let mut profile = ClusterProfile::w2k(4);
     profile.planted.no_locker_succession = true;
     let found =
@@ -270,14 +270,14 @@ fn a_join_fails_if_an_update_came_in_between() {
     let mut lab = UpdateLab::new(2, ClusterProfile::w2k(4), 1);
     lab.propose(NodeId(1), 3);
     let update = Update::NodeUp { node: NodeId(3), after: 0 };
-    lab.act(NodeId(1), |gum, step| gum.propose(Asker::Control(99), update, step));
+    lab.act(NodeId(1), |gum, step| gum.propose(Proposer::Control(99), update, step));
     while lab.any_step() {}
     assert_eq!(lab.refused, [5083]);
 }
 
 #[test]
 fn arbitrary_messages_are_ignored_or_obeyed_but_never_a_panic() {
-    let mut chance = Streams::new(7).stream("bytes");
+    let mut chance = RngFactory::new(7).stream("bytes");
     for _ in 0..20_000 {
         let mut lab_bytes = vec![chance.below(11) as u8];
         lab_bytes.extend((0..chance.below(40)).map(|_| chance.below(6) as u8));

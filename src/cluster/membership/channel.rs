@@ -81,18 +81,18 @@ impl Channel {
         mut send: impl FnMut(Segment<'_>),
     ) {
         self.fill(now);
-        let (ack, also) = (self.received, self.also());
+        let (ack, also) = (self.received, self.selective_acks());
         let mut told = false;
         for piece in self.unacked.iter_mut().filter(|piece| !piece.acked && piece.due <= now) {
             let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
             piece.due = now + doubled.min(profile.rpc_retransmit_max);
             piece.attempts += 1;
             let MessagePiece { sequence, kind, flags, .. } = *piece;
-            send(Segment { sequence, ack, also, kind, flags, bytes: &piece.bytes });
+            send(Segment { sequence, ack, selective_ack: also, kind, flags, bytes: &piece.bytes });
             told = true;
         }
         if !told && self.ack_due.is_some_and(|due| due <= now) {
-            send(Segment { sequence: 0, ack, also, kind: 0, flags: 0, bytes: &[] });
+            send(Segment { sequence: 0, ack, selective_ack: also, kind: 0, flags: 0, bytes: &[] });
             told = true;
         }
         if told {
@@ -159,11 +159,11 @@ impl Channel {
         while self.unacked.front().is_some_and(|piece| piece.sequence <= segment.ack) {
             self.queued -= self.unacked.pop_front().map_or(0, |piece| piece.bytes.len());
         }
-        let Some(highest) = segment.also.checked_ilog2() else { return };
+        let Some(highest) = segment.selective_ack.checked_ilog2() else { return };
         let highest = segment.ack + 2 + u64::from(highest);
         for piece in &mut self.unacked {
             let place = piece.sequence.wrapping_sub(segment.ack + 2);
-            if place < 64 && segment.also >> place & 1 != 0 {
+            if place < 64 && segment.selective_ack >> place & 1 != 0 {
                 piece.acked = true;
             } else if piece.sequence < highest && piece.attempts == 1 {
                 // Later segments have arrived, so this one was lost.
@@ -197,7 +197,7 @@ impl Channel {
         }
     }
 
-    fn also(&self) -> u64 {
+    fn selective_acks(&self) -> u64 {
         let bit = |sequence: &u64| 1u64 << (sequence - self.received - 2);
         self.early.keys().map(bit).fold(0, |sum, bit| sum | bit)
     }

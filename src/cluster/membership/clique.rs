@@ -12,7 +12,8 @@ const BRANCHES_MAX: u32 = 100_000;
 /// Returns the largest clique among `nodes` that contains all of `needed`. `rows` must be
 /// [`symmetric`].
 pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
-    let within = needed.iter().fold(nodes, |left, node| left.and(row(rows, node)).or(needed));
+    let within =
+        needed.iter().fold(nodes, |left, node| left.intersection(row(rows, node)).union(needed));
     let mut search = Search { rows, best: NodeSet::EMPTY, branches: 0 };
     search.expand(needed, within.without(needed));
     search.best
@@ -33,7 +34,7 @@ pub(super) fn symmetric(rows: &[NodeSet]) -> Vec<NodeSet> {
 pub(super) fn component(rows: &[NodeSet], from: NodeId) -> NodeSet {
     let mut found = NodeSet::only(from);
     loop {
-        let next = found.iter().fold(found, |sum, node| sum.or(row(rows, node)));
+        let next = found.iter().fold(found, |sum, node| sum.union(row(rows, node)));
         if next == found {
             return found;
         }
@@ -60,7 +61,7 @@ impl Search<'_> {
         for node in open.iter() {
             let mut heard = row(self.rows, node);
             heard.insert(node);
-            if heard.covers(open) {
+            if heard.is_superset(open) {
                 chosen.insert(node);
             }
         }
@@ -76,7 +77,7 @@ impl Search<'_> {
         open.remove(first);
         let mut with = chosen;
         with.insert(first);
-        self.expand(with, open.and(row(self.rows, first)));
+        self.expand(with, open.intersection(row(self.rows, first)));
         self.expand(chosen, open);
     }
 }
@@ -87,14 +88,16 @@ mod tests {
     use proptest::prelude::*;
 
     /// Finds the largest clique by brute force, breaking ties by node order.
-    fn by_force(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
+    fn brute_force(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
         let is_clique = |set: NodeSet| {
             set.iter()
                 .all(|a| set.without(NodeSet::only(a)).iter().all(|b| row(rows, a).contains(b)))
         };
         (0..1u64 << rows.len())
             .map(NodeSet::from_bits)
-            .filter(|&set| nodes.or(needed).covers(set) && set.covers(needed) && is_clique(set))
+            .filter(|&set| {
+                nodes.union(needed).is_superset(set) && set.is_superset(needed) && is_clique(set)
+            })
             .max_by_key(|set| (set.len(), set.bits().reverse_bits()))
             .unwrap_or_default()
     }
@@ -109,7 +112,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(2000))]
         #[test]
-        fn it_is_the_one_found_by_force(
+        fn the_search_matches_brute_force(
             n in 1usize..=9,
             bits in prop::collection::vec(prop::bool::weighted(0.8), 81),
             nodes in any::<u64>(),
@@ -117,9 +120,9 @@ mod tests {
         ) {
             let rows = symmetric(&matrix(n, &bits));
             let all = NodeSet::from_bits((1 << n) - 1);
-            let nodes = NodeSet::from_bits(nodes).or(NodeSet::from_bits(nodes >> 20)).and(all);
-            let must = NodeSet::only(NodeId(must)).and(nodes);
-            prop_assert_eq!(largest(&rows, nodes, must), by_force(&rows, nodes, must));
+            let nodes = NodeSet::from_bits(nodes).union(NodeSet::from_bits(nodes >> 20)).intersection(all);
+            let must = NodeSet::only(NodeId(must)).intersection(nodes);
+            prop_assert_eq!(largest(&rows, nodes, must), brute_force(&rows, nodes, must));
         }
     }
 

@@ -5,10 +5,10 @@
 //! (1122). A node whose interfaces are all silent for longer is presumed dead (1126), and a regroup
 //! decides the outcome.
 
-use super::{LastHeard, MemberMode, Membership, address, index};
-use crate::step::Turn;
+use super::{LastReceived, MemberMode, Membership, address, index};
+use crate::step::ClusterContext;
 use crate::wire::{ClusterBody, ClusterHeader, Packet, Wire};
-use crate::{ClusterEvent, NetworkId, NodeId, NodeSet, Sighting};
+use crate::{ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 
@@ -18,13 +18,13 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         epoch: u64,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let from = NodeId(header.from);
         if !self.is_current(header) {
             return self.poison(header, step);
         }
-        self.hear(from, network, step);
+        self.record_reception(from, network, step);
         if self.members.contains(from) && epoch > self.epoch && self.regroup.is_none() {
             // The sender has completed a regroup that this node missed.
             self.start_regroup(epoch + 1, step);
@@ -32,7 +32,7 @@ impl Membership {
     }
 
     /// Tells a non-member that behaves like a member that it must halt.
-    pub(super) fn poison(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
+    pub(super) fn poison(&mut self, header: &ClusterHeader, step: &mut ClusterContext<'_>) {
         let from = NodeId(header.from);
         let known = self.peers[index(from)].incarnation;
         // A datagram from an earlier incarnation is merely late; its node has already restarted.
@@ -51,9 +51,14 @@ impl Membership {
     }
 
     /// Records that a packet from `node` arrived on `network`.
-    pub(super) fn hear(&mut self, node: NodeId, network: NetworkId, step: &mut Turn<'_>) {
+    pub(super) fn record_reception(
+        &mut self,
+        node: NodeId,
+        network: NetworkId,
+        step: &mut ClusterContext<'_>,
+    ) {
         let place = index(node) * step.config.networks.len() + network.0 as usize;
-        let heard = &mut self.heard[place];
+        let heard = &mut self.last_received[place];
         heard.at = step.now.time;
         if heard.lost {
             heard.lost = false;
@@ -64,17 +69,17 @@ impl Membership {
     }
 
     /// Sends this node's heartbeats, and starts a regroup if a member has been silent for too long.
-    pub(super) fn heartbeat_tick(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn heartbeat_tick(&mut self, step: &mut ClusterContext<'_>) {
         let dead = self.send_heartbeats(step);
         if !dead.is_empty() && self.regroup.is_none() {
-            step.observe(Sighting::Silent(dead));
+            step.observe(ClusterObservation::Silent(dead));
             self.start_regroup(self.epoch + 1, step);
         }
     }
 
     /// Sends this node's heartbeats and returns the members that have been silent for too long. The
     /// network driver does this even while the service hangs.
-    pub fn send_heartbeats(&mut self, step: &mut Turn<'_>) -> NodeSet {
+    pub fn send_heartbeats(&mut self, step: &mut ClusterContext<'_>) -> NodeSet {
         self.schedule_heartbeat(step);
         let (config, now) = (step.config, step.now.time);
         let profile = &config.profile;
@@ -93,7 +98,7 @@ impl Membership {
                     ClusterBody::Heartbeat { epoch: self.epoch, members: self.members.bits() };
                 self.send_on(network, node, body, step);
                 let place = index(node) * config.networks.len() + network.0 as usize;
-                let heard = &mut self.heard[place];
+                let heard = &mut self.last_received[place];
                 let silence = now.since(heard.at);
                 if silence >= interface_limit && !heard.lost {
                     heard.lost = true;
@@ -114,7 +119,7 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Ok(Packet { header, body: ClusterBody::Heartbeat { .. } }) = Packet::decode(bytes)
         else {
@@ -124,7 +129,7 @@ impl Membership {
         let known = address(step, sender, network) == Some(from);
         if self.mode == MemberMode::Member && known && sender != step.me && self.is_current(&header)
         {
-            self.hear(sender, network, step);
+            self.record_reception(sender, network, step);
         }
     }
 
@@ -135,7 +140,7 @@ impl Membership {
 
     /// Schedules the next heartbeat at this node's own offset within the period, so that the nodes
     /// do not all send at once.
-    pub(super) fn schedule_heartbeat(&mut self, step: &Turn<'_>) {
+    pub(super) fn schedule_heartbeat(&mut self, step: &ClusterContext<'_>) {
         let alone = self.members.len() < 2;
         if alone || self.silenced || self.mode != MemberMode::Member {
             self.heartbeat_due = None;
@@ -151,13 +156,13 @@ impl Membership {
 
     /// Restarts the silence timers of a new member, so that it has the full timeout to be heard
     /// from.
-    pub(super) fn expect(&mut self, node: NodeId, step: &Turn<'_>) {
+    pub(super) fn restart_silence_timers(&mut self, node: NodeId, step: &ClusterContext<'_>) {
         let networks = step.config.networks.len();
         let lost_after = step.config.profile.heartbeat;
-        for heard in &mut self.heard[index(node) * networks..][..networks] {
-            let LastHeard { at, lost } = *heard;
+        for heard in &mut self.last_received[index(node) * networks..][..networks] {
+            let LastReceived { at, lost } = *heard;
             let stale = lost || step.now.time.since(at) > lost_after;
-            *heard = LastHeard { at: step.now.time, lost: stale };
+            *heard = LastReceived { at: step.now.time, lost: stale };
         }
     }
 }

@@ -15,18 +15,18 @@
 //! over with a new incarnation.
 
 use super::{MemberMode, Membership, index};
-use crate::step::{Asker, Notice, Turn};
+use crate::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{
     Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_READY, Packet,
     Wire, errors,
 };
-use crate::{ClusterError, ClusterEvent, NetworkId, NodeId, NodeSet, Sighting, Update};
+use crate::{ClusterError, ClusterEvent, ClusterObservation, NetworkId, NodeId, NodeSet, Update};
 use winstorm_base::SimTime;
 
 /// The joiner's state during a join.
 #[derive(Debug)]
 pub(super) struct Joining {
-    stage: JoinStage,
+    phase: JoinPhase,
     /// The time at which the current phase times out.
     until: SimTime,
     /// The time at which the next probe or join request is sent.
@@ -34,13 +34,13 @@ pub(super) struct Joining {
     /// How long to keep probing a cluster that has answered "busy". `None` if none has.
     busy_until: Option<SimTime>,
     /// The number of failed attempts so far.
-    failed: u32,
+    failed_attempts: u32,
     /// The members listed in the snapshot.
     members: NodeSet,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum JoinStage {
+enum JoinPhase {
     Seeking,
     Asked(NodeId),
     Loading {
@@ -59,12 +59,12 @@ pub(super) struct Sponsoring {
     incarnation: u64,
     /// Members that have not yet answered the announcement.
     waiting: NodeSet,
-    stage: SponsorStage,
+    phase: SponsorPhase,
     until: SimTime,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum SponsorStage {
+enum SponsorPhase {
     Announced,
     Snapshot,
     Proposed,
@@ -82,11 +82,11 @@ pub(super) struct PendingJoin {
 impl Joining {
     /// Returns the sponsor, or `None` if none has been chosen yet.
     pub fn sponsor(&self) -> Option<NodeId> {
-        match self.stage {
-            JoinStage::Asked(sponsor)
-            | JoinStage::Loading { sponsor, .. }
-            | JoinStage::Loaded(sponsor) => Some(sponsor),
-            JoinStage::Seeking | JoinStage::Resting => None,
+        match self.phase {
+            JoinPhase::Asked(sponsor)
+            | JoinPhase::Loading { sponsor, .. }
+            | JoinPhase::Loaded(sponsor) => Some(sponsor),
+            JoinPhase::Seeking | JoinPhase::Resting => None,
         }
     }
 }
@@ -97,32 +97,32 @@ impl Membership {
     ///
     /// The outcome is a `SnapshotArrived`, `NoSponsor` or `JoinRefused` notice. `SnapshotArrived`
     /// is raised again if the attempt fails later and is retried.
-    pub fn join(&mut self, step: &mut Turn<'_>) {
+    pub fn join(&mut self, step: &mut ClusterContext<'_>) {
         self.seek(0, step);
     }
 
-    fn seek(&mut self, failed: u32, step: &mut Turn<'_>) {
+    fn seek(&mut self, failed: u32, step: &mut ClusterContext<'_>) {
         self.begin(step);
         self.mode = MemberMode::Joining;
         let now = step.now.time;
         self.joining = Some(Joining {
-            stage: JoinStage::Seeking,
+            phase: JoinPhase::Seeking,
             until: now + step.config.profile.join_wait,
             next: now,
             busy_until: None,
-            failed,
+            failed_attempts: failed,
             members: NodeSet::EMPTY,
         });
-        self.join_deadline(step);
+        self.on_join_deadline(step);
     }
 
     /// Reports to the sponsor that the snapshot is loaded, so that it can propose `NodeUp` for this
     /// node.
-    pub fn loaded(&mut self, sequence: u64, step: &mut Turn<'_>) {
+    pub fn on_snapshot_loaded(&mut self, sequence: u64, step: &mut ClusterContext<'_>) {
         let Some(joining) = &mut self.joining else { return };
-        let JoinStage::Loading { sponsor, sequence: arrived } = joining.stage else { return };
+        let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
         if arrived == sequence {
-            joining.stage = JoinStage::Loaded(sponsor);
+            joining.phase = JoinPhase::Loaded(sponsor);
             joining.until = step.now.time + step.config.profile.join_timeout;
             self.send_join(sponsor, &JoinMessage::Loaded { sequence }, step);
         }
@@ -133,13 +133,13 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         state: u8,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let now = step.now.time;
         let profile = &step.config.profile;
         let mine = header.to_incarnation == self.incarnation;
         let Some(joining) = self.joining.as_mut().filter(|_| mine) else { return };
-        if joining.stage != JoinStage::Seeking {
+        if joining.phase != JoinPhase::Seeking {
             return;
         }
         if state == OFFER_BUSY {
@@ -148,12 +148,12 @@ impl Membership {
             joining.until = (now + profile.join_wait).min(busy_until);
         } else if state == OFFER_READY {
             let sponsor = NodeId(header.from);
-            joining.stage = JoinStage::Asked(sponsor);
+            joining.phase = JoinPhase::Asked(sponsor);
             joining.until = now + profile.join_timeout;
             joining.next = now;
-            self.know(sponsor, header.incarnation);
-            self.hear(sponsor, network, step);
-            self.join_deadline(step);
+            self.add_peer(sponsor, header.incarnation);
+            self.record_reception(sponsor, network, step);
+            self.on_join_deadline(step);
         }
     }
 
@@ -161,7 +161,7 @@ impl Membership {
         &mut self,
         header: &ClusterHeader,
         error: ClusterError,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if header.to_incarnation != self.incarnation {
             return;
@@ -175,12 +175,12 @@ impl Membership {
 
     /// Handles a failed join attempt: gives up if the error is permanent or no tries are left, and
     /// otherwise backs off.
-    fn attempt_failed(&mut self, error: ClusterError, step: &mut Turn<'_>) {
+    fn attempt_failed(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
         let Some(joining) = &self.joining else { return };
-        if joining.stage == JoinStage::Resting {
+        if joining.phase == JoinPhase::Resting {
             return;
         }
-        let failed = joining.failed + 1;
+        let failed = joining.failed_attempts + 1;
         let for_good = [
             errors::ACCESS_DENIED,
             errors::INCOMPATIBLE_VERSIONS,
@@ -204,35 +204,42 @@ impl Membership {
         let until = step.now.time + rest;
         self.begin(step);
         self.mode = MemberMode::Joining;
-        let stage = JoinStage::Resting;
+        let stage = JoinPhase::Resting;
         let members = NodeSet::EMPTY;
-        self.joining =
-            Some(Joining { stage, until, next: until, busy_until: None, failed, members });
+        self.joining = Some(Joining {
+            phase: stage,
+            until,
+            next: until,
+            busy_until: None,
+            failed_attempts: failed,
+            members,
+        });
     }
 
-    pub(super) fn join_due(&self) -> Option<SimTime> {
-        let joining = self.joining.as_ref().map(|joining| match joining.stage {
-            JoinStage::Seeking | JoinStage::Asked(_) => joining.next.min(joining.until),
+    pub(super) fn next_join_deadline(&self) -> Option<SimTime> {
+        let joining = self.joining.as_ref().map(|joining| match joining.phase {
+            JoinPhase::Seeking | JoinPhase::Asked(_) => joining.next.min(joining.until),
             _ => joining.until,
         });
         let sponsoring = self.sponsoring.as_ref().map(|join| join.until);
         joining.into_iter().chain(sponsoring).min()
     }
 
-    pub(super) fn join_deadline(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn on_join_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
             self.abort_join(errors::JOIN_ABORTED, step);
         }
         let Some(joining) = &mut self.joining else { return };
         if joining.until <= now {
-            let (stage, failed, busy) = (joining.stage, joining.failed, joining.busy_until);
+            let (stage, failed, busy) =
+                (joining.phase, joining.failed_attempts, joining.busy_until);
             return match (stage, busy) {
-                (JoinStage::Resting, _) => self.seek(failed, step),
-                (JoinStage::Seeking, Some(busy)) if busy <= now => {
+                (JoinPhase::Resting, _) => self.seek(failed, step),
+                (JoinPhase::Seeking, Some(busy)) if busy <= now => {
                     self.attempt_failed(errors::JOIN_IN_PROGRESS, step);
                 }
-                (JoinStage::Seeking, _) => {
+                (JoinPhase::Seeking, _) => {
                     self.reset();
                     step.notice(Notice::NoSponsor);
                 }
@@ -243,15 +250,15 @@ impl Membership {
             return;
         }
         joining.next = now + step.config.profile.join_probe;
-        match joining.stage {
-            JoinStage::Seeking => {
+        match joining.phase {
+            JoinPhase::Seeking => {
                 let applicant = self.applicant(step);
                 let me = step.me;
                 for node in step.config.node_ids().filter(|&node| node != me) {
                     self.send_everywhere(node, ClusterBody::Probe(applicant), step);
                 }
             }
-            JoinStage::Asked(sponsor) => {
+            JoinPhase::Asked(sponsor) => {
                 let applicant = self.applicant(step);
                 self.send_everywhere(sponsor, ClusterBody::Join(applicant), step);
             }
@@ -259,7 +266,7 @@ impl Membership {
         }
     }
 
-    fn applicant(&self, step: &Turn<'_>) -> Applicant {
+    fn applicant(&self, step: &ClusterContext<'_>) -> Applicant {
         let version = step.config.profile.version as u32 + 1;
         // Each version is compatible with itself and its predecessor, which allows rolling
         // upgrades.
@@ -272,19 +279,19 @@ impl Membership {
         sponsor: NodeId,
         message: (u64, u64, Vec<(NodeId, u64)>),
         bytes: &[u8],
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let (epoch, sequence, members) = message;
         let Some(joining) = self.joining.as_mut() else { return };
-        if joining.stage != JoinStage::Asked(sponsor) {
+        if joining.phase != JoinPhase::Asked(sponsor) {
             return;
         }
-        joining.stage = JoinStage::Loading { sponsor, sequence };
+        joining.phase = JoinPhase::Loading { sponsor, sequence };
         joining.until = step.now.time + step.config.profile.join_timeout;
         joining.members = members.iter().map(|&(node, _)| node).collect();
         let members_now = joining.members;
         for (node, incarnation) in members {
-            self.know(node, incarnation);
+            self.add_peer(node, incarnation);
         }
         self.epoch = epoch;
         let bytes = bytes.to_vec();
@@ -298,7 +305,7 @@ impl Membership {
         &mut self,
         header: &ClusterHeader,
         network: NetworkId,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let node = NodeId(header.from);
         if self.mode != MemberMode::Member || self.silenced {
@@ -312,7 +319,7 @@ impl Membership {
         if self.evicted.contains(node) {
             return self.refuse(header, errors::NODE_NOT_FOUND, step);
         }
-        self.notice_restart(header, step);
+        self.detect_restart(header, step);
         let state =
             if self.is_busy(node, header.incarnation, step) { OFFER_BUSY } else { OFFER_READY };
         let mut answer = self.header(node, step);
@@ -326,7 +333,7 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         applicant: Applicant,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let (node, incarnation) = (NodeId(header.from), header.incarnation);
         let mine = header.to_incarnation == self.incarnation;
@@ -337,7 +344,7 @@ impl Membership {
         if self.sponsoring.as_ref().is_some_and(same) || self.is_current(header) {
             return;
         }
-        self.notice_restart(header, step);
+        self.detect_restart(header, step);
         let own = self.applicant(step);
         let apart = applicant.version_highest < own.version_lowest
             || applicant.version_lowest > own.version_highest;
@@ -361,26 +368,26 @@ impl Membership {
         joiner: NodeId,
         incarnation: u64,
         network: NetworkId,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        self.know(joiner, incarnation);
-        self.hear(joiner, network, step);
+        self.add_peer(joiner, incarnation);
+        self.record_reception(joiner, network, step);
         let waiting = self.members.without(NodeSet::only(step.me));
         let until = step.now.time + step.config.profile.join_timeout;
-        let stage = SponsorStage::Announced;
-        self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, stage, until });
+        let stage = SponsorPhase::Announced;
+        self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, phase: stage, until });
         let message = JoinMessage::Announcement { joiner, incarnation };
         for member in waiting.iter() {
             self.send_join(member, &message, step);
         }
-        self.announced(step);
+        self.request_snapshot_if_announced(step);
     }
 
     /// Requests the snapshot once every member has answered the announcement.
-    fn announced(&mut self, step: &mut Turn<'_>) {
+    fn request_snapshot_if_announced(&mut self, step: &mut ClusterContext<'_>) {
         let Some(join) = &mut self.sponsoring else { return };
-        if join.stage == SponsorStage::Announced && join.waiting.is_empty() {
-            join.stage = SponsorStage::Snapshot;
+        if join.phase == SponsorPhase::Announced && join.waiting.is_empty() {
+            join.phase = SponsorPhase::Snapshot;
             join.until = step.now.time + step.config.profile.join_timeout;
             step.notice(Notice::SnapshotWanted { joiner: join.joiner });
         }
@@ -392,7 +399,7 @@ impl Membership {
         joiner: NodeId,
         sequence: u64,
         bytes: Vec<u8>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if self.sponsoring.as_ref().is_none_or(|join| join.joiner != joiner) {
             return;
@@ -408,20 +415,25 @@ impl Membership {
 
     /// Ends the join that this node sponsors because its update failed (error 5083). The joiner
     /// must start over.
-    pub fn join_failed(&mut self, joiner: NodeId, error: ClusterError, step: &mut Turn<'_>) {
+    pub fn join_failed(
+        &mut self,
+        joiner: NodeId,
+        error: ClusterError,
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.sponsoring.as_ref().is_some_and(|join| join.joiner == joiner) {
             self.end_join(error, step);
         }
     }
 
     /// Aborts the sponsored join unless its `NodeUp` update has already been proposed.
-    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut Turn<'_>) {
-        if self.sponsoring.as_ref().is_some_and(|join| join.stage != SponsorStage::Proposed) {
+    pub(super) fn abort_join(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
+        if self.sponsoring.as_ref().is_some_and(|join| join.phase != SponsorPhase::Proposed) {
             self.end_join(error, step);
         }
     }
 
-    fn end_join(&mut self, error: ClusterError, step: &mut Turn<'_>) {
+    fn end_join(&mut self, error: ClusterError, step: &mut ClusterContext<'_>) {
         let Some(Sponsoring { joiner, incarnation, .. }) = self.sponsoring.take() else { return };
         self.send_everywhere(joiner, ClusterBody::Refusal { error }, step);
         let message = JoinMessage::End { joiner, incarnation };
@@ -438,13 +450,13 @@ impl Membership {
     ///
     /// If `node` is this node, it starts expecting heartbeats from the members in the snapshot.
     /// Does nothing if a regroup has ended the join in the meantime.
-    pub fn admit(&mut self, node: NodeId, step: &mut Turn<'_>) {
+    pub fn admit(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         if node == step.me {
             let Some(joining) = self.joining.take() else { return };
             self.mode = MemberMode::Member;
             self.members = joining.members;
             for member in joining.members.iter() {
-                self.expect(member, step);
+                self.restart_silence_timers(member, step);
             }
         } else if self.mode != MemberMode::Member
             || self.peers.get(index(node)).is_none_or(|peer| peer.incarnation == 0)
@@ -453,17 +465,22 @@ impl Membership {
         } else {
             self.sponsoring.take_if(|join| join.joiner == node);
             self.pending.take_if(|join| join.joiner == node);
-            self.expect(node, step);
+            self.restart_silence_timers(node, step);
         }
         self.members.insert(node);
         self.noticed = self.members;
         if self.heartbeat_due.is_none() {
             self.schedule_heartbeat(step);
         }
-        step.observe(Sighting::Members(self.members));
+        step.observe(ClusterObservation::Members(self.members));
     }
 
-    pub(super) fn on_join_message(&mut self, from: NodeId, bytes: &[u8], step: &mut Turn<'_>) {
+    pub(super) fn on_join_message(
+        &mut self,
+        from: NodeId,
+        bytes: &[u8],
+        step: &mut ClusterContext<'_>,
+    ) {
         let Ok(message) = JoinMessage::decode(bytes) else { return };
         match message {
             JoinMessage::Snapshot { epoch, sequence, members, bytes } => {
@@ -471,16 +488,19 @@ impl Membership {
             }
             JoinMessage::Loaded { sequence } => {
                 let Some(join) = &mut self.sponsoring else { return };
-                if join.joiner == from && join.stage == SponsorStage::Snapshot {
-                    join.stage = SponsorStage::Proposed;
+                if join.joiner == from && join.phase == SponsorPhase::Snapshot {
+                    join.phase = SponsorPhase::Proposed;
                     // No timeout is needed: the update always either succeeds or fails.
                     join.until = SimTime::MAX;
                     let update = Update::NodeUp { node: from, after: sequence };
-                    step.notice(Notice::Propose { asker: Asker::Node(u32::from(from.0)), update });
+                    step.notice(Notice::Propose {
+                        asker: Proposer::Node(u32::from(from.0)),
+                        update,
+                    });
                 }
             }
             JoinMessage::Announcement { joiner, incarnation } => {
-                let result = self.announcement(joiner, incarnation, from, step);
+                let result = self.on_announcement(joiner, incarnation, from, step);
                 self.send_join(from, &JoinMessage::Answer { joiner, incarnation, result }, step);
             }
             JoinMessage::Answer { joiner, incarnation, result } => {
@@ -492,7 +512,7 @@ impl Membership {
                     return self.abort_join(error, step);
                 }
                 join.waiting.remove(from);
-                self.announced(step);
+                self.request_snapshot_if_announced(step);
             }
             JoinMessage::End { joiner, incarnation } => {
                 self.pending
@@ -505,12 +525,12 @@ impl Membership {
 
     /// Handles a sponsor's announcement of a joiner. Returns `JOIN_IN_PROGRESS` if this node cannot
     /// accept the join now.
-    fn announcement(
+    fn on_announcement(
         &mut self,
         joiner: NodeId,
         incarnation: u64,
         sponsor: NodeId,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> Result<(), ClusterError> {
         let now = step.now.time;
         let other = |join: &PendingJoin| {
@@ -526,7 +546,7 @@ impl Membership {
         if let Some(former) = self.pending.take() {
             self.forget_attempt(former.joiner, former.incarnation);
         }
-        self.know(joiner, incarnation);
+        self.add_peer(joiner, incarnation);
         let until = now + step.config.profile.join_timeout * 4;
         self.pending = Some(PendingJoin { joiner, incarnation, sponsor, until });
         Ok(())
@@ -534,7 +554,7 @@ impl Membership {
 
     /// Ends any join in progress after a regroup, and drops a joiner that the regroup did not make
     /// a member.
-    pub(super) fn forget_joiner(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn forget_joiner(&mut self, step: &mut ClusterContext<'_>) {
         if let Some(join) = self.pending.take() {
             self.forget_attempt(join.joiner, join.incarnation);
         }
@@ -557,7 +577,7 @@ impl Membership {
     /// A member with a new incarnation has died and restarted, so the regroup starts without
     /// waiting for missed heartbeats. A joiner with a new incarnation has abandoned its previous
     /// attempt.
-    fn notice_restart(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
+    fn detect_restart(&mut self, header: &ClusterHeader, step: &mut ClusterContext<'_>) {
         let node = NodeId(header.from);
         let former =
             |join: &Sponsoring| join.joiner == node && join.incarnation < header.incarnation;
@@ -567,11 +587,11 @@ impl Membership {
         let known = self.peers[index(node)].incarnation;
         if self.members.contains(node) && header.incarnation > known && !self.dead.contains(node) {
             self.dead.insert(node);
-            self.start_regroup(self.epoch_now() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, step);
         }
     }
 
-    fn is_busy(&self, node: NodeId, incarnation: u64, step: &Turn<'_>) -> bool {
+    fn is_busy(&self, node: NodeId, incarnation: u64, step: &ClusterContext<'_>) -> bool {
         let now = step.now.time;
         let other = |join: &PendingJoin| join.joiner != node && join.until > now;
         let stuck = |join: &Sponsoring| join.joiner != node || join.incarnation != incarnation;
@@ -581,7 +601,12 @@ impl Membership {
             || self.pending.as_ref().is_some_and(other)
     }
 
-    pub(super) fn refuse(&self, header: &ClusterHeader, error: ClusterError, step: &mut Turn<'_>) {
+    pub(super) fn refuse(
+        &self,
+        header: &ClusterHeader,
+        error: ClusterError,
+        step: &mut ClusterContext<'_>,
+    ) {
         let to = NodeId(header.from);
         let mut answer = self.header(to, step);
         answer.to_incarnation = header.incarnation;
@@ -595,7 +620,11 @@ impl Membership {
 
     /// Handles a reliable message from an unknown node by informing the sender that its join is no
     /// longer in progress.
-    pub(super) fn on_stray_segment(&mut self, header: &ClusterHeader, step: &mut Turn<'_>) {
+    pub(super) fn on_stray_segment(
+        &mut self,
+        header: &ClusterHeader,
+        step: &mut ClusterContext<'_>,
+    ) {
         let known = self.peers[index(NodeId(header.from))].incarnation;
         if self.mode == MemberMode::Member
             && known == 0
@@ -605,7 +634,7 @@ impl Membership {
         }
     }
 
-    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut Turn<'_>) {
+    fn send_join(&mut self, to: NodeId, message: &JoinMessage<'_>, step: &mut ClusterContext<'_>) {
         self.send_kind(to, KIND_JOIN, message.to_bytes(), step);
     }
 }

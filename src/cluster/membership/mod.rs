@@ -20,12 +20,12 @@ mod regroup;
 #[cfg(test)]
 mod tests;
 
-use super::step::{Notice, Turn};
+use super::step::{ClusterContext, Notice};
 use crate::wire::{ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Wire, errors};
-use crate::{HaltReason, NetworkId, NodeId, NodeSet, Sighting};
+use crate::{ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use channel::Channel;
 use join::{Joining, PendingJoin, Sponsoring};
-use regroup::{QuorumStanding, RegroupState};
+use regroup::{RegroupArbitration, RegroupState};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, hash_path};
 
@@ -43,7 +43,7 @@ pub(super) struct Membership {
     epoch: u64,
     peers: Vec<Peer>,
     /// The reception state of each peer interface, indexed by node and then by network.
-    heard: Vec<LastHeard>,
+    last_received: Vec<LastReceived>,
     /// The networks on which this node's adapter is down.
     down: Vec<NetworkId>,
     heartbeat_due: Option<SimTime>,
@@ -51,7 +51,7 @@ pub(super) struct Membership {
     /// Whether the system is shutting down, which stops heartbeats and regroups (Q252974).
     silenced: bool,
     regroup: Option<Box<RegroupState>>,
-    arbitration: QuorumStanding,
+    arbitration: RegroupArbitration,
     /// The owner of the quorum resource, as far as this node knows.
     quorum_owner: Option<NodeId>,
     /// The members that have announced that they are leaving.
@@ -92,7 +92,7 @@ struct Peer {
 /// The time at which a peer was last heard from on a network, and whether that interface counts as
 /// lost.
 #[derive(Copy, Clone, Debug)]
-struct LastHeard {
+struct LastReceived {
     at: SimTime,
     lost: bool,
 }
@@ -114,20 +114,20 @@ impl Membership {
     }
 
     /// Makes this node the only member and the quorum owner of a cluster that it has formed.
-    pub fn formed(&mut self, epoch: u64, step: &mut Turn<'_>) {
+    pub fn formed(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
         self.begin(step);
         self.mode = MemberMode::Member;
         self.members = NodeSet::only(step.me);
         self.noticed = self.members;
         self.epoch = epoch.max(self.epoch + 1);
         self.quorum_owner = Some(step.me);
-        step.observe(Sighting::Members(self.members));
+        step.observe(ClusterObservation::Members(self.members));
     }
 
     /// Sets the owner of the quorum resource, which every node knows from the global updates.
     ///
     /// A partition prefers to keep the owner, which defends the quorum on its behalf.
-    pub fn quorum_owner(&mut self, owner: Option<NodeId>) {
+    pub fn set_quorum_owner(&mut self, owner: Option<NodeId>) {
         self.quorum_owner = owner;
     }
 
@@ -150,7 +150,7 @@ impl Membership {
 
     /// Tells all members that this node's system is shutting down, so that they need not wait for
     /// it in an arbitration (KB 309186).
-    pub fn announce_shutdown(&mut self, step: &mut Turn<'_>) {
+    pub fn announce_shutdown(&mut self, step: &mut ClusterContext<'_>) {
         for node in self.members.without(NodeSet::only(step.me)).iter() {
             self.send_everywhere(node, ClusterBody::ShutsDown { epoch: self.epoch }, step);
         }
@@ -166,9 +166,9 @@ impl Membership {
 
     /// Tells all members that this node is leaving, and resets the state without waiting for
     /// replies.
-    pub fn leave(&mut self, step: &mut Turn<'_>) {
+    pub fn leave(&mut self, step: &mut ClusterContext<'_>) {
         let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
-        let told = self.members.or(sponsor.into_iter().collect());
+        let told = self.members.union(sponsor.into_iter().collect());
         for node in told.without(NodeSet::only(step.me)).iter() {
             self.send_everywhere(node, ClusterBody::Leave { epoch: self.epoch }, step);
         }
@@ -176,7 +176,7 @@ impl Membership {
     }
 
     /// Records an adapter's link state, if this version can detect it.
-    pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut Turn<'_>) {
+    pub fn interface(&mut self, network: NetworkId, works: bool, step: &mut ClusterContext<'_>) {
         if !step.config.profile.detects_link_failure {
             // NT 4.0 checks only its own stack, which does not notice a pulled cable (Q257925).
             return;
@@ -189,11 +189,17 @@ impl Membership {
 
     /// Sends a message reliably and in order to a member or a joining node. Messages to other nodes
     /// are dropped.
-    pub fn send(&mut self, to: NodeId, kind: RpcKind, body: Vec<u8>, step: &mut Turn<'_>) {
+    pub fn send(
+        &mut self,
+        to: NodeId,
+        kind: RpcKind,
+        body: Vec<u8>,
+        step: &mut ClusterContext<'_>,
+    ) {
         self.send_kind(to, kind.code(), body, step);
     }
 
-    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut Turn<'_>) {
+    fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, step: &mut ClusterContext<'_>) {
         let Some(peer) = self.peers.get_mut(index(to)) else { return };
         if peer.incarnation == 0 || to == step.me {
             return;
@@ -202,7 +208,7 @@ impl Membership {
             self.flush(to, step);
         } else if self.members.contains(to) {
             self.dead.insert(to);
-            self.start_regroup(self.epoch_now() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, step);
         }
     }
 
@@ -212,7 +218,7 @@ impl Membership {
         network: NetworkId,
         from: Ipv4Addr,
         bytes: &[u8],
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if self.mode == MemberMode::Down {
             return;
@@ -238,7 +244,7 @@ impl Membership {
                 if !self.is_current(&header) {
                     return self.on_stray_segment(&header, step);
                 }
-                self.hear(sender, network, step);
+                self.record_reception(sender, network, step);
                 let mut complete = Vec::new();
                 let channel = &mut self.peers[index(sender)].channel;
                 channel.receive(&segment, step.now.time, &step.config.profile, &mut complete);
@@ -272,7 +278,7 @@ impl Membership {
     }
 
     /// Runs the heartbeat, regroup, retransmission and join timers that are due.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         if self.heartbeat_due.is_some_and(|due| due <= now) {
             self.heartbeat_tick(step);
@@ -290,26 +296,26 @@ impl Membership {
             // Reschedule even if the channel that was due has been reset in the meantime.
             self.schedule_messages();
         }
-        self.join_deadline(step);
+        self.on_join_deadline(step);
     }
 
     /// Returns the earliest timer deadline.
     pub fn next_deadline(&self) -> Option<SimTime> {
         let regroup = self.regroup.as_ref().map(|regroup| regroup.next_tick);
-        let timers = [self.heartbeat_due, self.rpc_due, regroup, self.join_due()];
+        let timers = [self.heartbeat_due, self.rpc_due, regroup, self.next_join_deadline()];
         timers.into_iter().flatten().min()
     }
 
-    fn on_leave(&mut self, node: NodeId, step: &mut Turn<'_>) {
+    fn on_leave(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         if self.members.contains(node) {
             self.left.insert(node);
-            self.start_regroup(self.epoch_now() + 1, step);
+            self.start_regroup(self.current_epoch() + 1, step);
         } else if self.sponsoring.as_ref().is_some_and(|joins| joins.joiner == node) {
             self.abort_join(errors::JOIN_ABORTED, step);
         }
     }
 
-    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut Turn<'_>) {
+    fn deliver(&mut self, from: NodeId, kind: u8, body: Vec<u8>, step: &mut ClusterContext<'_>) {
         if kind == KIND_JOIN {
             self.on_join_message(from, &body, step);
         } else if let Ok(kind) = RpcKind::decode(&[kind]) {
@@ -318,14 +324,14 @@ impl Membership {
     }
 
     /// Starts a new incarnation that knows no peers.
-    fn begin(&mut self, step: &Turn<'_>) {
+    fn begin(&mut self, step: &ClusterContext<'_>) {
         self.reset();
         // Time advances between two starts of the service, so no incarnation repeats.
         self.incarnation = step.now.time.nanos().max(self.incarnation + 1);
         let nodes = step.config.nodes.len();
         self.peers.resize_with(nodes, Peer::default);
-        let never = LastHeard { at: SimTime::ZERO, lost: true };
-        self.heard = vec![never; nodes * step.config.networks.len()];
+        let never = LastReceived { at: SimTime::ZERO, lost: true };
+        self.last_received = vec![never; nodes * step.config.networks.len()];
     }
 
     /// Discards all cluster state, keeping only what outlasts a membership.
@@ -342,7 +348,7 @@ impl Membership {
     }
 
     /// Resets the state and requests that the service halt.
-    fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
+    fn halt(&mut self, reason: HaltReason, step: &mut ClusterContext<'_>) {
         self.reset();
         step.notice(Notice::Halt(reason));
     }
@@ -355,7 +361,7 @@ impl Membership {
     }
 
     /// Opens a reliable channel to this incarnation of `node`, unless one exists.
-    fn know(&mut self, node: NodeId, incarnation: u64) {
+    fn add_peer(&mut self, node: NodeId, incarnation: u64) {
         if let Some(peer) = self.peers.get_mut(index(node))
             && peer.incarnation != incarnation
         {
@@ -370,7 +376,7 @@ impl Membership {
         known != 0 && known == header.incarnation && header.to_incarnation == self.incarnation
     }
 
-    fn header(&self, to: NodeId, step: &Turn<'_>) -> ClusterHeader {
+    fn header(&self, to: NodeId, step: &ClusterContext<'_>) -> ClusterHeader {
         ClusterHeader {
             from: step.me.0,
             to: to.0,
@@ -382,12 +388,18 @@ impl Membership {
 
     /// Sends a packet to a node on one network, if both nodes have an adapter there and this node's
     /// is up.
-    fn send_on(&self, network: NetworkId, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
+    fn send_on(
+        &self,
+        network: NetworkId,
+        to: NodeId,
+        body: ClusterBody<'_>,
+        step: &mut ClusterContext<'_>,
+    ) {
         let header = self.header(to, step);
         self.send_packet(network, &Packet { header, body }, step);
     }
 
-    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, step: &mut Turn<'_>) {
+    fn send_packet(&self, network: NetworkId, packet: &Packet<'_>, step: &mut ClusterContext<'_>) {
         let theirs = address(step, NodeId(packet.header.to), network);
         let (Some(to), true) = (theirs, self.works(network, step)) else { return };
         let bytes = step.out.write(|out| packet.encode(out));
@@ -395,7 +407,7 @@ impl Membership {
     }
 
     /// Sends a packet to a node on all internal networks.
-    fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, step: &mut Turn<'_>) {
+    fn send_everywhere(&self, to: NodeId, body: ClusterBody<'_>, step: &mut ClusterContext<'_>) {
         let config = step.config;
         for network in config.internal_networks() {
             self.send_on(network, to, body.clone(), step);
@@ -404,7 +416,7 @@ impl Membership {
 
     /// Sends the segments that are due to a node, over the working internal network with the
     /// highest priority (Q174794).
-    fn flush(&mut self, to: NodeId, step: &mut Turn<'_>) {
+    fn flush(&mut self, to: NodeId, step: &mut ClusterContext<'_>) {
         let header = self.header(to, step);
         let route = self.route(to, step);
         let (now, profile) = (step.now.time, &step.config.profile);
@@ -423,22 +435,27 @@ impl Membership {
         self.rpc_due = self.peers.iter().filter_map(|peer| peer.channel.next_deadline()).min();
     }
 
-    fn route(&self, to: NodeId, step: &Turn<'_>) -> Option<(NetworkId, Ipv4Addr)> {
+    fn route(&self, to: NodeId, step: &ClusterContext<'_>) -> Option<(NetworkId, Ipv4Addr)> {
         let usable = |network: NetworkId| {
             let to = address(step, to, network).filter(|_| self.works(network, step))?;
             Some((network, to))
         };
-        let heard = |network: &NetworkId| !self.heard_at(to, *network, step).lost;
+        let heard = |network: &NetworkId| !self.last_received_from(to, *network, step).lost;
         let networks = || step.config.internal_networks();
         networks().filter(heard).find_map(usable).or_else(|| networks().find_map(usable))
     }
 
-    fn works(&self, network: NetworkId, step: &Turn<'_>) -> bool {
+    fn works(&self, network: NetworkId, step: &ClusterContext<'_>) -> bool {
         !self.down.contains(&network) && address(step, step.me, network).is_some()
     }
 
-    fn heard_at(&self, node: NodeId, network: NetworkId, step: &Turn<'_>) -> LastHeard {
-        self.heard[index(node) * step.config.networks.len() + network.0 as usize]
+    fn last_received_from(
+        &self,
+        node: NodeId,
+        network: NetworkId,
+        step: &ClusterContext<'_>,
+    ) -> LastReceived {
+        self.last_received[index(node) * step.config.networks.len() + network.0 as usize]
     }
 }
 
@@ -446,15 +463,15 @@ fn index(node: NodeId) -> usize {
     (node.0 as usize).wrapping_sub(1)
 }
 
-fn address(step: &Turn<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
+fn address(step: &ClusterContext<'_>, node: NodeId, network: NetworkId) -> Option<Ipv4Addr> {
     step.config.node(node)?.addresses.get(network.0 as usize).copied().flatten()
 }
 
-fn is_internal(step: &Turn<'_>, network: NetworkId) -> bool {
+fn is_internal(step: &ClusterContext<'_>, network: NetworkId) -> bool {
     step.config.internal_networks().any(|internal| internal == network)
 }
 
 /// Returns a value that represents the identity that Setup gave the cluster.
-fn instance(step: &Turn<'_>) -> u32 {
+fn instance(step: &ClusterContext<'_>) -> u32 {
     hash_path(&step.config.name) as u32
 }

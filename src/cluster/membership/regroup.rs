@@ -20,9 +20,12 @@
 //! with a higher epoch, which supersedes the current one on every node.
 
 use super::{MemberMode, Membership, clique, index};
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
-use crate::{ClusterEvent, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind, Sighting, Survival};
+use crate::{
+    ClusterEvent, ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet, QuorumKind,
+    SurvivalRule,
+};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state of a regroup in progress.
@@ -57,7 +60,7 @@ struct Report {
 
 /// The state of this node's quorum arbitration in the current regroup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum QuorumStanding {
+pub(super) enum RegroupArbitration {
     #[default]
     None,
     Pending,
@@ -82,11 +85,11 @@ pub(super) enum SurvivalVerdict {
 
 impl Membership {
     /// Handles the result of the arbitration that the regroup requested.
-    pub fn arbitrated(&mut self, won: bool, step: &mut Turn<'_>) {
-        if self.arbitration != QuorumStanding::Pending {
+    pub fn arbitrated(&mut self, won: bool, step: &mut ClusterContext<'_>) {
+        if self.arbitration != RegroupArbitration::Pending {
             return;
         }
-        self.arbitration = if won { QuorumStanding::Won } else { QuorumStanding::None };
+        self.arbitration = if won { RegroupArbitration::Won } else { RegroupArbitration::None };
         let Some(regroup) = &mut self.regroup else { return };
         if won {
             self.quorum_owner = Some(step.me);
@@ -110,23 +113,23 @@ impl Membership {
     }
 
     /// Returns the epoch of the current regroup, or of the last one if none is running.
-    pub(super) fn epoch_now(&self) -> u64 {
+    pub(super) fn current_epoch(&self) -> u64 {
         self.regroup.as_ref().map_or(self.epoch, |regroup| regroup.epoch)
     }
 
     /// Starts a regroup, replacing any that is in progress.
-    pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut Turn<'_>) {
+    pub(super) fn start_regroup(&mut self, epoch: u64, step: &mut ClusterContext<'_>) {
         if self.mode != MemberMode::Member || self.silenced {
             return;
         }
         if self.regroup.is_none() {
-            step.observe(Sighting::RegroupBegan);
+            step.observe(ClusterObservation::RegroupBegan);
         }
         let me = NodeSet::only(step.me);
         let if_me = |yes: bool| if yes { me } else { NodeSet::EMPTY };
         let now = step.now.time;
         let nodes = step.config.nodes.len();
-        let won = if_me(self.arbitration == QuorumStanding::Won);
+        let won = if_me(self.arbitration == RegroupArbitration::Won);
         self.regroup = Some(Box::new(RegroupState {
             epoch,
             stage: RegroupStage::Activate,
@@ -134,7 +137,7 @@ impl Membership {
             next_tick: now + step.config.profile.regroup_tick,
             rows: vec![NodeSet::EMPTY; nodes],
             frozen: NodeSet::EMPTY,
-            owners: won.or(if_me(self.quorum_owner == Some(step.me))),
+            owners: won.union(if_me(self.quorum_owner == Some(step.me))),
             won,
             previous: self.members,
             left: self.left,
@@ -150,7 +153,7 @@ impl Membership {
         header: &ClusterHeader,
         network: NetworkId,
         packet: &Regroup,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if self.mode != MemberMode::Member
             || self.silenced
@@ -162,13 +165,13 @@ impl Membership {
         if !self.is_current(header) {
             return self.poison(header, step);
         }
-        self.hear(from, network, step);
+        self.record_reception(from, network, step);
         let told = NodeSet::from_bits(packet.members);
         let joins = told.contains(step.me) && told.contains(from);
         if !self.members.contains(from) && !joins {
             return;
         }
-        if packet.epoch > self.epoch_now() {
+        if packet.epoch > self.current_epoch() {
             // A sender that is past the closing stage has decided without this node's row, so
             // restart the regroup for all nodes.
             let opening = packet.stage < RegroupStage::Pruning;
@@ -208,9 +211,9 @@ impl Membership {
     }
 
     /// Advances the regroup as far as possible and sends its state to the candidates.
-    pub(super) fn regroup_tick(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn regroup_tick(&mut self, step: &mut ClusterContext<'_>) {
         while let Some(mut regroup) = self.regroup.take() {
-            let outcome = self.look(&mut regroup, step);
+            let outcome = self.evaluate_stage(&mut regroup, step);
             let epoch = regroup.epoch;
             self.regroup = Some(regroup);
             match outcome {
@@ -229,29 +232,34 @@ impl Membership {
         self.send_to_candidates(packet, step);
     }
 
-    fn send_to_candidates(&self, packet: Regroup, step: &mut Turn<'_>) {
+    fn send_to_candidates(&self, packet: Regroup, step: &mut ClusterContext<'_>) {
         let extra = self.regroup.as_ref().map_or(NodeSet::EMPTY, |regroup| regroup.extra);
-        let candidates = self.members.or(extra).without(self.left).without(NodeSet::only(step.me));
+        let candidates =
+            self.members.union(extra).without(self.left).without(NodeSet::only(step.me));
         for node in candidates.iter() {
             self.send_everywhere(node, ClusterBody::Regroup(packet.clone()), step);
         }
     }
 
     /// Evaluates the current stage of `regroup`.
-    fn look(&mut self, regroup: &mut RegroupState, step: &mut Turn<'_>) -> StageOutcome {
+    fn evaluate_stage(
+        &mut self,
+        regroup: &mut RegroupState,
+        step: &mut ClusterContext<'_>,
+    ) -> StageOutcome {
         let waited = step.now.time.since(regroup.since);
         let timeout = step.config.profile.regroup_stage_timeout;
         match regroup.stage {
             RegroupStage::Activate => {
-                let expected = self.members.or(regroup.extra).without(regroup.left);
+                let expected = self.members.union(regroup.extra).without(regroup.left);
                 let expected = expected.without(self.dead).without(NodeSet::only(step.me));
-                if regroup.rows[index(step.me)].covers(expected) || waited >= timeout {
+                if regroup.rows[index(step.me)].is_superset(expected) || waited >= timeout {
                     regroup.frozen.insert(step.me);
                     return StageOutcome::Enter(RegroupStage::Closing);
                 }
                 StageOutcome::Stay
             }
-            RegroupStage::Closing => self.closing(regroup, waited, step),
+            RegroupStage::Closing => self.evaluate_closing(regroup, waited, step),
             stage => {
                 if regroup.all_at(stage, step.me) {
                     return StageOutcome::Enter(match stage {
@@ -260,7 +268,7 @@ impl Membership {
                         _ => RegroupStage::Stabilized,
                     });
                 }
-                match waited >= timeout || regroup.is_someone_silent(step) {
+                match waited >= timeout || regroup.has_silent_node(step) {
                     true => StageOutcome::Restart,
                     false => StageOutcome::Stay,
                 }
@@ -268,11 +276,11 @@ impl Membership {
         }
     }
 
-    fn closing(
+    fn evaluate_closing(
         &mut self,
         regroup: &mut RegroupState,
         waited: SimDuration,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> StageOutcome {
         let profile = &step.config.profile;
         let timeout = profile.regroup_stage_timeout;
@@ -286,7 +294,7 @@ impl Membership {
                 return if halts {
                     StageOutcome::Stay
                 } else {
-                    self.closing(regroup, waited, step)
+                    self.evaluate_closing(regroup, waited, step)
                 };
             }
             return match waited >= timeout * 2 {
@@ -305,29 +313,29 @@ impl Membership {
             }
             return if too_long { StageOutcome::Restart } else { StageOutcome::Stay };
         }
-        if too_long || regroup.is_someone_silent(step) {
+        if too_long || regroup.has_silent_node(step) {
             return StageOutcome::Restart;
         }
         let arbiter = NodeId(proposal.arbiter);
         if proposal.arbiter == 0 || regroup.won.contains(arbiter) {
             return StageOutcome::Enter(RegroupStage::Pruning);
         }
-        if arbiter == step.me && self.arbitration == QuorumStanding::None {
-            self.arbitration = QuorumStanding::Pending;
+        if arbiter == step.me && self.arbitration == RegroupArbitration::None {
+            self.arbitration = RegroupArbitration::Pending;
             step.notice(Notice::Arbitrate);
         }
         StageOutcome::Stay
     }
 
     /// Returns a membership proposal if this node is the tie-breaker.
-    fn propose(&self, regroup: &RegroupState, step: &Turn<'_>) -> Option<Proposal> {
+    fn propose(&self, regroup: &RegroupState, step: &ClusterContext<'_>) -> Option<Proposal> {
         let both = clique::symmetric(&regroup.rows);
         let reached = clique::component(&both, step.me);
         if reached.lowest() != Some(step.me) {
             return None;
         }
         let open = reached.without(regroup.left);
-        let holders = [regroup.won.and(open), regroup.owners.and(open)];
+        let holders = [regroup.won.intersection(open), regroup.owners.intersection(open)];
         let holder = holders.into_iter().find_map(NodeSet::lowest);
         let set = clique::largest(&both, open, holder.into_iter().collect());
         let by = step.me.0;
@@ -349,15 +357,15 @@ impl Membership {
         regroup: &RegroupState,
         set: NodeSet,
         holder: bool,
-        step: &Turn<'_>,
+        step: &ClusterContext<'_>,
     ) -> SurvivalVerdict {
         let lost = regroup.previous.without(set).without(regroup.left);
         if step.config.quorum == QuorumKind::MajorityNodeSet {
             let all = step.config.node_ids().collect::<NodeSet>().without(self.evicted);
             let voters = self.voters.unwrap_or(all);
-            let majority = set.and(voters).len() > voters.len() / 2;
+            let majority = set.intersection(voters).len() > voters.len() / 2;
             // A set that has lost no node cannot have split in two.
-            let whole = set.covers(regroup.previous);
+            let whole = set.is_superset(regroup.previous);
             return if majority || whole {
                 SurvivalVerdict::Survives
             } else {
@@ -366,16 +374,16 @@ impl Membership {
         }
         match step.config.profile.survival {
             // No node has vanished unannounced, and the quorum owner is in the set.
-            Survival::QuorumOwner if lost.is_empty() && holder => SurvivalVerdict::Survives,
-            Survival::QuorumOwner => SurvivalVerdict::Arbitrates,
-            Survival::PreviousMajority => {
+            SurvivalRule::QuorumOwner if lost.is_empty() && holder => SurvivalVerdict::Survives,
+            SurvivalRule::QuorumOwner => SurvivalVerdict::Arbitrates,
+            SurvivalRule::PreviousMajority => {
                 majority_of_previous(regroup.previous.without(regroup.left), set)
             }
         }
     }
 
     /// Enters `stage` and performs its entry actions.
-    fn enter(&mut self, stage: RegroupStage, step: &mut Turn<'_>) {
+    fn enter(&mut self, stage: RegroupStage, step: &mut ClusterContext<'_>) {
         let Some(regroup) = &mut self.regroup else { return };
         regroup.stage = stage;
         regroup.since = step.now.time;
@@ -395,13 +403,13 @@ impl Membership {
                 let packet = regroup.packet();
                 self.send_to_candidates(packet, step);
                 self.regroup = None;
-                self.arbitration = QuorumStanding::None;
+                self.arbitration = RegroupArbitration::None;
             }
             _ => {}
         }
     }
 
-    fn install(&mut self, epoch: u64, set: NodeSet, step: &mut Turn<'_>) {
+    fn install(&mut self, epoch: u64, set: NodeSet, step: &mut ClusterContext<'_>) {
         self.epoch = epoch;
         for node in self.members.without(set).iter() {
             if !self.left.contains(node) {
@@ -413,34 +421,34 @@ impl Membership {
             self.forget(node);
         }
         for node in set.without(self.members).iter() {
-            self.expect(node, step);
+            self.restart_silence_timers(node, step);
         }
         self.members = set;
         self.left = NodeSet::EMPTY;
         self.dead = NodeSet::EMPTY;
         self.forget_joiner(step);
         self.schedule_heartbeat(step);
-        step.observe(Sighting::Members(set));
+        step.observe(ClusterObservation::Members(set));
     }
 }
 
 impl RegroupState {
     /// Merges another node's packet for the same regroup. If `hears` is `false`, the sender is not
     /// added to this node's row.
-    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &Turn<'_>) {
+    fn merge(&mut self, from: NodeId, packet: &Regroup, hears: bool, step: &ClusterContext<'_>) {
         let told = NodeSet::from_bits(packet.row_nodes).iter().zip(&packet.rows);
         for (node, &row) in told {
             if node != step.me
                 && let Some(known) = self.rows.get_mut(index(node))
             {
-                *known = known.or(NodeSet::from_bits(row));
+                *known = known.union(NodeSet::from_bits(row));
             }
         }
-        self.frozen = self.frozen.or(NodeSet::from_bits(packet.frozen));
-        self.won = self.won.or(NodeSet::from_bits(packet.won));
-        self.owners = self.owners.or(NodeSet::from_bits(packet.owners));
-        self.previous = self.previous.or(NodeSet::from_bits(packet.members));
-        self.left = self.left.or(NodeSet::from_bits(packet.left));
+        self.frozen = self.frozen.union(NodeSet::from_bits(packet.frozen));
+        self.won = self.won.union(NodeSet::from_bits(packet.won));
+        self.owners = self.owners.union(NodeSet::from_bits(packet.owners));
+        self.previous = self.previous.union(NodeSet::from_bits(packet.members));
+        self.left = self.left.union(NodeSet::from_bits(packet.left));
         if hears && self.stage == RegroupStage::Activate {
             self.rows[index(step.me)].insert(from);
         }
@@ -481,7 +489,7 @@ impl RegroupState {
                 }
             }
         }
-        self.frozen.or(self.left).covers(clique::component(&either, me))
+        self.frozen.union(self.left).is_superset(clique::component(&either, me))
     }
 
     fn has_accepted(&self, node: NodeId, set: u64) -> bool {
@@ -500,7 +508,7 @@ impl RegroupState {
     }
 
     /// Returns `true` if a node of the proposal has been silent for too long.
-    fn is_someone_silent(&self, step: &Turn<'_>) -> bool {
+    fn has_silent_node(&self, step: &ClusterContext<'_>) -> bool {
         let set = self.proposal.map_or(NodeSet::EMPTY, |p| NodeSet::from_bits(p.set));
         let limit = step.config.profile.regroup_silence;
         let silent = |report: &Report| step.now.time.since(report.at) >= limit;
@@ -516,10 +524,10 @@ impl RegroupState {
 /// holds exactly half including the tie-breaker. One node out of two survives if it wins the
 /// quorum.
 pub(super) fn majority_of_previous(previous: NodeSet, set: NodeSet) -> SurvivalVerdict {
-    let stayed = set.and(previous);
+    let stayed = set.intersection(previous);
     let half = stayed.len() * 2 == previous.len();
     let tie_breaker = previous.lowest().is_some_and(|node| set.contains(node));
-    let most = set.covers(previous) || stayed.len() * 2 > previous.len();
+    let most = set.is_superset(previous) || stayed.len() * 2 > previous.len();
     if most || (half && stayed.len() >= 2 && tie_breaker) {
         SurvivalVerdict::Survives
     } else if previous.len() == 2 && stayed.len() == 1 {

@@ -1,29 +1,29 @@
 //! Feeds inputs to the cluster service of a simulated node, and carries out its outputs.
 
-use super::service::{ClusterHost, Due, OWN_REQUEST};
-use crate::model::news::{ClusterNews, entry};
+use super::service::{ClusterHost, OWN_REQUEST, ScheduledWork};
+use crate::model::news::{ClusterProtocolEvent, entry};
 use crate::{
-    ClusterEvent, ClusterInput, ClusterOutput, PORT, Part, ResourceCall, ResourceId, ResourceState,
-    Sighting,
+    ClusterEvent, ClusterInput, ClusterObservation, ClusterOutput, PORT, Part, ResourceCall,
+    ResourceId, ResourceState,
 };
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox};
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{Desk, LogEntry, What};
+use winstorm_sim::{HostContext, HostEventKind, LogEntry};
 
 /// The maximum number of consecutive answers without time passing. More indicates a state machine
 /// that issues requests endlessly.
 const ANSWERS_MAX: u32 = 1_000_000;
 
 impl ClusterHost {
-    pub(super) fn input(&mut self, input: ClusterInput<'_>, desk: &mut Desk<'_>) {
+    pub(super) fn input(&mut self, input: ClusterInput<'_>, desk: &mut HostContext<'_>) {
         let Some(machine) = &mut self.machine else { return };
         let mut out = std::mem::take(&mut self.out);
         machine.handle(input, desk.now(), &mut out);
         self.outputs(out, desk);
     }
 
-    pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, desk: &mut Desk<'_>) {
+    pub(super) fn outputs(&mut self, mut out: Outbox<ClusterOutput>, desk: &mut HostContext<'_>) {
         let mut end = None;
         let mut items = std::mem::take(&mut out.items);
         for item in items.drain(..) {
@@ -32,7 +32,7 @@ impl ClusterHost {
                     if let Some((card, _)) = self.card(network) {
                         // An adapter whose address was changed sends from an address that the peers
                         // do not know.
-                        let source = SocketAddrV4::new(desk.place_of(card).2, PORT);
+                        let source = SocketAddrV4::new(desk.adapter_of(card).2, PORT);
                         let header = PacketHeader::udp(source, SocketAddrV4::new(to, PORT));
                         desk.send(card, &header, out.bytes(bytes));
                     }
@@ -55,12 +55,12 @@ impl ClusterHost {
                         _ => None,
                     };
                     let entry = LogEntry { name, is_rare: name.is_some(), ..entry(event.id()) };
-                    desk.tell(What::Logged(entry));
+                    desk.emit(HostEventKind::Logged(entry));
                 }
                 ClusterOutput::Answer { request, result } => {
                     let error = result.err().map(|error| error.0);
                     if request != OWN_REQUEST {
-                        desk.tell_news(ClusterNews::Answer { request, error });
+                        desk.emit_event(ClusterProtocolEvent::Answer { request, error });
                     }
                 }
                 ClusterOutput::Halted(why) => end = Some(Some(why)),
@@ -72,42 +72,42 @@ impl ClusterHost {
         out.clear();
         self.out = out;
         if let Some(why) = end {
-            self.has_stopped(why, desk);
+            self.on_stopped(why, desk);
         }
     }
 
-    fn observed(&mut self, observation: Sighting, desk: &mut Desk<'_>) {
+    fn observed(&mut self, observation: ClusterObservation, desk: &mut HostContext<'_>) {
         let me = self.node;
         match observation {
-            Sighting::GroupTaken(group) => {
+            ClusterObservation::GroupTaken(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = true;
                     self.site(desk).owners[usize::from(group.0)] = Some(me);
                 }
             }
-            Sighting::GroupGiven(group) => {
+            ClusterObservation::GroupGiven(group) => {
                 if let Some(owns) = self.owns.get_mut(usize::from(group.0)) {
                     *owns = false;
                     let owner = &mut self.site(desk).owners[usize::from(group.0)];
                     *owner = owner.filter(|owner| *owner != me);
                 }
             }
-            Sighting::Resource { resource, state } => {
+            ClusterObservation::Resource { resource, state } => {
                 let place = usize::from(resource.0);
                 if place >= self.states.len() {
                     self.states.resize(place + 1, ResourceState::Offline);
                 }
                 self.states[place] = state;
             }
-            Sighting::Applied { digest, .. } => desk.fold(digest),
+            ClusterObservation::Applied { digest, .. } => desk.fold(digest),
             _ => {}
         }
-        desk.tell_news(ClusterNews::Observed(observation));
+        desk.emit_event(ClusterProtocolEvent::Observed(observation));
     }
 
     /// Delivers the queued answers to the service until none is left. While the service is hung,
     /// only its disk driver receives any.
-    pub(super) fn drain(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn drain(&mut self, desk: &mut HostContext<'_>) {
         let is_for_a_driver = |answer: &ClusterInput<'_>| match answer {
             ClusterInput::Scsi { ticket, .. } => ticket.part == Part::Disks,
             _ => false,
@@ -126,18 +126,20 @@ impl ClusterHost {
     }
 
     /// Handles a scheduled item that has come due.
-    pub(super) fn comes_due(&mut self, what: Due, desk: &mut Desk<'_>) {
+    pub(super) fn on_due(&mut self, what: ScheduledWork, desk: &mut HostContext<'_>) {
         match what {
-            Due::Answer(answer) => self.answers.push_back(answer),
-            Due::Mounted(ticket, disk) => {
+            ScheduledWork::Answer(answer) => self.answers.push_back(answer),
+            ScheduledWork::Mounted(ticket, disk) => {
                 let result = self.mounted(disk, desk);
                 self.answers.push_back(ClusterInput::Scsi { ticket, result });
             }
-            Due::Step { resource, call, online } => self.step(resource, call, online, desk),
+            ScheduledWork::Step { resource, call, online } => {
+                self.complete_call(resource, call, online, desk)
+            }
         }
     }
 
-    pub(super) fn end_all_resources(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn end_all_resources(&mut self, desk: &mut HostContext<'_>) {
         // Terminate addresses first, because a node that is no longer a member releases no names.
         let addresses: Vec<ResourceId> = self.attached().map(|(r, _, _)| r).collect();
         let all = (0..self.dlls.len() as u16).rev().map(ResourceId);

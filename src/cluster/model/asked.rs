@@ -6,7 +6,7 @@ use super::storage::own_path;
 use crate::{CLUSDB, Control, NetworkId, ResourceId, StartSwitches};
 use winstorm_base::{ActorId, Scheduler};
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{Desk, Host, HostId, Life, World};
+use winstorm_sim::{Host, HostContext, HostId, HostState, World};
 
 /// Gives observers access to a host's cluster service.
 pub trait ClusteredHost {
@@ -31,9 +31,9 @@ pub trait ClusterWorld {
     /// Returns the clusters in index order.
     fn clusters(&self) -> &[ClusterSite];
     /// Sends a control request to the service on a node, which replies with
-    /// [`ClusterNews::Answer`](super::ClusterNews::Answer). Returns `false` if there is no service
+    /// [`ClusterProtocolEvent::Answer`](super::ClusterProtocolEvent::Answer). Returns `false` if there is no service
     /// to receive it.
-    fn ask_cluster(
+    fn send_cluster_control(
         &mut self,
         id: HostId,
         request: u32,
@@ -74,14 +74,15 @@ impl ClusterWorld for World {
         self.shared::<Clusters>().map_or(&[], |clusters| &clusters.0)
     }
 
-    fn ask_cluster(
+    fn send_cluster_control(
         &mut self,
         id: HostId,
         request: u32,
         control: &Control,
         sched: &mut Kernel,
     ) -> bool {
-        let asked = at_service(self, id, sched, |host, desk| host.ask(request, control, desk));
+        let asked =
+            at_service(self, id, sched, |host, desk| host.send_control(request, control, desk));
         asked.unwrap_or(false)
     }
 
@@ -137,7 +138,7 @@ fn at_service<T>(
     world: &mut World,
     id: HostId,
     sched: &mut Kernel,
-    act: impl FnOnce(&mut ClusterHost, &mut Desk<'_>) -> T,
+    act: impl FnOnce(&mut ClusterHost, &mut HostContext<'_>) -> T,
 ) -> Option<T> {
-    if world.host(id).life() == Life::On { world.with(id, sched, act) } else { None }
+    if world.host(id).state() == HostState::On { world.with(id, sched, act) } else { None }
 }

@@ -1,49 +1,49 @@
 //! The scenario conditions that can be asserted about clusters.
 
 use super::explain::{describe_group, describe_node, describe_nodes, describe_resource};
-use super::grammar::WHICH;
+use super::grammar::CLUSTER_SELECTOR;
 use super::now::{group_online, name_of, resource, state_of};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::reading::refs::group_named;
 use super::steps::checkpointed_key;
-use super::watch::{ClusterWatch, Loss, SiteWatch};
+use super::watch::{ClusterOracle, KeyLoss, ObservedCluster};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, ClusteredHost};
-use crate::model::news::ClusterNews;
+use crate::model::news::ClusterProtocolEvent;
 use crate::model::reading::node_of;
 use crate::model::reading::refs::{
     all_named, cluster_named, node_target, read_member, resource_named,
 };
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    Build, Condition, HostRef, How, Stretch, View, Word, amounts, hosts_by_name, table_word,
-    values, word,
+    Condition, ConditionEvaluation, HostRef, IntervalCondition, Keyword, PlanBuilder, View,
+    amounts, hosts_by_name, keyword, table_keyword, values,
 };
-use winstorm_sim::{HostId, Life, What, World};
+use winstorm_sim::{HostEventKind, HostId, HostState, World};
 
 /// The maximum number of losses that a verdict lists individually.
 const LOSSES_MAX: usize = 3;
 
 /// The cluster condition keywords, most commonly used first.
-pub static CONDITIONS: &[Word<Condition>] = &[
-    word(
+pub static CONDITIONS: &[Keyword<Condition>] = &[
+    keyword(
         key("group_online", Either(ONLINE), ONLINE_DOC),
         "The application that users need is there, on whichever node.",
         |build, entry| group_is_online(build, &entry.node),
     ),
-    table_word(
+    table_keyword(
         key("group_owner", Table(&GROUP_OWNER), "A node owns a group."),
         "The node beside the group's name in Cluster Administrator.",
         |build, table| {
             let (cluster, group) = group_named(build, table.get("group")?)?;
             let node = read_member(build, cluster, table.get("node")?)?;
-            let words = build.words();
+            let words = build.describer();
             let owner = describe_node(&words, build.plan.cluster(cluster), node);
             let says = format!("{owner} owns {}", describe_group(&words, cluster, group));
             let now = move |site: &ClusterSite, _: &World| site.owner(group) == Some(node);
@@ -52,7 +52,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("resource_state", Table(&RESOURCE_STATE), "A resource is in a state."),
         "The word in the column \"State\" of Cluster Administrator.",
         |build, table| {
@@ -60,8 +60,8 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let wanted = table.value("state")?;
             let says = format!(
                 "{} is {}",
-                describe_resource(&build.words(), cluster, id),
-                state_word(wanted)
+                describe_resource(&build.describer(), cluster, id),
+                describe_state(wanted)
             );
             let state = move |site: &ClusterSite, world: &World| {
                 state_of(id, site, world).unwrap_or(ResourceState::Offline)
@@ -71,12 +71,12 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 let name = name_of(id, site, view.world);
                 Some(match resource(id, site, view.world) {
                     None => format!("{name} is deleted"),
-                    Some(_) => format!("{name} is {}", state_word(state(site, view.world))),
+                    Some(_) => format!("{name} is {}", describe_state(state(site, view.world))),
                 })
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key(
             "resources_online",
             Table(&RESOURCES_ONLINE),
@@ -93,7 +93,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             };
             let (many, group) = (
                 amounts::limits(range, "resource"),
-                describe_group(&build.words(), cluster, group),
+                describe_group(&build.describer(), cluster, group),
             );
             let now = move |site: &ClusterSite, world: &World| range.holds(there(site, world));
             Some(level(
@@ -105,7 +105,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             ))
         },
     ),
-    word(
+    keyword(
         key("one_owner", Either(ANY_CLUSTER), "No group has two owners."),
         "Never do two machines believe that the same disk is theirs: that would destroy what is on it.",
         |build, entry| {
@@ -120,38 +120,42 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    word(
+    keyword(
         key("cluster_formed", Either(ANY_CLUSTER), "A node has formed the cluster."),
         "At least one node runs and has the quorum: there is a cluster to speak of.",
         |build, entry| {
             let cluster = cluster_named(build, Some(&entry.node), entry.key_span)?;
             let says = format!("cluster {} is formed", build.plan.cluster(cluster).name);
-            let now = |site: &ClusterSite, world: &World| up(site, world).next().is_some();
+            let now =
+                |site: &ClusterSite, world: &World| nodes_that_are_up(site, world).next().is_some();
             let condition = level(build, cluster, says, now, |_, _| None);
             // List no hosts, because this condition is meaningful even for nodes that never
             // started.
             Some(Condition { about: Vec::new(), ..condition })
         },
     ),
-    word(
+    keyword(
         key("nodes_up", Table(&NODES_UP), "Nodes are up in a cluster."),
         "How many nodes Cluster Administrator shows without a red cross.",
         |build, entry| nodes_up(build, entry.node.table()?, entry.key_span),
     ),
-    table_word(
+    table_keyword(
         key("checkpoint_equals", Table(&CHECKPOINT_EQUALS), CHECKPOINT_DOC),
         "If the machine died now, the other one would start the program with the same settings.",
         |build, table| {
             let (cluster, id) = resource_named(build, table.get("resource")?)?;
             let key = checkpointed_key(build, cluster, id, table.get("key"))?;
             let what = key.as_ref().map_or("every checkpoint".into(), |k| format!("`{k}`"));
-            let whose = describe_resource(&build.words(), cluster, id);
+            let whose = describe_resource(&build.describer(), cluster, id);
             let says = format!("{what} of {whose} is saved as its owner has it");
             let about = build.plan.cluster(cluster).hosts.clone();
-            let concerns = |what: &What| {
-                let key = matches!(what.news(), Some(ClusterNews::Key { .. }));
+            let concerns = |what: &HostEventKind| {
+                let key = matches!(what.protocol_event(), Some(ClusterProtocolEvent::Key { .. }));
                 key || what.moves_roles()
-                    || matches!(what, What::Registry | What::Up | What::Down(_))
+                    || matches!(
+                        what,
+                        HostEventKind::Registry | HostEventKind::Up | HostEventKind::Down(_)
+                    )
             };
             let now = move |view: &View<'_>| {
                 let site = &view.world.clusters()[cluster.index()];
@@ -160,17 +164,17 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             Some(Condition::level(says, about, concerns, now, |_| None))
         },
     ),
-    word(
+    keyword(
         key("lost_changes", Table(&LOST_CHANGES), "Changes of checkpointed keys that are lost."),
         "Settings that somebody made and that nobody has any more after a failover.",
         |build, entry| lost_changes(build, entry.node.table()?, entry.key_span),
     ),
-    table_word(
+    table_keyword(
         key("downtime", Table(&DOWNTIME), "The longest time without a group."),
         "How long users had to do without the application at a stretch.",
         downtime,
     ),
-    word(
+    keyword(
         key("no_violation", Either(ANY_CLUSTER), "No rule of a cluster is broken."),
         "Nothing happened that must never happen in a cluster, whatever breaks.",
         |build, entry| {
@@ -178,27 +182,27 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             Some(no_violation(build, cluster, Vec::new()))
         },
     ),
-    word(
+    keyword(
         key("violation_only", Either(VIOLATION_ONLY), "None but by these documented faults."),
         "The version has a known bug, and nothing else goes wrong.",
         |build, entry| {
             let list = entry.node.or_key("only")?;
             let names: Vec<Option<String>> =
-                list.items().iter().map(|item| documented(build, item)).collect();
+                list.items().iter().map(|item| parse_article(build, item)).collect();
             let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
             let except: Option<Vec<String>> = names.into_iter().collect();
             Some(no_violation(build, cluster, except?))
         },
     ),
-    word(
+    keyword(
         key("violation_seen", Either(SEEN), SEEN_DOC),
         "The known bug shows, as its Knowledge Base article says.",
         |build, entry| {
-            let quirk = documented(build, entry.node.or_key("by")?)?;
+            let quirk = parse_article(build, entry.node.or_key("by")?)?;
             let cluster = cluster_named(build, entry.node.keys().get("cluster"), entry.key_span)?;
             let name = &build.plan.cluster(cluster).name;
             let says = format!("{quirk} breaks a rule of cluster {name}");
-            Some(breach(build, cluster, says, vec![quirk], true))
+            Some(violation_condition(build, cluster, says, vec![quirk], true))
         },
     ),
 ];
@@ -219,25 +223,32 @@ const SEEN: &[Kind] = &[Text, Table(&VIOLATION)];
 static GROUP_ONLINE: Spec = spec(
     "a group online",
     &[
-        must("group", Refs("group"), "Which groups."),
+        required_key("group", Refs("group"), "Which groups."),
         key("on", Ref("host"), "On which node. Default: any."),
     ],
 );
 static GROUP_OWNER: Spec = spec(
     "an owner of a group",
-    &[must("group", Ref("group"), "The group."), must("node", Ref("host"), "The node.")],
+    &[
+        required_key("group", Ref("group"), "The group."),
+        required_key("node", Ref("host"), "The node."),
+    ],
 );
 static RESOURCE_STATE: Spec = spec(
     "a state of a resource",
     &[
-        must("resource", Ref("resource"), "The resource."),
-        must("state", ResourceState::KIND, "The state."),
+        required_key("resource", Ref("resource"), "The resource."),
+        required_key("state", ResourceState::KIND, "The state."),
     ],
 );
 static RESOURCES_ONLINE: Spec = spec(
     "a number of resources online",
     &[
-        must("group", Ref("group"), "The group; resources made while the cluster runs count too."),
+        required_key(
+            "group",
+            Ref("group"),
+            "The group; resources made while the cluster runs count too.",
+        ),
         key("at_least", Number(0, 65_535), "Not fewer."),
         key("at_most", Number(0, 65_535), "Not more."),
     ],
@@ -245,7 +256,7 @@ static RESOURCES_ONLINE: Spec = spec(
 static NODES_UP: Spec = spec(
     "nodes that are up",
     &[
-        WHICH,
+        CLUSTER_SELECTOR,
         key("nodes", Hosts, "These at least."),
         key("at_least", Number(0, 64), "Not fewer."),
         key("at_most", Number(0, 64), "Not more."),
@@ -254,7 +265,7 @@ static NODES_UP: Spec = spec(
 static CHECKPOINT_EQUALS: Spec = spec(
     "a checkpoint that is current",
     &[
-        must("resource", Ref("resource"), "The resource."),
+        required_key("resource", Ref("resource"), "The resource."),
         key("key", Text, "The key. Default: every key of the resource."),
     ],
 );
@@ -262,7 +273,7 @@ static LOST_CHANGES: Spec = spec(
     "lost changes",
     &[
         key("resource", Ref("resource"), "Of this resource's keys. Default: of all."),
-        WHICH,
+        CLUSTER_SELECTOR,
         key("at_least", Number(0, 1_000_000_000), "Not fewer."),
         key("at_most", Number(0, 1_000_000_000), "Not more."),
     ],
@@ -270,32 +281,43 @@ static LOST_CHANGES: Spec = spec(
 static DOWNTIME: Spec = spec(
     "a time without a group",
     &[
-        must("group", Ref("group"), "The group."),
+        required_key("group", Ref("group"), "The group."),
         key("at_least", Duration, "Not less than this."),
         key("at_most", Duration, "Not more."),
     ],
 );
 static VIOLATIONS: Spec = spec(
     "rules that hold",
-    &[WHICH, must("only", List(&Text), "Documented faults that may break them, such as Q289863.")],
+    &[
+        CLUSTER_SELECTOR,
+        required_key(
+            "only",
+            List(&Text),
+            "Documented faults that may break them, such as Q289863.",
+        ),
+    ],
 );
 static VIOLATION: Spec = spec(
     "a rule that was broken",
-    &[WHICH, must("by", Text, "The documented fault that broke it, such as Q289863.")],
+    &[
+        CLUSTER_SELECTOR,
+        required_key("by", Text, "The documented fault that broke it, such as Q289863."),
+    ],
 );
 
 /// Builds a condition on a cluster that is either true or false at each instant.
 fn level(
-    build: &Build<'_>,
+    build: &PlanBuilder<'_>,
     cluster: ClusterRef,
     says: String,
     now: impl Fn(&ClusterSite, &World) -> bool + Send + Sync + 'static,
     found: impl Fn(&ClusterSite, &View<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Condition {
     let about = build.plan.cluster(cluster).hosts.clone();
-    let concerns = |what: &What| {
-        let service = what.moves_roles() || what.news() == Some(&ClusterNews::Up);
-        service || matches!(what, What::Up | What::Down(_))
+    let concerns = |what: &HostEventKind| {
+        let service =
+            what.moves_roles() || what.protocol_event() == Some(&ClusterProtocolEvent::Up);
+        service || matches!(what, HostEventKind::Up | HostEventKind::Down(_))
     };
     let site = cluster.index();
     let now = move |view: &View<'_>| Some(now(&view.world.clusters()[site], view.world));
@@ -305,23 +327,23 @@ fn level(
 }
 
 /// Builds a condition on a cluster that is evaluated from observations over a time interval.
-fn stretch(
-    build: &Build<'_>,
+fn interval_condition(
+    build: &PlanBuilder<'_>,
     cluster: ClusterRef,
     says: String,
     is_final: impl Fn(bool) -> bool + Send + Sync + 'static,
-    judge: impl Fn(&SiteWatch, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
+    judge: impl Fn(&ObservedCluster, (SimTime, SimTime)) -> (bool, String) + Send + Sync + 'static,
 ) -> Condition {
     let about = build.plan.cluster(cluster).hosts.clone();
     Condition::new(
         says,
         about,
-        How::Stretch(Stretch {
-            judge: Box::new(move |view, within| match view.seen::<ClusterWatch>() {
+        ConditionEvaluation::Interval(IntervalCondition {
+            evaluate: Box::new(move |view, within| match view.seen::<ClusterOracle>() {
                 Some(watch) => judge(&watch.sites[cluster.index()], within),
                 None => (false, "nobody watched the cluster".to_string()),
             }),
-            open: Box::new(|_| None),
+            inconclusive_reason: Box::new(|_| None),
             is_final: Box::new(is_final),
         }),
     )
@@ -333,7 +355,7 @@ fn during(what: &str, (from, until): (SimTime, SimTime)) -> String {
 }
 
 /// Parses the number of the Knowledge Base article that documents a fault.
-fn documented(build: &mut Build<'_>, node: &Item) -> Option<String> {
+fn parse_article(build: &mut PlanBuilder<'_>, node: &Item) -> Option<String> {
     let text = node.text()?;
     if !values::is_article(text) {
         let message = format!("`{text}` is no documented fault");
@@ -348,7 +370,7 @@ fn node_name<'a>(site: &ClusterSite, node: Option<NodeId>, view: &View<'a>) -> &
     host.map_or("nobody", |host| view.plan.hosts[host.0 as usize].name.as_str())
 }
 
-fn state_word(state: ResourceState) -> &'static str {
+fn describe_state(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "offline",
         ResourceState::OnlinePending => "on its way online",
@@ -358,10 +380,10 @@ fn state_word(state: ResourceState) -> &'static str {
     }
 }
 
-fn group_is_online(build: &mut Build<'_>, node: &Item) -> Option<Condition> {
+fn group_is_online(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Condition> {
     let (cluster, groups) = all_named(build, "group", node.or_key("group")?, group_named)?;
     let on = node.keys().optional("on", |node| read_member(build, cluster, node))?;
-    let words = build.words();
+    let words = build.describer();
     let names: Vec<String> = groups.iter().map(|g| describe_group(&words, cluster, *g)).collect();
     let where_to = on.map(|on| describe_node(&words, build.plan.cluster(cluster), on));
     let where_to = where_to.map_or(String::new(), |on| format!(" on {on}"));
@@ -394,7 +416,7 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>
     let owns = |host: &HostId, group| {
         let host = world.host(*host);
         let part = host.cluster().filter(|part| part.is_awake());
-        host.life() == Life::On && part.is_some_and(|part| part.owns(group))
+        host.state() == HostState::On && part.is_some_and(|part| part.owns(group))
     };
     let mut groups = (0..site.spec().config.groups.len() as u16).map(GroupId).map(|group| {
         let owners = site.spec().hosts.iter().filter(|host| owns(host, group));
@@ -404,15 +426,15 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostRef>
 }
 
 /// Returns the nodes that are running and consider themselves members.
-fn up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
+fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
     (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
         let host = world.host(host);
         let service = host.cluster()?.service()?;
-        (service.is_member() && host.life() != Life::Off).then_some(node)
+        (service.is_member() && host.state() != HostState::Off).then_some(node)
     })
 }
 
-fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
+fn nodes_up(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
     let nodes = table.get("nodes");
     let range = build.count_range(table, ["at_least", "at_most"], false);
     if nodes.is_none() && range.is_open() {
@@ -430,15 +452,15 @@ fn nodes_up(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Conditio
     let plan = build.plan.cluster(cluster);
     let who = match nodes.is_empty() {
         true => amounts::limits(range, "node"),
-        false => describe_nodes(&build.words(), plan, &nodes),
+        false => describe_nodes(&build.describer(), plan, &nodes),
     };
     let says = format!("{who} up in cluster {}", plan.name);
     let now = move |site: &ClusterSite, world: &World| {
-        let there: Vec<NodeId> = up(site, world).collect();
+        let there: Vec<NodeId> = nodes_that_are_up(site, world).collect();
         nodes.iter().all(|node| there.contains(node)) && range.holds(there.len() as u64)
     };
     let condition = level(build, cluster, says, now, |site, view| {
-        let there = up(site, view.world).filter_map(|node| site.host(node));
+        let there = nodes_that_are_up(site, view.world).filter_map(|node| site.host(node));
         let there: Vec<HostRef> = there.map(|host| HostRef(host.0)).collect();
         Some(format!("up: {}", hosts_by_name(view.plan, &there)))
     });
@@ -469,7 +491,7 @@ fn checkpoint_equals(
     }))
 }
 
-fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Condition> {
+fn lost_changes(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Condition> {
     let found = table.optional("resource", |node| resource_named(build, node))?;
     let range = build.count_range(table, ["at_least", "at_most"], true);
     let (cluster, id) = match found {
@@ -477,34 +499,34 @@ fn lost_changes(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Cond
         None => (cluster_named(build, table.get("cluster"), span)?, None),
     };
     let name = || build.plan.cluster(cluster).name.clone();
-    let of = id.map_or_else(name, |id| describe_resource(&build.words(), cluster, id));
+    let of = id.map_or_else(name, |id| describe_resource(&build.describer(), cluster, id));
     let many = amounts::limits(range, "change");
     let says = format!("{many} of checkpointed keys of {of} are lost");
     let is_final = move |holds| range.is_final(holds);
-    Some(stretch(build, cluster, says, is_final, move |seen, within| {
+    Some(interval_condition(build, cluster, says, is_final, move |seen, within| {
         let lost: u64 = seen.lost(id, within).map(|loss| loss.count).sum();
         let mut losses = seen.lost(id, within);
-        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(Loss::text).collect();
+        let named: Vec<String> = losses.by_ref().take(LOSSES_MAX).map(KeyLoss::text).collect();
         let rest: u64 = losses.map(|loss| loss.count).sum();
         let rest = if rest > 0 { format!("; and {rest} more") } else { String::new() };
         let why = named.join("; ") + &rest;
         let why = if why.is_empty() { why } else { format!(": {why}") };
-        let text = during(&format!("{} lost", so_many(lost, "change")), within);
+        let text = during(&format!("{} lost", pluralize(lost, "change")), within);
         (range.holds(lost), text + &why)
     }))
 }
 
-fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn downtime(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let node = table.get("group")?;
     let found = group_named(build, node);
     let range = build.bounds(table, "a downtime", node.span);
     let (cluster, group) = found?;
     let (who, long) =
-        (describe_group(&build.words(), cluster, group), range.in_words(", ", amounts::time));
+        (describe_group(&build.describer(), cluster, group), range.describe(", ", amounts::time));
     let is_final = move |holds| range.is_final(holds);
     let says = format!("{who} is away for {long}");
-    let mut condition = stretch(build, cluster, says, is_final, move |seen, within| {
-        let absence = seen.longest_absence(group, within);
+    let mut condition = interval_condition(build, cluster, says, is_final, move |seen, within| {
+        let absence = seen.longest_outage(group, within);
         let longest = absence.map_or(SimDuration::ZERO, |(longest, _)| longest);
         let why = absence.map_or(String::new(), |(_, absence)| {
             let gave_up = absence.gave_up.iter().map(|text| format!("; {text}"));
@@ -513,9 +535,9 @@ fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
         });
         (range.holds(longest), during(&format!("not online for {longest} at most"), within) + &why)
     });
-    if let How::Stretch(stretch) = &mut condition.how {
-        stretch.open = Box::new(move |view| {
-            let seen = &view.seen::<ClusterWatch>()?.sites[cluster.index()];
+    if let ConditionEvaluation::Interval(stretch) = &mut condition.evaluation {
+        stretch.inconclusive_reason = Box::new(move |view| {
+            let seen = &view.seen::<ClusterOracle>()?.sites[cluster.index()];
             (!seen.was_online(group)).then_some("the group was never online")
         });
     }
@@ -523,17 +545,17 @@ fn downtime(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
 }
 
 /// Builds the condition that no invariant is violated, except by the documented faults in `except`.
-fn no_violation(build: &Build<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
+fn no_violation(build: &PlanBuilder<'_>, cluster: ClusterRef, except: Vec<String>) -> Condition {
     let name = &build.plan.cluster(cluster).name;
     let but = if except.is_empty() { "" } else { " but by " };
     let says = format!("no rule of cluster {name} is broken{but}{}", except.join(", "));
-    breach(build, cluster, says, except, false)
+    violation_condition(build, cluster, says, except, false)
 }
 
 /// Builds a condition on invariant violations. If `wanted` is set, one of the documented faults in
 /// `by` must cause a violation; otherwise nothing else may cause one.
-fn breach(
-    build: &Build<'_>,
+fn violation_condition(
+    build: &PlanBuilder<'_>,
     of: ClusterRef,
     says: String,
     by: Vec<String>,
@@ -541,10 +563,10 @@ fn breach(
 ) -> Condition {
     let (fact, is_final) = (ExpectedQuirks(of, by.clone()), move |holds| holds == wanted);
     let none = if wanted { "nothing of the kind" } else { "nothing broken" };
-    let condition = stretch(build, of, says, is_final, move |seen, within| {
+    let condition = interval_condition(build, of, says, is_final, move |seen, within| {
         let is_listed = |quirk: Option<&str>| by.iter().any(|own| Some(&**own) == quirk);
-        let found = seen.breaches(within).find(|breach| is_listed(breach.quirk) == wanted);
+        let found = seen.violations(within).find(|breach| is_listed(breach.quirk) == wanted);
         found.map_or_else(|| (!wanted, during(none, within)), |breach| (wanted, breach.text()))
     });
-    condition.tells(fact)
+    condition.with_fact(fact)
 }

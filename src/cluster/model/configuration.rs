@@ -3,41 +3,41 @@
 
 use super::ClusterWorld;
 use super::explain::{describe_group, describe_resource};
-use super::grammar::WHICH;
+use super::grammar::CLUSTER_SELECTOR;
 use super::now::{member, service};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::reading::resources::{PROPERTIES, plain_kind};
-use super::steps::{THROUGH, ask, request, through};
+use super::steps::{THROUGH, control_step, request, through};
 use crate::model::reading::refs::{cluster_named, group_named, resource_named};
 use crate::{
     ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
 };
 use winstorm_registry::Value as Data;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, data, key, must, spec};
-use winstorm_scenario::{Build, Step, Word, amounts, data_of, value_name, word};
+use winstorm_scenario::grammar::{Spec, data, key, required_key, spec};
+use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, value_name};
 
-pub(super) const CREATE_RESOURCE: Word<Step> = word(
+pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
     key("create_resource", Table(&CREATE_RESOURCE_KEYS), "Creates a resource."),
     "A new service or share is to go with the group from node to node.",
     |build, entry| create_resource(build, entry.node.table()?, entry.key_span),
 );
 
-pub(super) const CREATE_SHARES: Word<Step> = word(
+pub(super) const CREATE_SHARES: Keyword<Step> = keyword(
     key("create_shares", Table(&CREATE_SHARES_KEYS), "Creates many file shares."),
     "Every user gets a home directory of his own on the clustered file server.",
     |build, entry| create_shares(build, entry.node.table()?, entry.key_span),
 );
 
-pub(super) const SET_PROPERTY: Word<Step> = word(
+pub(super) const SET_PROPERTY: Keyword<Step> = keyword(
     key("set_property", Table(&SET_PROPERTY_KEYS), "Sets a property of a group or resource."),
     "An administrator changes how often a service is restarted before its group moves.",
     |build, entry| set_property(build, entry.node.table()?, entry.key_span),
 );
 
-pub(super) const CLUSTER_REGISTRY: Word<Step> = word(
+pub(super) const CLUSTER_REGISTRY: Keyword<Step> = keyword(
     key("cluster_registry", Table(&CLUSTER_REGISTRY_KEYS), "Changes the cluster registry."),
     "A program that knows the cluster keeps its settings there: every node has them at once.",
     |build, entry| cluster_registry(build, entry.node.table()?, entry.key_span),
@@ -48,15 +48,15 @@ static SET_PROPERTY_KEYS: Spec = spec(
     &[
         key("resource", Ref("resource"), "Of a resource."),
         key("group", Ref("group"), "Of a group."),
-        must("property", Text, "Its name, such as RestartThreshold."),
+        required_key("property", Text, "Its name, such as RestartThreshold."),
         data("value", "A number, a text, or a list of texts."),
     ],
 );
 static CREATE_RESOURCE_KEYS: Spec = Spec {
     more: &[
-        must(
+        required_key(
             "type",
-            Word(&["file-share", "generic-service", "generic-application"]),
+            Keyword(&["file-share", "generic-service", "generic-application"]),
             "What it is.",
         ),
         key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
@@ -68,8 +68,8 @@ static CREATE_RESOURCE_KEYS: Spec = Spec {
     ..spec(
         "a created resource",
         &[
-            must("group", Ref("group"), "Its group."),
-            must("resource", Text, "What it is called."),
+            required_key("group", Ref("group"), "Its group."),
+            required_key("resource", Text, "What it is called."),
             THROUGH,
         ],
     )
@@ -77,9 +77,9 @@ static CREATE_RESOURCE_KEYS: Spec = Spec {
 static CREATE_SHARES_KEYS: Spec = spec(
     "created file shares",
     &[
-        must("group", Ref("group"), "Their group."),
-        must("count", Number(1, 5000), "How many."),
-        must("path", Text, "The folder; {n} stands for the share's number."),
+        required_key("group", Ref("group"), "Their group."),
+        required_key("count", Number(1, 5000), "How many."),
+        required_key("path", Text, "The folder; {n} stands for the share's number."),
         key("share", Text, "Their names. Default share-{n}."),
         key("depends_on", List(&Ref("resource")), "Resources of the group that come before them."),
     ],
@@ -87,8 +87,8 @@ static CREATE_SHARES_KEYS: Spec = spec(
 static CLUSTER_REGISTRY_KEYS: Spec = spec(
     "a change of the cluster registry",
     &[
-        WHICH,
-        must("key", Text, "The key, relative to HKLM\\Cluster."),
+        CLUSTER_SELECTOR,
+        required_key("key", Text, "The key, relative to HKLM\\Cluster."),
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "The data. Default: the value is deleted."),
         THROUGH,
@@ -122,9 +122,9 @@ const GROUP_PROPERTIES: [&str; 7] = [
 ];
 /// The properties that are private to a resource type, as opposed to the SDK's resource common
 /// properties.
-const OWN: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
+const PRIVATE_PROPERTIES: [&str; 2] = ["RestartDelay", "EnableNetBIOS"];
 
-fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+fn set_property(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     /// A cluster object that has properties.
     #[derive(Copy, Clone)]
     enum Object {
@@ -147,8 +147,8 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
     let name = table.get("property")?;
     let property = name.text()?.to_string();
     if !known.contains(&property.as_str()) {
-        let mistake = Mistake::new(name.span, format!("a {what} has no property `{property}`"));
-        build.out.add(mistake.among(&property, "properties", &known));
+        let mistake = Diagnostic::new(name.span, format!("a {what} has no property `{property}`"));
+        build.out.add(mistake.suggest_among(&property, "properties", &known));
     }
     let data = match table.get("value").map(|n| &n.value) {
         Some(Toml::Integer(Some(n))) => u32::try_from(*n).ok().map(DbData::Number),
@@ -167,19 +167,19 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
         return None;
     };
     let whose = match object {
-        Object::Group(group) => describe_group(&build.words(), cluster, group),
-        Object::Resource(resource) => describe_resource(&build.words(), cluster, resource),
+        Object::Group(group) => describe_group(&build.describer(), cluster, group),
+        Object::Resource(resource) => describe_resource(&build.describer(), cluster, resource),
     };
     let says = format!("{property} of {whose} set to {}", data_of(&Data::from(&data)));
     Some(Step::new(says, move |stage| {
         let host = member(&stage.world.clusters()[cluster.index()], stage.world);
         let Some(service) = host.and_then(|host| service(host, stage.world)) else {
-            return stage.remark("nothing comes of it: no node answers");
+            return stage.note("nothing comes of it: no node answers");
         };
         let (database, data) = (service.database(), data.clone());
         let change = match object {
             Object::Group(group) => database.set_group(group, &property, data),
-            Object::Resource(id) if OWN.contains(&property.as_str()) => {
+            Object::Resource(id) if PRIVATE_PROPERTIES.contains(&property.as_str()) => {
                 database.set_parameter(id, &property, data)
             }
             Object::Resource(id) => database.set_resource(id, &property, data),
@@ -189,7 +189,7 @@ fn set_property(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step
 }
 
 /// Builds the step in which a cluster-aware program or an administrator changes the cluster hive.
-fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
+fn cluster_registry(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
     let cluster = cluster_named(build, table.get("cluster"), span);
     let path = table.get("key").and_then(|n| build.registry_key(n));
     let name = table.text("value").unwrap_or_default().to_string();
@@ -221,13 +221,15 @@ fn cluster_registry(build: &mut Build<'_>, table: &Table, span: Span) -> Option<
     };
     let through = through(build, cluster, table);
     let what = format!("the cluster registry is changed: {what}");
-    Some(ask(build, cluster, through, what, Control::ChangeDatabase(vec![change]), |_| None))
+    Some(control_step(build, cluster, through, what, Control::ChangeDatabase(vec![change]), |_| {
+        None
+    }))
 }
 
 /// Reads a step's cluster, group and `depends_on` resources. The dependencies are `None` if any of
 /// them is invalid.
-fn place_of(
-    build: &mut Build<'_>,
+fn group_and_dependencies(
+    build: &mut PlanBuilder<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, GroupId, Option<Vec<ResourceId>>)> {
     let (cluster, group) = group_named(build, table.get("group")?)?;
@@ -245,8 +247,8 @@ fn place_of(
 }
 
 /// Reports an error if a file share on NT 4.0 does not depend on a network name (Q171791).
-fn share_needs_a_name(
-    build: &mut Build<'_>,
+fn check_share_has_network_name(
+    build: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     depends_on: &[ResourceId],
     table: &Table,
@@ -262,21 +264,21 @@ fn share_needs_a_name(
     }
 }
 
-fn create_resource(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = place_of(build, table)?;
+fn create_resource(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = group_and_dependencies(build, table)?;
     let word = table.text("type")?;
     let (_, needed, _) = PROPERTIES.iter().find(|(name, ..)| *name == word)?;
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
-        build.mistake(span, format!("a {word} needs the key `{key}`"));
+        build.report_error(span, format!("a {word} needs the key `{key}`"));
     }
     let kind =
         plain_kind(word, table).filter(|_| needed.iter().all(|k| table.text(k).is_some()))?;
     if let (ResourceKind::FileShare { .. }, Some(on)) = (&kind, &depends_on) {
-        share_needs_a_name(build, cluster, on, table, span);
+        check_share_has_network_name(build, cluster, on, table, span);
     }
     if let ResourceKind::GenericService { service, .. } = &kind {
         let hosts = build.plan.cluster(cluster).hosts.clone();
-        build.have_program(&hosts, service, table.span("service"));
+        build.require_program(&hosts, service, table.span("service"));
     }
     let name = table.text("resource")?;
     let config = &build.plan.cluster(cluster).config;
@@ -287,10 +289,10 @@ fn create_resource(build: &mut Build<'_>, table: &Table, span: Span) -> Option<S
     Some(create(build, cluster, vec![ResourceConfig::new(name, kind, group, depends_on?)]))
 }
 
-fn create_shares(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Step> {
-    let (cluster, group, depends_on) = place_of(build, table)?;
+fn create_shares(build: &mut PlanBuilder<'_>, table: &Table, span: Span) -> Option<Step> {
+    let (cluster, group, depends_on) = group_and_dependencies(build, table)?;
     let depends_on = depends_on?;
-    share_needs_a_name(build, cluster, &depends_on, table, span);
+    check_share_has_network_name(build, cluster, &depends_on, table, span);
     let path = table.text("path")?;
     let share = table.text("share").unwrap_or("share-{n}");
     let count = table.count("count")?;
@@ -308,13 +310,13 @@ fn create_shares(build: &mut Build<'_>, table: &Table, span: Span) -> Option<Ste
 
 /// Builds a step that creates resources of one group in order, and brings them online if the group
 /// is online.
-fn create(build: &Build<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
+fn create(build: &PlanBuilder<'_>, cluster: ClusterRef, resources: Vec<ResourceConfig>) -> Step {
     let first = resources.first().map_or("?", |r| r.name.as_str());
     let group = resources.first().map_or(GroupId(0), |r| r.group);
     let count = amounts::plural(resources.len(), "resource");
     let says = format!(
         "{count} created in {}: {first}...",
-        describe_group(&build.words(), cluster, group)
+        describe_group(&build.describer(), cluster, group)
     );
     Step::new(says, move |stage| {
         let host = member(&stage.world.clusters()[cluster.index()], stage.world);

@@ -11,12 +11,12 @@ use crate::{
 use winstorm_netbios::wins::model::explain::server_lines;
 use winstorm_netbios::wins::model::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
-use winstorm_scenario::{Cells, Words, changes};
+use winstorm_scenario::{Cells, Describer, changes};
 
 /// Returns the table row that describes a cluster.
-pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
+pub(super) fn cluster(words: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
     let config = &cluster.config;
-    let mut lines = vec![format!("{}, called {}", in_words(&config.profile), config.name)];
+    let mut lines = vec![format!("{}, called {}", describe_profile(&config.profile), config.name)];
     let nodes: Vec<&str> = cluster.hosts.iter().map(|h| words.host(*h)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
     let networks: Vec<String> =
@@ -38,7 +38,7 @@ pub(super) fn cluster(words: &Words<'_>, cluster: &ClusterPlan) -> Cells {
 }
 
 /// Returns the table row that describes the group at index `place`.
-pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
+pub(super) fn group(words: &Describer<'_>, cluster: &ClusterPlan, place: usize) -> Cells {
     let group = &cluster.config.groups[place];
     let own = cluster.config.resources.iter().filter(|r| usize::from(r.group.0) == place);
     let mut policy = Vec::new();
@@ -63,7 +63,7 @@ pub(super) fn group(words: &Words<'_>, cluster: &ClusterPlan, place: usize) -> C
         policy.push("offline at the start".to_string());
     }
     let mut lines = vec![policy.join(", ")];
-    lines.extend(own.map(|resource| one_resource(words, cluster, resource)));
+    lines.extend(own.map(|resource| resource_line(words, cluster, resource)));
     let name = match words.plan.clusters().len() {
         1 => group.name.clone(),
         _ => format!("{}/{}", cluster.name, group.name),
@@ -91,7 +91,11 @@ fn disks(cluster: &ClusterPlan) -> Option<String> {
     (!texts.is_empty()).then(|| format!("disks {}", texts.join(", ")))
 }
 
-fn one_resource(words: &Words<'_>, cluster: &ClusterPlan, resource: &ResourceConfig) -> String {
+fn resource_line(
+    words: &Describer<'_>,
+    cluster: &ClusterPlan,
+    resource: &ResourceConfig,
+) -> String {
     let config = &cluster.config;
     let mut text = format!("{}: {}", resource.name, kind(config, &resource.kind));
     let name = |r: &crate::ResourceId| config.resources[usize::from(r.0)].name.as_str();
@@ -162,23 +166,23 @@ fn kind(config: &ClusterConfig, kind: &ResourceKind) -> String {
 }
 
 /// Returns the name of a node's host.
-pub fn describe_node<'a>(words: &'a Words<'_>, cluster: &ClusterPlan, node: NodeId) -> &'a str {
+pub fn describe_node<'a>(words: &'a Describer<'_>, cluster: &ClusterPlan, node: NodeId) -> &'a str {
     let place = usize::from(node.0).wrapping_sub(1);
     cluster.hosts.get(place).map_or("?", |host| words.host(*host))
 }
 
-pub fn describe_nodes(words: &Words<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
+pub fn describe_nodes(words: &Describer<'_>, cluster: &ClusterPlan, ids: &[NodeId]) -> String {
     Vec::from_iter(ids.iter().map(|id| describe_node(&words, cluster, *id))).join(", ")
 }
 
-pub fn describe_quorum_of(words: &Words<'_>, cluster: ClusterRef) -> String {
+pub fn describe_quorum_of(words: &Describer<'_>, cluster: ClusterRef) -> String {
     match words.plan.clusters().len() {
         1 => "the quorum".to_string(),
         _ => format!("the quorum of {}", words.plan.cluster(cluster).name),
     }
 }
 
-pub fn describe_group(words: &Words<'_>, cluster: ClusterRef, group: GroupId) -> String {
+pub fn describe_group(words: &Describer<'_>, cluster: ClusterRef, group: GroupId) -> String {
     let groups = &words.plan.cluster(cluster).config.groups;
     let name = groups.get(usize::from(group.0)).map_or("?", |g| g.name.as_str());
     match name {
@@ -187,13 +191,17 @@ pub fn describe_group(words: &Words<'_>, cluster: ClusterRef, group: GroupId) ->
     }
 }
 
-pub fn describe_resource(words: &Words<'_>, cluster: ClusterRef, resource: ResourceId) -> String {
+pub fn describe_resource(
+    words: &Describer<'_>,
+    cluster: ClusterRef,
+    resource: ResourceId,
+) -> String {
     let resources = &words.plan.cluster(cluster).config.resources;
     let name = resources.get(usize::from(resource.0)).map_or("?", |r| r.name.as_str());
     format!("resource {name}")
 }
 
-pub fn describe_disks(words: &Words<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
+pub fn describe_disks(words: &Describer<'_>, cluster: ClusterRef, disks: &[DiskId]) -> String {
     let all = &words.plan.cluster(cluster).config.disks;
     let name = |d: &DiskId| all.get(usize::from(d.0)).map_or("?", |d| d.name.as_str());
     let names: Vec<&str> = disks.iter().map(name).collect();
@@ -207,8 +215,8 @@ pub fn start_switches(switches: &StartSwitches) -> String {
 }
 
 /// Formats a version and its service pack, such as `NT 4.0 SP6`.
-pub(super) fn in_words(profile: &ClusterProfile) -> String {
-    let version = version_word(profile.version);
+pub(super) fn describe_profile(profile: &ClusterProfile) -> String {
+    let version = version_name(profile.version);
     match profile.service_pack {
         0 => version.to_string(),
         sp => format!("{version} SP{sp}"),
@@ -216,7 +224,7 @@ pub(super) fn in_words(profile: &ClusterProfile) -> String {
 }
 
 /// Returns the display name of a version, such as `NT 4.0`.
-pub(super) fn version_word(version: ClusterVersion) -> &'static str {
+pub(super) fn version_name(version: ClusterVersion) -> &'static str {
     match version {
         ClusterVersion::Nt40 => "NT 4.0",
         ClusterVersion::W2k => "Windows 2000",

@@ -12,18 +12,18 @@ use crate::model::reading::refs::{
 use winstorm_base::{ActorId, Odds};
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Build, Choose, Fault, HostRef, HostTarget, Occurrence, Stage, Undo, Word, off_already,
-    table_word, word,
+    ActionContext, Fault, HostRef, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, Undo,
+    keyword, off_already, table_keyword,
 };
-use winstorm_sim::Life;
+use winstorm_sim::HostState;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
 use winstorm_sim::shared::{BusFault, Initiator, MediaError, Signature};
 
 /// The cluster fault keywords, most commonly used first.
-pub static FAULTS: &[Word<Fault>] = &[
-    word(
+pub static FAULTS: &[Keyword<Fault>] = &[
+    keyword(
         key(
             "cut_network",
             Either(CUT_KINDS),
@@ -33,7 +33,7 @@ pub static FAULTS: &[Word<Fault>] = &[
          still send, and hear nothing, or the other way round.",
         |build, entry| cut_network(build, &entry.node),
     ),
-    word(
+    keyword(
         key("bus_reset", Either(ANY_CLUSTER), "Every reservation on the shared bus is broken."),
         "A SCSI adapter resets the shared bus, as it does after an error: all reservations of disks are gone, and \
          whoever owned one has to take it again before another does.",
@@ -42,21 +42,21 @@ pub static FAULTS: &[Word<Fault>] = &[
             let says = format!("the bus of {} is reset", build.plan.clusters()[site].name);
             let fault = Fault::new(says, move |_, stage| {
                 let mut hosts = stage.world.clusters()[site].spec().hosts.iter();
-                let up = hosts.position(|&host| stage.world.host(host).life() == Life::On);
+                let up = hosts.position(|&host| stage.world.host(host).state() == HostState::On);
                 if let Some(node) = up {
                     stage.world.reset_bus_by_fault(site, Initiator(node as u8), stage.sched);
                 }
                 Undo::NOTHING
             });
-            Some(fault.over_at_once())
+            Some(fault.instantaneous())
         },
     ),
-    word(
+    keyword(
         key("cable_pulled", Hosts, "Nodes are cut off from the shared disks."),
         "The cable between a node and the shared disks comes loose: the node is well, and sees none of them.",
         |build, entry| {
             let (cluster, nodes) = node_target(build, &entry.node)?;
-            let who = build.words().target(&nodes);
+            let who = build.describer().target(&nodes);
             let fault =
                 Fault::new(format!("{who} is cut off from the shared disks"), move |hit, stage| {
                     pull_cables(cluster, hit, true, stage);
@@ -64,7 +64,7 @@ pub static FAULTS: &[Word<Fault>] = &[
                         if off_already(&hit.hosts, stage.world).is_none() {
                             // The node was powered on during the fault, so the fault did have an
                             // effect.
-                            hit.in_vain = None;
+                            hit.no_effect_reason = None;
                         }
                         pull_cables(cluster, hit, false, stage);
                     })
@@ -72,7 +72,7 @@ pub static FAULTS: &[Word<Fault>] = &[
             Some(Fault { hosts: Some(nodes), ..fault }.needs_power())
         },
     ),
-    word(
+    keyword(
         key("disk_failed", Refs("disk"), "Shared disks answer nobody."),
         "A shared disk, or the whole array behind it, is dead for every node.",
         |build, entry| {
@@ -81,7 +81,7 @@ pub static FAULTS: &[Word<Fault>] = &[
             })
         },
     ),
-    word(
+    keyword(
         key("disk_full", Refs("disk"), "Shared disks accept no further write."),
         "The last free space of a shared disk is used up. On the quorum disk that stops the whole cluster.",
         |build, entry| {
@@ -90,7 +90,7 @@ pub static FAULTS: &[Word<Fault>] = &[
             })
         },
     ),
-    table_word(
+    table_keyword(
         key("disk_slow", Table(&SLOWER), "Operations on shared disks take longer."),
         "The array rebuilds itself after a disk was replaced, or a backup reads all of it.",
         |build, table| {
@@ -101,7 +101,7 @@ pub static FAULTS: &[Word<Fault>] = &[
             })
         },
     ),
-    word(
+    keyword(
         key("dirty_volume", Refs("disk"), "Volumes are marked dirty: the next mount checks them."),
         "A volume was not closed properly. Whoever takes it next has chkdsk look through it first, which can take \
          hours, and the group waits.",
@@ -109,17 +109,17 @@ pub static FAULTS: &[Word<Fault>] = &[
             let fault = disks(build, &entry.node, ("dirty", "is marked dirty"), |disk, begins| {
                 begins.then_some(BusFault::Media { disk, error: MediaError::Dirty })
             })?;
-            let says = format!("the volume of {}", fault.says);
-            Some(Fault { says, ..fault }.over_at_once())
+            let says = format!("the volume of {}", fault.description);
+            Some(Fault { description: says, ..fault }.instantaneous())
         },
     ),
-    word(
+    keyword(
         key("monitor_dies", Ref("resource"), "The resource monitor of a resource dies."),
         "The process that watches a cluster's resources (resrcmon.exe) ends with an error, and takes with it what \
          it had started.",
         |build, entry| {
             let (cluster, id) = resource_named(build, &entry.node)?;
-            let resource = describe_resource(&build.words(), cluster, id);
+            let resource = describe_resource(&build.describer(), cluster, id);
             let says = format!("the resource monitor of {resource} dies");
             let fault = Fault::new(says, move |hit, stage| {
                 let site = &stage.world.clusters()[cluster.index()];
@@ -130,7 +130,7 @@ pub static FAULTS: &[Word<Fault>] = &[
                 }
                 Undo::NOTHING
             });
-            Some(fault.over_at_once())
+            Some(fault.instantaneous())
         },
     ),
 ];
@@ -141,36 +141,36 @@ const CUT_KINDS: &[Kind] = &[Table(&CUT), Ref("network")];
 static CUT: Spec = spec(
     "a cut network",
     &[
-        must("network", Ref("network"), "The network."),
+        required_key("network", Ref("network"), "The network."),
         key("nodes", Hosts, "Whose adapters. Default: those of every node."),
-        key("way", Word(&["both", "out", "in"]), "Which way is silent. Default both."),
+        key("way", Keyword(&["both", "out", "in"]), "Which way is silent. Default both."),
     ],
 );
 
 static SLOWER: Spec = spec(
     "a slow shared disk",
     &[
-        must("disk", Refs("disk"), "Which disks."),
-        must("factor", Number(2, 100_000), "How many times as long."),
+        required_key("disk", Refs("disk"), "Which disks."),
+        required_key("factor", Number(2, 100_000), "How many times as long."),
     ],
 );
 
 /// The key under which a fault holds a host's cut adapter.
 const ADAPTER: &str = "adapter";
 
-fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
+fn cut_network(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let (cluster, network) = network_named(build, node.or_key("network")?)?;
     let nodes = match node.keys().get("nodes") {
         Some(node) => {
             let (other, nodes) = node_target(build, node)?;
             if other != cluster {
-                build.mistake(node.span, "these are nodes of another cluster");
+                build.report_error(node.span, "these are nodes of another cluster");
             }
             nodes
         }
         None => {
             let hosts = build.plan.cluster(cluster).hosts.clone();
-            HostTarget { hosts, choose: Choose::All }
+            HostTarget { hosts, selection: Selection::All }
         }
     };
     let (is, scope): (_, Option<fn(ActorId, _) -> RuleScope>) = match node.keys().text("way") {
@@ -180,11 +180,11 @@ fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
     };
     let plan = build.plan.cluster(cluster);
     let name = &plan.config.networks[usize::from(network.0)].name;
-    let says = format!("{} {is} on network {name}", build.words().target(&nodes));
+    let says = format!("{} {is} on network {name}", build.describer().target(&nodes));
     let fault = Fault::new(says, move |hit, stage| {
         let Some(scope) = scope else {
             hit.silences_hosts(stage.world);
-            return hit.at_each(stage, move |host, begins, stage| {
+            return hit.for_each_host(stage, move |host, begins, stage| {
                 if stage.hold(host, ADAPTER, u32::from(network.0), begins) {
                     stage.world.set_adapter(host.id(), network, !begins, stage.sched);
                 }
@@ -193,8 +193,9 @@ fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
         let subnet = stage.world.clusters()[cluster.index()].spec().subnets[usize::from(network.0)];
         let how = Impairment::Loss(Odds { numerator: 1, denominator: 1 });
         for host in hit.hosts.clone() {
-            let effect = RuleEffect::Impair { scope: scope(ActorId(host.0), subnet), how };
-            hit.rule(&format!("/{}", host.0), effect, stage);
+            let effect =
+                RuleEffect::Impair { scope: scope(ActorId(host.0), subnet), impairment: how };
+            hit.add_rule(&format!("/{}", host.0), effect, stage);
         }
         Undo::NOTHING
     });
@@ -204,7 +205,7 @@ fn cut_network(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
 /// The key under which a fault holds a host's pulled cable to the shared disks.
 const CABLE: &str = "cable";
 
-fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Stage<'_>) {
+fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut ActionContext<'_>) {
     for host in &hit.hosts {
         if !stage.hold(*host, CABLE, 0, out) {
             continue;
@@ -222,18 +223,18 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, stage: &mut Sta
 /// `what` is the key under which the fault is held while it lasts. `fault` returns the bus fault to
 /// apply to each disk when the fault begins (`true`) or ends (`false`).
 fn disks(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     node: &Item,
     (what, says): (&'static str, &str),
     fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
     let (cluster, disks) = all_named(build, "disk", node, disk_named)?;
-    let says = format!("{} {says}", describe_disks(&build.words(), cluster, &disks));
+    let says = format!("{} {says}", describe_disks(&build.describer(), cluster, &disks));
     // A shared disk belongs to no host, so its holds are counted at the first node.
     let first = *build.plan.cluster(cluster).hosts.first()?;
     Some(Fault::new(says, move |_, stage| {
         let disks = disks.clone();
-        let set_all = move |begins, stage: &mut Stage<'_>| {
+        let set_all = move |begins, stage: &mut ActionContext<'_>| {
             for disk in &disks {
                 if !stage.hold(first, what, disk.0.into(), begins) {
                     continue;

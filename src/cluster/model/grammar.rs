@@ -5,7 +5,7 @@ use super::words::PARAMETERS;
 use crate::{NetworkRole, RestartAction};
 use winstorm_netbios::wins::model::words::SERVER;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Brought, Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{ContributedKeys, Key, Spec, key, required_key, spec};
 use winstorm_scenario::language::DISK_PARAMETERS;
 use winstorm_scenario::parameters::EnumKind;
 
@@ -31,13 +31,17 @@ const TYPES: &[&str] = &[
 ];
 
 /// The keys that clusters contribute to the scenario language.
-pub(super) static KEYS: &[Brought] = &[
-    Brought {
+pub(super) static KEYS: &[ContributedKeys] = &[
+    ContributedKeys {
         to: "a scenario",
-        behind: "router",
+        after: "router",
         keys: &[key("cluster", Named("cluster", &Table(&CLUSTER)), "Clusters.")],
     },
-    Brought { to: "a service", behind: "", keys: &[key("cluster_aware", Switch, AWARE_DOC)] },
+    ContributedKeys {
+        to: "a service",
+        after: "",
+        keys: &[key("cluster_aware", Switch, AWARE_DOC)],
+    },
 ];
 const AWARE_DOC: &str = "Whether its keys are in the cluster registry. Default false.";
 
@@ -46,20 +50,24 @@ static CLUSTER: Spec = Spec {
     ..spec(
         "a cluster",
         &[
-            must("nodes", Hosts, "The hosts that are its nodes, in order: the first is node 1."),
-            must(
+            required_key(
+                "nodes",
+                Hosts,
+                "The hosts that are its nodes, in order: the first is node 1.",
+            ),
+            required_key(
                 "networks",
                 Named("network", &NetworkRole::KIND),
                 "Subnets, and what each may carry.",
             ),
-            must(
+            required_key(
                 "quorum",
                 Text,
                 "What decides who is the cluster: a disk, \"local\" or \"majority-node-set\".",
             ),
             key(
                 "profile",
-                Word(CLUSTER_PROFILES),
+                Keyword(CLUSTER_PROFILES),
                 "The version it behaves like. Default: that of its hosts, with the last service pack.",
             ),
             key("computer", Text, "Its network name. Default: its name in capitals."),
@@ -73,7 +81,7 @@ static CLUSTER: Spec = Spec {
             key("starts_after", Range, "From boot to the start of the service. Default 5s."),
             key(
                 "switches",
-                List(&Word(&SWITCHES)),
+                List(&Keyword(&SWITCHES)),
                 "What the service is started with. Default none.",
             ),
             key("force_quorum", Hosts, "Nodes of a forced majority node set. Default none."),
@@ -87,7 +95,7 @@ static DISK: Spec = Spec {
     ..spec(
         "a shared disk",
         &[
-            must("letter", Text, "The drive letter of its volume."),
+            required_key("letter", Text, "The drive letter of its volume."),
             key(
                 "signature",
                 Text,
@@ -117,7 +125,7 @@ static GROUP: Spec = spec(
 
 /// The keys that every resource accepts.
 pub const RESOURCE_KEYS: &[Key] = &[
-    must("type", Word(TYPES), "What it is."),
+    required_key("type", Keyword(TYPES), "What it is."),
     key("depends_on", List(&Ref("resource")), "Resources of its group that come before it."),
     key("possible_owners", Hosts, "Nodes that can run it. Default: all."),
     key("looks_alive", Interval, "Between two cheap polls. Default: the cluster's."),
@@ -153,5 +161,5 @@ pub(super) static RESOURCE: Spec =
     Spec { more: RESOURCE_PROPERTIES, ..spec("a resource", RESOURCE_KEYS) };
 
 /// The key with which a keyword selects its cluster.
-pub(super) const WHICH: Key =
+pub(super) const CLUSTER_SELECTOR: Key =
     key("cluster", Ref("cluster"), "Which cluster. Default: the only one.");

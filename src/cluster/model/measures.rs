@@ -3,18 +3,18 @@
 //! In metric names, CLUSTER is omitted if there is only one cluster. GROUP is the group's name in
 //! lower case with dashes.
 
-use super::ClusterNews;
+use super::ClusterProtocolEvent;
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use crate::{GroupId, NodeId, NodeSet, ResourceState, Sighting};
+use crate::{ClusterObservation, GroupId, NodeId, NodeSet, ResourceState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::catalogue::{NOBODY, YES_OR_NO};
+use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{measures, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Counts, Heading, Readings, Watcher};
-use winstorm_sim::{Happening, News, What};
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 macro_rules! rules {
     ($($(#[$holds:meta])* $rule:ident = $name:literal,)*) => {
@@ -114,7 +114,7 @@ measures! {
 
 /// A finding of the oracle about a node's cluster.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum OfCluster {
+pub(super) enum ClusterFinding {
     /// The node has taken a group. `awaited` is set if the group should be online but is not.
     Taken { group: GroupId, awaited: bool },
     /// The group has a new owner, or none.
@@ -124,15 +124,15 @@ pub(super) enum OfCluster {
     /// A node continues without some changes to a key, which were made over `span`.
     Lost { changes: u64, span: SimDuration },
     /// The named invariant was violated, with the article that may explain the violation.
-    Broken(&'static str, Option<&'static str>),
+    Violation(&'static str, Option<&'static str>),
     /// The run has ended while the group should be online.
     StillWanted(GroupId),
 }
 
-impl News for OfCluster {}
+impl ProtocolEvent for ClusterFinding {}
 
 #[derive(Clone, Default)]
-struct MeasuredGroup {
+struct GroupMetrics {
     /// The time at which the group stopped being online. `None` if it is online or never was.
     down: Option<SimTime>,
     downtime: Distribution,
@@ -143,8 +143,8 @@ struct MeasuredGroup {
 }
 
 #[derive(Default)]
-struct MeasuredCluster {
-    groups: Vec<MeasuredGroup>,
+struct ClusterMetrics {
+    groups: Vec<GroupMetrics>,
     downtime: Distribution,
     detect: Distribution,
     arbitrate: Distribution,
@@ -162,10 +162,10 @@ struct MeasuredCluster {
     quirks: BTreeMap<&'static str, u64>,
 }
 
-struct ClusterMeasures {
+struct ClusterCollector {
     plan: Arc<Plan>,
     nodes: Vec<Option<(usize, NodeId)>>,
-    clusters: Vec<MeasuredCluster>,
+    clusters: Vec<ClusterMetrics>,
 }
 
 /// Returns the cluster index and node ID of each host that is a node, indexed by host. Returns
@@ -181,24 +181,27 @@ pub(super) fn nodes_of(plan: &Plan) -> Option<Vec<Option<(usize, NodeId)>>> {
     Some(nodes)
 }
 
-pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    let group = MeasuredGroup { owners: vec![(0.0, 0)], ..MeasuredGroup::default() };
-    let cluster = |plan: &ClusterPlan| MeasuredCluster {
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    let group = GroupMetrics { owners: vec![(0.0, 0)], ..GroupMetrics::default() };
+    let cluster = |plan: &ClusterPlan| ClusterMetrics {
         groups: vec![group.clone(); plan.config.groups.len()],
         counts: Counts::of(MEASURES, |measure| !measure.each && !measure.is_counted_when_seen()),
-        ..MeasuredCluster::default()
+        ..ClusterMetrics::default()
     };
     let clusters = plan.clusters().iter().map(cluster).collect();
-    Some(Box::new(ClusterMeasures { plan: plan.clone(), nodes: nodes_of(plan)?, clusters }))
+    Some(Box::new(ClusterCollector { plan: plan.clone(), nodes: nodes_of(plan)?, clusters }))
 }
 
-impl Watcher for ClusterMeasures {
-    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
+impl Collector for ClusterCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
         let (site, node) = self.nodes[host.0 as usize]?;
         let cluster = &mut self.clusters[site];
-        match (what, what.news()) {
-            (_, Some(&ClusterNews::Observed(seen))) => cluster.observed(at, node, seen),
-            (_, Some(ClusterNews::Down(_))) => {
+        match (what, what.protocol_event()) {
+            (_, Some(&ClusterProtocolEvent::Observed(seen))) => cluster.observed(at, node, seen),
+            (_, Some(ClusterProtocolEvent::Down(_))) => {
                 cluster.arbitrating.remove(&node);
                 cluster.members.remove(&node);
                 // There is nothing to detect if no other node counts this one as a member.
@@ -206,8 +209,8 @@ impl Watcher for ClusterMeasures {
                     cluster.silent_since.get_or_insert(at);
                 }
             }
-            (What::BusReset { .. }, _) => cluster.counts.add(&BUS_RESETS, 1),
-            _ => cluster.found(at, node, *what.news()?),
+            (HostEventKind::BusReset { .. }, _) => cluster.counts.add(&BUS_RESETS, 1),
+            _ => cluster.on_finding(at, node, *what.protocol_event()?),
         }
         None
     }
@@ -217,12 +220,13 @@ impl Watcher for ClusterMeasures {
             let name = if self.plan.clusters().len() > 1 { &plan.name[..] } else { "" };
             for (config, group) in plan.config.groups.iter().zip(&mut cluster.groups) {
                 // A group that is still down at the end of the run was down for at least this long.
-                group.back(end, &mut cluster.downtime);
-                let downtime = GROUP_DOWNTIME.of(&[name, &slug(&config.name)], &group.downtime);
+                group.end_downtime(end, &mut cluster.downtime);
+                let downtime =
+                    GROUP_DOWNTIME.summarize(&[name, &slug(&config.name)], &group.downtime);
                 out.under(Heading::Failover).extend(downtime);
                 let chart = format!("owners-{}", plan.name);
                 let nodes = (1..).zip(plan.hosts.iter().map(|&host| self.plan.name_of(host)));
-                for (number, owner) in nodes.chain([(0, NOBODY)]) {
+                for (number, owner) in nodes.chain([(0, NONE_SERIES_SUFFIX)]) {
                     let owns = Vec::from_iter(
                         group.owners.iter().map(|&(at, node)| (at, f64::from(node == number))),
                     );
@@ -232,12 +236,12 @@ impl Watcher for ClusterMeasures {
                 }
             }
             let out = out.under(Heading::Failover);
-            out.extend(DOWNTIME.of(&[name], &cluster.downtime));
-            out.extend(DETECT.of(&[name], &cluster.detect));
-            out.extend(ARBITRATE.of(&[name], &cluster.arbitrate));
-            out.extend(ONLINE.of(&[name], &cluster.online));
-            out.extend(RECOVERY_POINT.of(&[name], &cluster.recovery_point));
-            out.extend(cluster.counts.measures(&[name]));
+            out.extend(DOWNTIME.summarize(&[name], &cluster.downtime));
+            out.extend(DETECT.summarize(&[name], &cluster.detect));
+            out.extend(ARBITRATE.summarize(&[name], &cluster.arbitrate));
+            out.extend(ONLINE.summarize(&[name], &cluster.online));
+            out.extend(RECOVERY_POINT.summarize(&[name], &cluster.recovery_point));
+            out.extend(cluster.counts.metrics(&[name]));
             for (measure, counts) in [(&BROKEN, &cluster.rules), (&QUIRK, &cluster.quirks)] {
                 out.extend(counts.iter().map(|(of, n)| measure.count(&[name, of], *n as f64)));
             }
@@ -245,42 +249,44 @@ impl Watcher for ClusterMeasures {
     }
 }
 
-impl MeasuredGroup {
+impl GroupMetrics {
     /// Ends the group's downtime, and records it both for the group and in `all`.
-    fn back(&mut self, at: SimTime, all: &mut Distribution) {
+    fn end_downtime(&mut self, at: SimTime, all: &mut Distribution) {
         all.record_since(self.down, at);
         self.downtime.record_since(self.down.take(), at);
     }
 }
 
-impl MeasuredCluster {
-    fn found(&mut self, at: SimTime, node: NodeId, found: OfCluster) {
+impl ClusterMetrics {
+    fn on_finding(&mut self, at: SimTime, node: NodeId, found: ClusterFinding) {
         match found {
-            OfCluster::Taken { group, awaited } => {
+            ClusterFinding::Taken { group, awaited } => {
                 let group = &mut self.groups[usize::from(group.0)];
                 // A group that moves between nodes without coming online keeps its original start
                 // time.
                 group.taken = group.taken.or(Some(at)).filter(|_| awaited);
                 group.owners.push((at.as_secs_f64(), node.0));
             }
-            OfCluster::Owner(group, owner) => {
+            ClusterFinding::Owner(group, owner) => {
                 let owners = &mut self.groups[usize::from(group.0)].owners;
                 let number = owner.map_or(0, |owner| owner.0);
                 if owners.last().is_none_or(|&(_, last)| last != number) {
                     owners.push((at.as_secs_f64(), number));
                 }
             }
-            OfCluster::Online(group, false) => self.groups[usize::from(group.0)].down = Some(at),
-            OfCluster::Online(group, true) | OfCluster::StillWanted(group) => {
+            ClusterFinding::Online(group, false) => {
+                self.groups[usize::from(group.0)].down = Some(at)
+            }
+            ClusterFinding::Online(group, true) | ClusterFinding::StillWanted(group) => {
                 let group = &mut self.groups[usize::from(group.0)];
-                group.back(at, &mut self.downtime);
+                group.end_downtime(at, &mut self.downtime);
                 self.online.record_since(group.taken.take(), at);
             }
-            OfCluster::Lost { changes, span } => {
+            ClusterFinding::Lost { changes, span } => {
                 self.counts.add(&LOST_CHANGES, changes);
                 self.recovery_point.record_duration(span);
             }
-            OfCluster::Broken(rule, quirk) => {
+            ClusterFinding::Violation(rule, quirk) => {
                 self.counts.add(&BREACHES, 1);
                 *self.rules.entry(rule).or_default() += 1;
                 quirk.into_iter().for_each(|quirk| *self.quirks.entry(quirk).or_default() += 1);
@@ -288,37 +294,37 @@ impl MeasuredCluster {
         }
     }
 
-    fn observed(&mut self, at: SimTime, node: NodeId, seen: Sighting) {
+    fn observed(&mut self, at: SimTime, node: NodeId, seen: ClusterObservation) {
         let counted = match seen {
-            Sighting::Members(members) => {
+            ClusterObservation::Members(members) => {
                 self.members.insert(node, members);
                 return;
             }
-            Sighting::Formed => {
+            ClusterObservation::Formed => {
                 self.silent_since = None;
                 &FORMED
             }
-            Sighting::RegroupBegan => {
+            ClusterObservation::RegroupBegan => {
                 self.detect.record_since(self.silent_since.take(), at);
                 &REGROUPS
             }
-            Sighting::ArbitrationBegan { challenge } => {
+            ClusterObservation::ArbitrationBegan { challenge } => {
                 self.arbitrating.insert(node, at);
                 if challenge { &CHALLENGES } else { return }
             }
-            Sighting::ArbitrationEnded { won } => {
+            ClusterObservation::ArbitrationEnded { won } => {
                 self.arbitrate.record_since(self.arbitrating.remove(&node).filter(|_| won), at);
                 if won { &ARBITRATIONS_WON } else { &ARBITRATIONS_LOST }
             }
-            Sighting::CheckpointRestored { digest, .. } => {
+            ClusterObservation::CheckpointRestored { digest, .. } => {
                 self.counts.add(&CHECKPOINT_FAILURES, u64::from(digest.is_none()));
                 &CHECKPOINT_RESTORES
             }
-            Sighting::Joined => &JOINED,
-            Sighting::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
-            Sighting::ReplayBegan { .. } => &LOG_REPLAYS,
-            Sighting::Replayed { .. } => &REPLAYED_CHANGES,
-            Sighting::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
+            ClusterObservation::Joined => &JOINED,
+            ClusterObservation::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
+            ClusterObservation::ReplayBegan { .. } => &LOG_REPLAYS,
+            ClusterObservation::Replayed { .. } => &REPLAYED_CHANGES,
+            ClusterObservation::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
             _ => return,
         };
         self.counts.add(counted, 1);

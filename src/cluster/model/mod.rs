@@ -28,31 +28,31 @@ pub mod watch;
 pub mod words;
 
 pub use asked::{ClusterWorld, ClusteredHost};
-pub use news::{ClusterNews, KeyEvent, key_number};
+pub use news::{ClusterProtocolEvent, KeyEvent, key_number};
 pub use service::{CLUSTER_KEY, ClusterHost};
 pub use site::{ClusterSite, ClusterSpec};
 
-use crate::model::reading::servers::idle_at_clusters;
+use crate::model::reading::servers::check_ineffective_cluster_settings;
 use plan::ClusterPlanExt;
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::metrics::catalogue::InvariantGroup;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Protocol, Ruling, Watching};
+use winstorm_scenario::{BuiltinInvariants, Instrumentation, Plugin};
 
 /// The plugin that registers clusters with the simulator.
-pub static CLUSTER: Protocol = Protocol {
+pub static CLUSTER: Plugin = Plugin {
     faults: faults::FAULTS,
     steps: steps::STEPS,
     conditions: conditions::CONDITIONS,
-    watching: Watching {
-        witness: watch::witness,
-        watcher: measures::watcher,
-        measures: &[(Heading::Failover, measures::MEASURES)],
+    instrumentation: Instrumentation {
+        oracle: watch::oracle,
+        collector: measures::collector,
+        metrics: &[(Heading::Failover, measures::MEASURES)],
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[("owners-", "Which node owns the groups of ", "group: owner")],
         events: news::events,
-        rule_books: &[],
-        rules: Some(Ruling {
+        invariant_sets: &[],
+        builtin_invariants: Some(BuiltinInvariants {
             group: InvariantGroup {
                 title: "clusters keep their rules",
                 names: measures::RULES,
@@ -60,12 +60,12 @@ pub static CLUSTER: Protocol = Protocol {
             },
             apply_to: |plan| !plan.clusters().is_empty(),
         }),
-        narrator: watch::narrator,
+        formatter: watch::formatter,
         packet: packets::packet,
         state: watch::state,
         lane: watch::lane,
     },
-    other_words: &[
+    aliases: &[
         (&["owner"], &["group_owner"]),
         (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
         (&["offline", "take_offline"], &["offline_group"]),
@@ -79,12 +79,12 @@ pub static CLUSTER: Protocol = Protocol {
         (&["failover", "move"], &["move_group", "roam", "roaming"]),
     ],
     setup: Some(&scenario::ClusterSetup),
-    checks: &[|build| idle_at_clusters(build)],
-    ..Protocol::NOTHING
+    checks: &[|build| check_ineffective_cluster_settings(build)],
+    ..Plugin::EMPTY
 };
 
 /// The plugin that registers the repair steps, which act on a cluster from outside.
-pub static REPAIRS: Protocol = Protocol { steps: repairs::STEPS, ..Protocol::NOTHING };
+pub static REPAIRS: Plugin = Plugin { steps: repairs::STEPS, ..Plugin::EMPTY };
 
 /// The accepted kinds of a value that selects a cluster: a switch or a cluster name.
 const ANY_CLUSTER: &[Kind] = &[Kind::Switch, Kind::Ref("cluster")];

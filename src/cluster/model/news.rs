@@ -1,9 +1,9 @@
 //! The protocol events and event log entries that a simulated cluster service emits.
 
-use crate::{ClusterEvent, HaltReason, ResourceId, Sighting};
+use crate::{ClusterEvent, ClusterObservation, HaltReason, ResourceId};
 use winstorm_base::hash_bytes;
 use winstorm_registry::KeyPath;
-use winstorm_sim::{LogEntry, News};
+use winstorm_sim::{LogEntry, ProtocolEvent};
 
 /// The event that the service control manager logs when the service ends with an error.
 pub(super) const ENDED_WITH_ERROR: LogEntry =
@@ -21,14 +21,14 @@ pub(super) fn events() -> Vec<LogEntry> {
 
 /// An event on a cluster node.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub enum ClusterNews {
+pub enum ClusterProtocolEvent {
     /// The cluster service was started.
     Up,
     /// The cluster service has ended: it halted for the given reason, or was stopped or killed
     /// (`None`).
     Down(Option<HaltReason>),
     /// The cluster service reported an observation.
-    Observed(Sighting),
+    Observed(ClusterObservation),
     /// The cluster service has answered a request.
     Answer {
         /// The request's number.
@@ -61,9 +61,9 @@ pub enum ClusterNews {
     },
 }
 
-impl News for ClusterNews {
+impl ProtocolEvent for ClusterProtocolEvent {
     fn moves_roles(&self) -> bool {
-        matches!(self, ClusterNews::Observed(_) | ClusterNews::Down(_))
+        matches!(self, ClusterProtocolEvent::Observed(_) | ClusterProtocolEvent::Down(_))
     }
 }
 

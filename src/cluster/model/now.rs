@@ -8,7 +8,7 @@ use crate::{
     ClusterNode, GroupId, NodeId, ResourceConfig, ResourceId, ResourceKind, ResourceState,
 };
 use std::net::Ipv4Addr;
-use winstorm_sim::{HostId, Life, World};
+use winstorm_sim::{HostId, HostState, World};
 
 /// Returns a host's cluster service, or `None` if it is not running.
 pub fn service(host: HostId, world: &World) -> Option<&ClusterNode> {
@@ -18,7 +18,7 @@ pub fn service(host: HostId, world: &World) -> Option<&ClusterNode> {
 /// Returns the first host that is powered on and whose service is a member.
 pub fn member(site: &ClusterSite, world: &World) -> Option<HostId> {
     let is_member = |host: &HostId| {
-        world.host(*host).life() == Life::On
+        world.host(*host).state() == HostState::On
             && service(*host, world).is_some_and(ClusterNode::is_member)
     };
     site.spec().hosts.iter().copied().find(is_member)
@@ -92,7 +92,8 @@ pub fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) -> bool {
 /// (`GetClusterGroupState`).
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let host = site.owner(group).and_then(|owner| site.host(owner)).map(|host| world.host(host));
-    let Some(part) = host.filter(|host| host.life() != Life::Off).and_then(|host| host.cluster())
+    let Some(part) =
+        host.filter(|host| host.state() != HostState::Off).and_then(|host| host.cluster())
     else {
         return false;
     };
@@ -111,7 +112,8 @@ pub fn is_wanted(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let groups = database.groups();
     let goes_with = groups.iter().any(|(id, config)| *id == group && config.online_at_start);
     let mut resources = service.resources_of(group).peekable();
-    resources.peek().is_some() && resources.all(|id| database.wished(id).unwrap_or(goes_with))
+    resources.peek().is_some()
+        && resources.all(|id| database.persistent_state(id).unwrap_or(goes_with))
 }
 
 /// Returns the first address that a resource depends on, as of its last start on its owner. An
@@ -122,7 +124,7 @@ pub fn address_of(id: ResourceId, site: &ClusterSite, world: &World) -> Option<I
     let (mut seen, mut next) = (vec![id], vec![id]);
     let mut addresses = Vec::new();
     while let Some(id) = next.pop() {
-        let Some(config) = part.started(id) else { continue };
+        let Some(config) = part.config_at_start(id) else { continue };
         if let ResourceKind::IpAddress { address, .. } = config.kind {
             addresses.push((id, address));
         }

@@ -5,39 +5,46 @@ use crate::wire::{
     ClusterBody, DbChange, FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, Packet,
     QuorumFileOperation, QuorumFileResult, RpcKind, Segment, Update, UpdateMessage, Wire,
 };
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let packet = header.has_port(PORT).then(|| Packet::decode(payload).ok())??;
     // Mix in the instance, to keep the transactions of different clusters apart.
     let round = |number: u64| u64::from(packet.header.instance) << 32 ^ number;
     Some(match packet.body {
-        ClusterBody::Heartbeat { .. } => PacketWords::routine("heartbeat", "a heartbeat"),
+        ClusterBody::Heartbeat { .. } => PacketDescription::routine("heartbeat", "a heartbeat"),
         ClusterBody::Regroup(it) => {
             let says =
                 format!("its part in regroup {}, stage {:?}", it.epoch, it.stage).to_lowercase();
-            PacketWords { transaction: Some(!round(it.epoch)), ..PacketWords::new("regroup", says) }
+            PacketDescription {
+                transaction: Some(!round(it.epoch)),
+                ..PacketDescription::new("regroup", says)
+            }
         }
         ClusterBody::Poison { .. } => {
-            PacketWords::new("poison", "a poison packet: it is no member")
+            PacketDescription::new("poison", "a poison packet: it is no member")
         }
-        ClusterBody::Leave { .. } => PacketWords::new("leave", "word that it leaves the cluster"),
-        ClusterBody::ShutsDown { .. } => PacketWords::new("shutdown", "word that it shuts down"),
-        ClusterBody::Probe(_) => PacketWords::new("probe", "a search for a sponsor"),
-        ClusterBody::Offer { .. } => PacketWords::new("offer", "a sponsor's answer"),
-        ClusterBody::Join(_) => PacketWords::new("join", "a request to join"),
+        ClusterBody::Leave { .. } => {
+            PacketDescription::new("leave", "word that it leaves the cluster")
+        }
+        ClusterBody::ShutsDown { .. } => {
+            PacketDescription::new("shutdown", "word that it shuts down")
+        }
+        ClusterBody::Probe(_) => PacketDescription::new("probe", "a search for a sponsor"),
+        ClusterBody::Offer { .. } => PacketDescription::new("offer", "a sponsor's answer"),
+        ClusterBody::Join(_) => PacketDescription::new("join", "a request to join"),
         ClusterBody::Refusal { error } => {
-            PacketWords::new("refusal", format!("a refusal: {error}"))
+            PacketDescription::new("refusal", format!("a refusal: {error}"))
         }
         ClusterBody::Segment(it) if it.bytes.is_empty() => {
-            PacketWords::routine("ack", "an acknowledgement")
+            PacketDescription::routine("ack", "an acknowledgement")
         }
-        ClusterBody::Segment(it) => match call(&it).filter(|_| it.is_last()) {
-            Some(words) => PacketWords { transaction: words.transaction.map(round), ..words },
-            None => PacketWords::new(
+        ClusterBody::Segment(it) => match describe_call(&it).filter(|_| it.is_last()) {
+            Some(words) => PacketDescription { transaction: words.transaction.map(round), ..words },
+            None => PacketDescription::new(
                 "part of a call",
                 format!("{} bytes of a long call", it.bytes.len()),
             ),
@@ -46,7 +53,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     })
 }
 
-fn call(segment: &Segment<'_>) -> Option<PacketWords> {
+fn describe_call(segment: &Segment<'_>) -> Option<PacketDescription> {
     if segment.kind == KIND_JOIN {
         let says = match JoinMessage::decode(segment.bytes).ok()? {
             JoinMessage::Snapshot { sequence, .. } => {
@@ -60,41 +67,47 @@ fn call(segment: &Segment<'_>) -> Option<PacketWords> {
             JoinMessage::End { joiner, .. } => format!("the end of the join of node {}", joiner.0),
             JoinMessage::Unknown { .. } => return None,
         };
-        return Some(PacketWords::new("join", says));
+        return Some(PacketDescription::new("join", says));
     }
     Some(match RpcKind::decode(&[segment.kind]).ok()? {
-        RpcKind::GlobalUpdate => of_update(&UpdateMessage::decode(segment.bytes).ok()?),
+        RpcKind::GlobalUpdate => {
+            describe_update_message(&UpdateMessage::decode(segment.bytes).ok()?)
+        }
         RpcKind::Failover => match FailoverMessage::decode(segment.bytes).ok()? {
-            FailoverMessage::Request { what, .. } => PacketWords::new(
+            FailoverMessage::Request { what, .. } => PacketDescription::new(
                 "request to owner",
                 format!("a request to the owner: {:?}", what.task),
             ),
             FailoverMessage::Answer { result, .. } => {
                 let outcome = result.map_or_else(|error| error.to_string(), |()| "done".into());
-                PacketWords::new("owner's answer", format!("the owner's answer: {outcome}"))
+                PacketDescription::new("owner's answer", format!("the owner's answer: {outcome}"))
             }
             FailoverMessage::Stopping => {
-                PacketWords::new("stopping", "word that it takes no more groups")
+                PacketDescription::new("stopping", "word that it takes no more groups")
             }
         },
-        RpcKind::QuorumFile => of_file(&FileMessage::decode(segment.bytes).ok()?),
-        RpcKind::Checkpoint => PacketWords::new("recover", "an order to make all checkpoints anew"),
+        RpcKind::QuorumFile => describe_file_message(&FileMessage::decode(segment.bytes).ok()?),
+        RpcKind::Checkpoint => {
+            PacketDescription::new("recover", "an order to make all checkpoints anew")
+        }
     })
 }
 
-fn of_update(message: &UpdateMessage) -> PacketWords {
-    let numbered = |label: &str, sequence: u64, says: String| PacketWords {
+fn describe_update_message(message: &UpdateMessage) -> PacketDescription {
+    let numbered = |label: &str, sequence: u64, says: String| PacketDescription {
         about: vec![format!("update {sequence}")],
         transaction: Some(sequence),
-        ..PacketWords::new(label, says)
+        ..PacketDescription::new(label, says)
     };
     match *message {
         UpdateMessage::Ask { ref update, .. } => {
-            PacketWords::new("update wanted", format!("a wish: {}", content(update)))
+            PacketDescription::new("update wanted", format!("a wish: {}", describe_update(update)))
         }
-        UpdateMessage::Answer { .. } => PacketWords::new("update done", "the outcome of its wish"),
+        UpdateMessage::Answer { .. } => {
+            PacketDescription::new("update done", "the outcome of its wish")
+        }
         UpdateMessage::Request { .. } => {
-            PacketWords::new("lock request", "a request for the locker's lock")
+            PacketDescription::new("lock request", "a request for the locker's lock")
         }
         UpdateMessage::Grant { sequence, .. } => {
             numbered("lock", sequence, format!("the lock for update {sequence}"))
@@ -102,12 +115,12 @@ fn of_update(message: &UpdateMessage) -> PacketWords {
         UpdateMessage::Apply(ref it) => numbered(
             "update",
             it.sequence,
-            format!("update {}: {}", it.sequence, content(&it.update)),
+            format!("update {}: {}", it.sequence, describe_update(&it.update)),
         ),
         UpdateMessage::Applied { sequence } => {
             numbered("applied", sequence, format!("word that it has update {sequence}"))
         }
-        UpdateMessage::Unlock { .. } => PacketWords::new("unlock", "the lock back"),
+        UpdateMessage::Unlock { .. } => PacketDescription::new("unlock", "the lock back"),
         UpdateMessage::Report(ref it) => {
             let (has, known) = (it.sequence, it.known.len());
             numbered(
@@ -117,12 +130,12 @@ fn of_update(message: &UpdateMessage) -> PacketWords {
             )
         }
         UpdateMessage::Repaired { .. } => {
-            PacketWords::new("repaired", "word that all members have the same updates")
+            PacketDescription::new("repaired", "word that all members have the same updates")
         }
     }
 }
 
-fn content(update: &Update) -> String {
+fn describe_update(update: &Update) -> String {
     let change = |change: &DbChange| match change {
         DbChange::CreateKey(key) => format!("make {key}"),
         DbChange::DeleteKey(key) => format!("delete {key}"),
@@ -130,7 +143,7 @@ fn content(update: &Update) -> String {
         DbChange::DeleteValue { key, name } => format!("delete {name} in {key}"),
     };
     match update {
-        Update::Database(changes) => some_of(changes.iter().map(change)),
+        Update::Database(changes) => abbreviate_list(changes.iter().map(change)),
         Update::NodePaused { node, paused: true } => format!("node {} is paused", node.0),
         Update::NodePaused { node, paused: false } => format!("node {} is resumed", node.0),
         Update::NodeUp { node, .. } => format!("node {} is up", node.0),
@@ -138,7 +151,7 @@ fn content(update: &Update) -> String {
     }
 }
 
-fn of_file(message: &FileMessage) -> PacketWords {
+fn describe_file_message(message: &FileMessage) -> PacketDescription {
     let outcome = match message {
         FileMessage::Request { path, operation, .. } => {
             let does = match operation {
@@ -146,7 +159,10 @@ fn of_file(message: &FileMessage) -> PacketWords {
                 QuorumFileOperation::Replace(_) | QuorumFileOperation::Overwrite(_) => "write",
                 QuorumFileOperation::Delete | QuorumFileOperation::DeleteTree => "delete",
             };
-            return PacketWords::new(format!("file {does}"), format!("a request to {does} {path}"));
+            return PacketDescription::new(
+                format!("file {does}"),
+                format!("a request to {does} {path}"),
+            );
         }
         FileMessage::NotHere { .. } => "it does not hold the disk",
         FileMessage::Answer { result, .. } => match result {
@@ -157,5 +173,5 @@ fn of_file(message: &FileMessage) -> PacketWords {
             QuorumFileResult::Failed => "the disk has failed",
         },
     };
-    PacketWords::new("file answer", format!("the answer about a file: {outcome}"))
+    PacketDescription::new("file answer", format!("the answer about a file: {outcome}"))
 }

@@ -3,13 +3,13 @@
 //! A cluster is lowered to the configuration that its nodes start with ([`ClusterConfig`]). Node,
 //! network, disk, group and resource numbers refer to that configuration. Dynamic targets, such as
 //! the owner of the quorum or of a group, are resolved during the run; see
-//! [`Choose`](winstorm_scenario::Choose).
+//! [`Selection`](winstorm_scenario::Selection).
 
 use crate::{ClusterConfig, ResourceConfig, ResourceId, ResourceKind, StartSwitches};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, index_type};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{Changed, DurationRange, HostRef, WorldPlan};
+use winstorm_scenario::{DurationRange, HostRef, ParameterOverride, WorldPlan};
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -43,7 +43,7 @@ pub struct ClusterPlan {
     /// follow the server.
     pub wins_at_nodes: Vec<WinsPlan>,
     /// The profile parameters that the scenario overrides, in file order.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ParameterOverride>,
 }
 
 /// Extends [`WorldPlan`] with the accessors of this protocol.
@@ -85,7 +85,7 @@ impl ClusterPlan {
     }
 
     /// Returns `resource` and all of its transitive dependencies, in configuration order.
-    pub fn below(&self, resource: ResourceId) -> Vec<ResourceId> {
+    pub fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
         let (mut below, mut next) = (Vec::new(), vec![resource]);
         while let Some(id) = next.pop() {
             let Some(config) = self.config.resources.get(usize::from(id.0)) else { continue };
@@ -105,7 +105,7 @@ impl ClusterPlan {
 
     /// Returns the first IP Address that `resource` depends on.
     pub fn address_below(&self, resource: ResourceId) -> Option<Ipv4Addr> {
-        self.below(resource).into_iter().find_map(|id| match self.kind(id) {
+        self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::IpAddress { address, .. } => Some(*address),
             _ => None,
         })
@@ -121,7 +121,7 @@ impl ClusterPlan {
 
     /// Returns the first Network Name that `resource` depends on.
     pub fn name_below(&self, resource: ResourceId) -> Option<&str> {
-        self.below(resource).into_iter().find_map(|id| match self.kind(id) {
+        self.dependency_closure(resource).into_iter().find_map(|id| match self.kind(id) {
             ResourceKind::NetworkName { name } => Some(name.as_str()),
             _ => None,
         })

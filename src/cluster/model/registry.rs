@@ -3,17 +3,22 @@
 
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::database::change_hive;
-use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
-use winstorm_registry::{Caller, Checks, KeyPath, Restore, WatchFilter};
-use winstorm_sim::Desk;
+use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
+use winstorm_sim::HostContext;
 
 /// The process and account under which the cluster service accesses the registry.
 pub(super) const CALLER: Caller<'static> =
     Caller { process: "clussvc.exe", account: "Cluster Service" };
 
 impl ClusterHost {
-    pub(super) fn registry(&mut self, ticket: Ticket, action: RegistryAction, desk: &mut Desk<'_>) {
+    pub(super) fn registry(
+        &mut self,
+        ticket: Ticket,
+        action: RegistryAction,
+        desk: &mut HostContext<'_>,
+    ) {
         let Some(registry) = desk.registry_mut() else { return };
         match action {
             RegistryAction::Save(key) => {
@@ -21,10 +26,10 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 let event = if saved.is_ok() { KeyEvent::Saved } else { KeyEvent::NotSaved };
                 self.answers.push_back(answer(ticket, RegistryReply::Saved(saved)));
-                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                desk.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Restore { key, bytes, checked } => {
-                let how = Restore {
+                let how = RestoreOptions {
                     caller: CALLER,
                     checks: if checked { Checks::All } else { Checks::None },
                     storage_lost_max: self.spec.config.profile.storage_lost_max(),
@@ -39,7 +44,7 @@ impl ClusterHost {
                 };
                 self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
                 desk.registry_changed();
-                desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                desk.emit_event(ClusterProtocolEvent::Key { key: key_number(&key), event, digest });
             }
             RegistryAction::Watch(key) => {
                 if let Some((old, _)) = self.watches.remove(&ticket) {
@@ -56,7 +61,11 @@ impl ClusterHost {
                 let digest = registry.digest(&key);
                 if let Ok(watch) = registry.watch(&there, true, WatchFilter::ALL) {
                     let event = KeyEvent::Watched;
-                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                    desk.emit_event(ClusterProtocolEvent::Key {
+                        key: key_number(&key),
+                        event,
+                        digest,
+                    });
                     self.watches.insert(ticket, (watch, key));
                 }
             }
@@ -64,7 +73,11 @@ impl ClusterHost {
                 if let Some((old, key)) = self.watches.remove(&ticket) {
                     let _ = registry.unwatch(old);
                     let (digest, event) = (registry.digest(&key), KeyEvent::Unwatched);
-                    desk.tell_news(ClusterNews::Key { key: key_number(&key), event, digest });
+                    desk.emit_event(ClusterProtocolEvent::Key {
+                        key: key_number(&key),
+                        event,
+                        digest,
+                    });
                 }
             }
             RegistryAction::ClusterHive(changes) => {
@@ -88,7 +101,7 @@ impl ClusterHost {
     }
 
     /// Forwards the signals of registry watches to the service.
-    pub(super) fn take_signals(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn take_signals(&mut self, desk: &mut HostContext<'_>) {
         let Some(registry) = desk.registry_mut().filter(|registry| registry.has_signals()) else {
             return;
         };
@@ -100,7 +113,7 @@ impl ClusterHost {
 
     /// Emits a change event for each watched key that contains `key`, or for all watched keys if
     /// `key` is `None`.
-    pub(super) fn tell_watched_keys(&self, key: Option<&KeyPath>, desk: &mut Desk<'_>) {
+    pub(super) fn emit_key_changes(&self, key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
         let concerned = self.watches.values().map(|(_, watched)| watched);
         let mut keys: Vec<&KeyPath> =
             concerned.filter(|watched| key.is_none_or(|key| key.is_within(watched))).collect();
@@ -108,7 +121,7 @@ impl ClusterHost {
         keys.dedup();
         for key in keys {
             let digest = desk.registry().map_or(0, |registry| registry.digest(key));
-            desk.tell_news(ClusterNews::Key {
+            desk.emit_event(ClusterProtocolEvent::Key {
                 key: key_number(key),
                 event: KeyEvent::Changed,
                 digest,

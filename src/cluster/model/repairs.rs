@@ -2,7 +2,7 @@
 //! API.
 
 use super::explain::{describe_disks, describe_resource};
-use super::grammar::{SWITCHES, WHICH};
+use super::grammar::{CLUSTER_SELECTOR, SWITCHES};
 use super::now::service;
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::steps::checkpointed_key;
@@ -11,50 +11,52 @@ use crate::model::reading::refs::{cluster_named, disk_named, one_cluster, resour
 use crate::model::reading::{signature_in, start_switches};
 use crate::{ClusterNode, DiskId, ResourceId, quorum};
 use winstorm_registry::KeyPath;
-use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Build, Choose, DurationRange, HostRef, HostTarget, NODES, Stage, Step, Word, amounts, away,
-    table_word, values, word,
+    ActionContext, DurationRange, HostRef, HostTarget, Keyword, NODES_HELP, PlanBuilder, Selection,
+    Step, amounts, keyword, table_keyword, unavailable_reason, values,
 };
 use winstorm_sim::World;
 use winstorm_sim::shared::{SharedBus, SharedDiskSpec, Signature};
 
 /// The repair step keywords, most commonly used first.
-pub static STEPS: &[Word<Step>] = &[
-    word(
+pub static STEPS: &[Keyword<Step>] = &[
+    keyword(
         key("stop_cluster_service", Hosts, "Stops the cluster service."),
         "Somebody types `net stop clussvc`: the node hands over what it owns, and leaves.",
         |build, entry| {
             let (_, nodes) = nodes_of(build, &entry.node)?;
-            let all = (nodes.choose == Choose::All).then(|| nodes.hosts.clone());
-            let step = at_services(build, nodes, "is stopped", runs_not, |host, stage| {
+            let all = (nodes.selection == Selection::All).then(|| nodes.hosts.clone());
+            let step = at_services(build, nodes, "is stopped", why_not_running, |host, stage| {
                 stage.world.stop_cluster_service(host.id(), stage.sched);
             });
             Some(match all {
-                Some(hosts) => step.takes_away(move |world| !hosts.iter().any(|h| runs(*h, world))),
+                Some(hosts) => {
+                    step.with_removal_check(move |world| !hosts.iter().any(|h| runs(*h, world)))
+                }
                 None => step,
             })
         },
     ),
-    word(
+    keyword(
         key("start_cluster_service", Either(START_KINDS), "Starts the cluster service."),
         "Somebody types `net start clussvc`, perhaps with a switch that repairs the quorum (KB 258078).",
         |build, entry| start_service(build, &entry.node),
     ),
-    word(
+    keyword(
         key("kill_cluster_service", Hosts, "Ends the process of the cluster service."),
         "The cluster service crashes, or somebody ends it in Task Manager: it hands nothing over.",
         |build, entry| {
             let (_, nodes) = nodes_of(build, &entry.node)?;
-            Some(at_services(build, nodes, "is killed", runs_not, |host, stage| {
+            Some(at_services(build, nodes, "is killed", why_not_running, |host, stage| {
                 stage.world.kill_cluster_service(host.id(), stage.sched);
             }))
         },
     ),
-    word(
+    keyword(
         key("hang_cluster_service", Either(HANG_KINDS), "The cluster service stands still."),
         "The machine is so busy that its cluster service gets no time: to the others it looks dead.",
         |build, entry| {
@@ -62,18 +64,18 @@ pub static STEPS: &[Word<Step>] = &[
             let lasts = entry.node.keys().parse("lasts", values::range);
             let long = lasts.map_or("for good".into(), |l| format!("for {}", amounts::drawn(l)));
             let how = format!("hangs {long}");
-            Some(at_services(build, nodes, &how, runs_not, move |host, stage| {
+            Some(at_services(build, nodes, &how, why_not_running, move |host, stage| {
                 stage.world.hang_cluster_service(host.id(), true, stage.sched);
                 if let Some(DurationRange { low, high }) = lasts {
-                    let at = stage.now() + stage.chance("lasts").duration(low, high);
-                    stage.later(at, host, move |stage| {
+                    let at = stage.now() + stage.rng("lasts").duration(low, high);
+                    stage.defer(at, host, move |stage| {
                         stage.world.hang_cluster_service(host.id(), false, stage.sched);
                     });
                 }
             }))
         },
     ),
-    word(
+    keyword(
         key("change_password", Either(ANY_CLUSTER), "The services' account gets a new password."),
         "The password of the account under which the cluster services run is changed in the domain: who starts \
          anew with the old one is let in nowhere (Q317232).",
@@ -85,17 +87,17 @@ pub static STEPS: &[Word<Step>] = &[
             Some(Step::new(says, move |stage| stage.world.change_password(cluster.index())))
         },
     ),
-    word(
+    keyword(
         key("delete_file", Table(&FILE), "Deletes a file of a cluster."),
         "Somebody cleans up the quorum disk, or a virus scanner does.",
         |build, entry| {
             if let Some(how) = entry.node.table()?.get("how") {
-                build.mistake(how.span, "a deleted file has no `how`");
+                build.report_error(how.span, "a deleted file has no `how`");
             }
             change_file(build, entry, "is deleted", |_| None)
         },
     ),
-    word(
+    keyword(
         key("damage_file", Table(&FILE), "Damages a file of a cluster."),
         "A bad sector, or a power cut in the middle of a write: the file is there, and wrong.",
         |build, entry| match entry.node.table()?.text("how") {
@@ -112,7 +114,7 @@ pub static STEPS: &[Word<Step>] = &[
             }),
         },
     ),
-    word(
+    keyword(
         key("replace_disk", Ref("disk"), "Puts a new, empty disk in the place of a shared one."),
         "A shared disk has died and a new one is in its place. The cluster knows disks by their signatures, and \
          does not know this one (Q243195).",
@@ -120,7 +122,7 @@ pub static STEPS: &[Word<Step>] = &[
             let (cluster, disk) = disk_named(build, &entry.node)?;
             let says = format!(
                 "{} is replaced by a new one",
-                describe_disks(&build.words(), cluster, &[disk])
+                describe_disks(&build.describer(), cluster, &[disk])
             );
             let place = usize::from(disk.0);
             Some(Step::new(says, move |stage| {
@@ -133,26 +135,26 @@ pub static STEPS: &[Word<Step>] = &[
                     bus.replace_disk(old, SharedDiskSpec { signature, ..spec }, now).ok()
                 };
                 if stage.world.with_bus(site, replace, stage.sched).is_none() {
-                    stage.remark("nothing comes of it: the disk is not there");
+                    stage.note("nothing comes of it: the disk is not there");
                 }
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("set_signature", Table(&SIGNATURE), "Changes the signature of a shared disk."),
         "An administrator writes the old signature onto the new disk with dumpcfg, so that the cluster knows it.",
         |build, table| {
             let (cluster, disk) = disk_named(build, table.get("disk")?)?;
             let signature = signature_in(build, table.get("signature")?)?;
-            let whose = describe_disks(&build.words(), cluster, &[disk]);
+            let whose = describe_disks(&build.describer(), cluster, &[disk]);
             let says = format!("{whose} gets the signature {signature:08X}");
             Some(Step::new(says, move |stage| {
                 let sign = |bus: &mut SharedBus, now| {
                     let old = bus.signatures().nth(usize::from(disk.0))?;
-                    bus.sign(old, Signature(signature), now).ok()
+                    bus.set_signature(old, Signature(signature), now).ok()
                 };
                 if stage.world.with_bus(cluster.index(), sign, stage.sched).is_none() {
-                    stage.remark("nothing comes of it: another disk has that signature");
+                    stage.note("nothing comes of it: another disk has that signature");
                 }
             }))
         },
@@ -168,35 +170,38 @@ const HANG_KINDS: &[Kind] = &[Table(&HANG), Hosts];
 static START: Spec = spec(
     "a start of the cluster service",
     &[
-        must("on", Hosts, NODES),
-        key("switches", List(&Word(&SWITCHES)), "What it is started with. Default none."),
+        required_key("on", Hosts, NODES_HELP),
+        key("switches", List(&Keyword(&SWITCHES)), "What it is started with. Default none."),
         key("force_quorum", Hosts, "Nodes of a forced majority node set."),
     ],
 );
 static HANG: Spec = spec(
     "a hung cluster service",
-    &[must("on", Hosts, NODES), key("lasts", Range, "How long. Default: until it is killed.")],
+    &[
+        required_key("on", Hosts, NODES_HELP),
+        key("lasts", Range, "How long. Default: until it is killed."),
+    ],
 );
 static FILE: Spec = spec(
     "a file of a cluster",
     &[
-        must(
+        required_key(
             "file",
             Text,
             "quorum-log, hive-checkpoint, checkpoint, clusdb, or a path such as Q:\\MSCS\\x.",
         ),
-        WHICH,
+        CLUSTER_SELECTOR,
         key("resource", Ref("resource"), "Of a checkpoint: whose."),
         key("key", Text, "Of a checkpoint: which key. Default: all of the resource's."),
         key("on", Hosts, "Of clusdb: on which nodes. Default: all."),
-        key("how", Word(&["damage", "truncate", "empty"]), "What is done. Default damage."),
+        key("how", Keyword(&["damage", "truncate", "empty"]), "What is done. Default damage."),
     ],
 );
 static SIGNATURE: Spec = spec(
     "a change of a signature",
     &[
-        must("disk", Ref("disk"), "Which disk."),
-        must("signature", Text, "Eight hexadecimal digits."),
+        required_key("disk", Ref("disk"), "Which disk."),
+        required_key("signature", Text, "Eight hexadecimal digits."),
     ],
 );
 
@@ -205,12 +210,13 @@ fn runs(host: HostRef, world: &World) -> bool {
 }
 
 /// Returns the reason why a host's cluster service cannot be acted on, or `None` if it is running.
-fn runs_not(host: HostRef, world: &World) -> Option<&'static str> {
-    away(host, world).or((!runs(host, world)).then_some("does not run the cluster service"))
+fn why_not_running(host: HostRef, world: &World) -> Option<&'static str> {
+    unavailable_reason(host, world)
+        .or((!runs(host, world)).then_some("does not run the cluster service"))
 }
 
 /// Reads the target nodes of a step, which must all belong to one cluster.
-fn nodes_of(build: &mut Build<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
+fn nodes_of(build: &mut PlanBuilder<'_>, node: &Item) -> Option<(ClusterRef, HostTarget)> {
     let target = build.step_hosts(node)?;
     let cluster = one_cluster(build, &target, node.span)?;
     Some((cluster, target))
@@ -219,27 +225,28 @@ fn nodes_of(build: &mut Build<'_>, node: &Item) -> Option<(ClusterRef, HostTarge
 /// Builds a step that runs `act` on the cluster service of each target node. `why_not` supplies a
 /// warning for nodes on which it has no effect.
 fn at_services(
-    build: &Build<'_>,
+    build: &PlanBuilder<'_>,
     nodes: HostTarget,
     how: &str,
     why_not: fn(HostRef, &World) -> Option<&'static str>,
-    act: impl Fn(HostRef, &mut Stage<'_>) + Send + Sync + 'static,
+    act: impl Fn(HostRef, &mut ActionContext<'_>) + Send + Sync + 'static,
 ) -> Step {
-    let says = format!("the cluster service of {} {how}", build.words().target(&nodes));
+    let says = format!("the cluster service of {} {how}", build.describer().target(&nodes));
     Step::new(says, move |stage| {
         let hosts = stage.targets(&nodes);
-        stage.remark_idle(&hosts, why_not);
+        stage.note_no_effect(&hosts, why_not);
         hosts.into_iter().for_each(|host| act(host, stage));
     })
 }
 
-fn start_service(build: &mut Build<'_>, node: &Item) -> Option<Step> {
+fn start_service(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
     let (cluster, nodes) = nodes_of(build, node.or_key("on")?)?;
     let switches = start_switches(build, &build.plan.cluster(cluster).clone(), node.keys());
     let with = super::explain::start_switches(&switches);
     let how = if with.is_empty() { "is started".into() } else { format!("is started with {with}") };
     let why_not = |host, world: &World| {
-        away(host, world).or(runs(host, world).then_some("runs the cluster service already"))
+        unavailable_reason(host, world)
+            .or(runs(host, world).then_some("runs the cluster service already"))
     };
     Some(at_services(build, nodes, &how, why_not, move |host, stage| {
         stage.world.start_cluster_service(host.id(), switches, stage.sched);
@@ -247,13 +254,18 @@ fn start_service(build: &mut Build<'_>, node: &Item) -> Option<Step> {
 }
 
 /// A transformation of a file's bytes. Returning `None` leaves no content at all.
-type Edit = fn(Vec<u8>) -> Option<Vec<u8>>;
+type FileEdit = fn(Vec<u8>) -> Option<Vec<u8>>;
 
 /// A function that locates files of a cluster, returning their disk's index on the bus and their
 /// paths.
-type Find = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
+type FileLocator = Box<dyn Fn(&ClusterSite, &World) -> Option<(usize, Vec<String>)> + Send + Sync>;
 
-fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Option<Step> {
+fn change_file(
+    build: &mut PlanBuilder<'_>,
+    entry: &Entry,
+    is: &str,
+    edit: FileEdit,
+) -> Option<Step> {
     let table = entry.node.table()?;
     let node = table.get("file")?;
     let text = node.text()?;
@@ -265,10 +277,10 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
         let (cluster, resource) = resource_named(build, of)?;
         let key = checkpointed_key(build, cluster, resource, table.get("key"))?;
         let which = key.as_ref().map_or("every key".to_string(), |key| format!("`{key}`"));
-        let whose = describe_resource(&build.words(), cluster, resource);
+        let whose = describe_resource(&build.describer(), cluster, resource);
         let says = format!("the checkpoint of {which} of {whose} {is}");
-        let find: Find = Box::new(move |site, world| {
-            Some((quorum_place(site)?, checkpoints(resource, key.as_deref(), site, world)))
+        let find: FileLocator = Box::new(move |site, world| {
+            Some((quorum_disk_index(site)?, checkpoints(resource, key.as_deref(), site, world)))
         });
         return Some(tamper(cluster, says, find, edit));
     }
@@ -282,16 +294,16 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
     };
     let plan = build.plan.cluster(cluster);
     let name = &plan.name;
-    let (says, find): (String, Find) = match text {
+    let (says, find): (String, FileLocator) = match text {
         "quorum-log" => {
             let log = vec![quorum::LOG.to_string()];
             let find =
-                move |site: &ClusterSite, _: &World| Some((quorum_place(site)?, log.clone()));
+                move |site: &ClusterSite, _: &World| Some((quorum_disk_index(site)?, log.clone()));
             (format!("the quorum log of {name}"), Box::new(find))
         }
         "hive-checkpoint" => {
             let find = |site: &ClusterSite, world: &World| {
-                let place = quorum_place(site)?;
+                let place = quorum_disk_index(site)?;
                 let disk = site.bus(world).signatures().nth(place)?;
                 let names = site.bus(world).file_names(disk, "MSCS\\chk");
                 Some((place, names.into_iter().max().into_iter().collect()))
@@ -299,9 +311,9 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
             (format!("the newest hive checkpoint of {name}"), Box::new(find))
         }
         "clusdb" => {
-            let all = || HostTarget { hosts: plan.hosts.clone(), choose: Choose::All };
+            let all = || HostTarget { hosts: plan.hosts.clone(), selection: Selection::All };
             let nodes = nodes.map_or_else(all, |(_, nodes)| nodes);
-            let says = format!("CLUSDB of {} {is}", build.words().target(&nodes));
+            let says = format!("CLUSDB of {} {is}", build.describer().target(&nodes));
             return Some(Step::new(says, move |stage| {
                 for host in stage.targets(&nodes) {
                     stage.world.rewrite_clusdb(host.id(), edit, stage.sched);
@@ -314,7 +326,7 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
             let (Some(disk), Some((_, path))) = (disk, path.split_once(":\\")) else {
                 let words = ["quorum-log", "hive-checkpoint", "checkpoint", "clusdb"];
                 let mistake =
-                    Mistake::new(node.span, format!("`{text}` is no file of the cluster"));
+                    Diagnostic::new(node.span, format!("`{text}` is no file of the cluster"));
                 let mistake = mistake.suggest(nearest(text, words.into_iter()));
                 build.out.add(mistake.note(format!(
                     "write {}, or a path on a shared disk such as Q:\\MSCS\\quolog.log",
@@ -323,7 +335,7 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
                 return None;
             };
             let paths = vec![path.to_string()];
-            let whose = describe_disks(&build.words(), cluster, &[DiskId(disk as u16)]);
+            let whose = describe_disks(&build.describer(), cluster, &[DiskId(disk as u16)]);
             (format!("{path} of {whose}"), Box::new(move |_, _| Some((disk, paths.clone()))))
         }
     };
@@ -331,12 +343,12 @@ fn change_file(build: &mut Build<'_>, entry: &Entry, is: &str, edit: Edit) -> Op
 }
 
 /// Builds a step that edits files on a shared disk.
-fn tamper(cluster: ClusterRef, says: String, find: Find, edit: Edit) -> Step {
+fn tamper(cluster: ClusterRef, says: String, find: FileLocator, edit: FileEdit) -> Step {
     Step::new(says, move |stage| {
         let site = &stage.world.clusters()[cluster.index()];
         let (place, paths) = find(site, stage.world).unwrap_or_default();
         if paths.is_empty() {
-            stage.remark("nothing comes of it: there is no such file");
+            stage.note("nothing comes of it: there is no such file");
         }
         let rewrite = |bus: &mut SharedBus, _| {
             let Some(disk) = bus.signatures().nth(place) else { return };
@@ -349,7 +361,7 @@ fn tamper(cluster: ClusterRef, says: String, find: Find, edit: Edit) -> Step {
 }
 
 /// Returns the index of the quorum disk on the bus.
-fn quorum_place(site: &ClusterSite) -> Option<usize> {
+fn quorum_disk_index(site: &ClusterSite) -> Option<usize> {
     site.spec().config.quorum_disk().map(|disk| usize::from(disk.0))
 }
 

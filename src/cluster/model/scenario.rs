@@ -6,7 +6,7 @@ use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::reading::servers::clustered_server;
 use super::{ClusterSpec, ClusterWorld, explain, grammar};
 use crate::ClusterProfile;
-use crate::model::reading::refs::{cluster_named, nodes_in_words};
+use crate::model::reading::refs::{cluster_named, dynamic_node_target};
 use crate::model::reading::servers::clustered_servers;
 use crate::model::reading::{read_clusters, reserve_virtual_addresses};
 use std::net::Ipv4Addr;
@@ -15,11 +15,11 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::nameserver::model::install_clustered_wins;
 use winstorm_netbios::wins::model::plan::{WinsPlanExt, wins_install};
 use winstorm_scenario::document::{Span, text_node};
-use winstorm_scenario::grammar::Brought;
+use winstorm_scenario::grammar::ContributedKeys;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Build, Explained, HostRef, HostTarget, IfOwn, Plan, RawWorld, ReadPass, Setup, Sort, Words,
-    WorldPlan,
+    Describer, EntityKind, ExplainSections, HostRef, HostTarget, KeywordMatch, Plan, PlanBuilder,
+    ReadPass, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
@@ -28,50 +28,65 @@ use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDis
 pub(super) struct ClusterSetup;
 
 impl Setup for ClusterSetup {
-    fn is_in(&self, plan: &Plan) -> bool {
+    fn is_used_by(&self, plan: &Plan) -> bool {
         !plan.clusters().is_empty()
     }
 
-    fn keys(&self) -> &'static [Brought] {
+    fn keys(&self) -> &'static [ContributedKeys] {
         grammar::KEYS
     }
 
-    fn sort_of(&self, table: &str) -> Option<Sort> {
-        (table == "cluster").then_some(Sort::Joined)
+    fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
+        (table == "cluster").then_some(EntityKind::HostComposite)
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
         match pass {
-            ReadPass::Ground => reserve_virtual_addresses(build),
-            ReadPass::Joined => read_clusters(build),
+            ReadPass::BeforeHosts => reserve_virtual_addresses(build),
+            ReadPass::AfterHosts => read_clusters(build),
             ReadPass::Settings => clustered_servers(build),
         }
     }
 
-    fn sets(&self, plan: &WorldPlan) -> &'static [&'static str] {
+    fn host_selectors(&self, plan: &WorldPlan) -> &'static [&'static str] {
         if plan.clusters().is_empty() { &[] } else { &["cluster NAME"] }
     }
 
-    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+    fn select(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<Vec<HostRef>> {
         let name = text_node(text.strip_prefix("cluster ")?.trim(), span);
         let cluster = cluster_named(build, Some(&name), span);
         Some(cluster.map(|cluster| build.plan.cluster(cluster).hosts.clone()))
     }
 
-    fn target(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
-        nodes_in_words(build, text, span)
+    fn target(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<HostTarget> {
+        dynamic_node_target(build, text, span)
     }
 
-    fn may_mean(&self, text: &str, sort: Sort) -> bool {
+    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
         let words = ["both-nodes", "all-nodes", "quorum-owner"];
-        sort == Sort::Joined && words.iter().any(|word| text.contains(word))
+        sort == EntityKind::HostComposite && words.iter().any(|word| text.contains(word))
     }
 
     fn virtual_server(&self, plan: &WorldPlan, text: &str) -> Option<(Ipv4Addr, HostRef)> {
         clustered_server(plan, text).map(|server| (plan.server_address(server), server))
     }
 
-    fn measured(&self, plan: &WorldPlan, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(
+        &self,
+        plan: &WorldPlan,
+        word: &str,
+        within: Option<&str>,
+    ) -> Option<Vec<String>> {
         let all = plan.clusters().iter();
         Some(match word {
             "CLUSTER" => all.map(|cluster| cluster.name.clone()).collect(),
@@ -84,15 +99,15 @@ impl Setup for ClusterSetup {
         })
     }
 
-    fn explain(&self, plan: &Plan, said: &mut Explained) {
-        let (words, all) = (&Words { plan }, plan.clusters().iter());
+    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
+        let (words, all) = (&Describer { plan }, plan.clusters().iter());
         let clusters = all.clone().map(|cluster| explain::cluster(words, cluster)).collect();
         let groups =
             all.flat_map(|c| (0..c.config.groups.len()).map(|at| explain::group(words, c, at)));
-        said.behind_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
+        said.after_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
     }
 
-    fn join(&self, RawWorld { plan, world, sched, actor_names }: &mut RawWorld<'_>) {
+    fn join(&self, WorldBuilder { plan, world, sched, actor_names }: &mut WorldBuilder<'_>) {
         for cluster in plan.clusters() {
             actor_names.push(format!("bus {}", cluster.name));
             let actor = sched.add_actor();
@@ -103,7 +118,7 @@ impl Setup for ClusterSetup {
                 bus: bus(cluster),
                 disks: disks(cluster),
                 switches: cluster.switches,
-                starts_after: cluster.starts_after.ends(),
+                starts_after: cluster.starts_after.bounds(),
                 restarts_after: cluster.config.profile.service_restarts_after(),
             };
             // Install WINS before adding the cluster, which checkpoints whatever it finds in the

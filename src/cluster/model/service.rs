@@ -6,7 +6,7 @@
 
 use super::resources::Dll;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
-use crate::model::news::{ClusterNews, ENDED_WITH_ERROR};
+use crate::model::news::{ClusterProtocolEvent, ENDED_WITH_ERROR};
 use crate::{
     CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
     HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, StartSwitches,
@@ -15,11 +15,14 @@ use crate::{
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Outbox, RestingStream, SimDuration, SimTime};
-use winstorm_registry::{KeyPath, WatchId, is_name};
+use winstorm_base::{Machine, Outbox, SimDuration, SimTime, SuspendedRngStream};
+use winstorm_registry::{KeyPath, WatchId, names_equal};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::InterfaceId;
-use winstorm_sim::{Death, Desk, Heard, HostNotice, Life, NameIs, Service, What};
+use winstorm_sim::{
+    HostContext, HostEventKind, HostNotice, HostState, Received, Service, StopKind,
+    VirtualNameStatus,
+};
 use winstorm_wire::NetbiosName;
 
 /// The name of the registry hive that holds the cluster database.
@@ -37,7 +40,7 @@ pub(super) type Card = Option<(InterfaceId, Ipv4Addr)>;
 
 /// Work scheduled for a later time.
 #[derive(Debug)]
-pub(super) enum Due {
+pub(super) enum ScheduledWork {
     /// A disk has completed a request.
     Answer(ClusterInput<'static>),
     /// A volume mount is ready to be completed.
@@ -61,7 +64,7 @@ pub struct ClusterHost {
     pub(super) out: Outbox<ClusterOutput>,
     /// Whether the service is hung, in which case only its drivers run.
     pub(super) hung: bool,
-    went_on: Option<SimTime>,
+    resumed_at: Option<SimTime>,
     /// The time of the service's next start.
     start_at: Option<SimTime>,
     switches: Option<StartSwitches>,
@@ -71,17 +74,17 @@ pub struct ClusterHost {
     /// Inputs to deliver to the service once it has finished handling the current one.
     pub(super) answers: VecDeque<ClusterInput<'static>>,
     /// Scheduled work, keyed by time and insertion order.
-    due: BTreeMap<(SimTime, u32), Due>,
-    asked: u32,
+    due: BTreeMap<(SimTime, u32), ScheduledWork>,
+    next_due_id: u32,
     pub(super) watches: BTreeMap<Ticket, (WatchId, KeyPath)>,
     pub(super) dlls: Vec<Dll>,
     /// The NetBIOS names on the cluster addresses, keyed by the address's resource and the name.
-    pub(super) names: BTreeMap<(u16, NetbiosName), NameIs>,
+    pub(super) names: BTreeMap<(u16, NetbiosName), VirtualNameStatus>,
     /// The state of each resource, as last reported by the service.
     pub(super) states: Vec<ResourceState>,
     /// Whether the service claims to own each group.
     pub(super) owns: Vec<bool>,
-    chance: RestingStream,
+    rng: SuspendedRngStream,
 }
 
 /// Construction and accessors for observers.
@@ -101,20 +104,20 @@ impl ClusterHost {
             machine: None,
             out: Outbox::default(),
             hung: false,
-            went_on: None,
+            resumed_at: None,
             start_at: None,
             switches: None,
             stop_by: None,
             halted: None,
             answers: VecDeque::new(),
             due: BTreeMap::new(),
-            asked: 0,
+            next_due_id: 0,
             watches: BTreeMap::new(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             names: BTreeMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
             owns: vec![false; config.groups.len()],
-            chance: RestingStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
+            rng: SuspendedRngStream::new(&format!("cluster/{}/node/{}", config.name, node.0)),
             spec,
         }
     }
@@ -131,8 +134,8 @@ impl ClusterHost {
 
     /// Returns the time at which the service last resumed from a hang or a host pause. Until it
     /// learns what happened in the meantime, the service acts on stale state.
-    pub fn went_on(&self) -> Option<SimTime> {
-        self.went_on
+    pub fn resumed_at(&self) -> Option<SimTime> {
+        self.resumed_at
     }
 
     /// Returns `true` if the service claims to own `group`.
@@ -154,12 +157,12 @@ impl ClusterHost {
 
     /// Returns a resource's configuration as of its last start on this node. Property changes take
     /// effect at the next start.
-    pub fn started(&self, resource: ResourceId) -> Option<&ResourceConfig> {
+    pub fn config_at_start(&self, resource: ResourceId) -> Option<&ResourceConfig> {
         self.dlls.get(usize::from(resource.0)).map(|dll| &dll.config)
     }
 
     /// Returns the first resource of `group` whose code is running on this node.
-    pub fn runs_of(&self, group: GroupId) -> Option<ResourceId> {
+    pub fn running_resource_of(&self, group: GroupId) -> Option<ResourceId> {
         let runs = |dll: &Dll| dll.config.group == group && dll.runs();
         self.dlls.iter().position(runs).map(|place| ResourceId(place as u16))
     }
@@ -173,7 +176,7 @@ impl ClusterHost {
 /// Access to the node's hardware and shared state.
 impl ClusterHost {
     /// Returns the state that the cluster's nodes share.
-    pub(super) fn site<'a>(&self, desk: &'a mut Desk<'_>) -> &'a mut ClusterSite {
+    pub(super) fn site<'a>(&self, desk: &'a mut HostContext<'_>) -> &'a mut ClusterSite {
         &mut desk.shared::<Clusters>().0[self.site]
     }
 
@@ -189,20 +192,25 @@ impl ClusterHost {
     }
 
     /// Schedules work for time `at`. The work is dropped if the service ends first.
-    pub(super) fn later(&mut self, at: SimTime, what: Due) {
-        self.due.insert((at, self.asked), what);
-        self.asked = self.asked.wrapping_add(1);
+    pub(super) fn later(&mut self, at: SimTime, what: ScheduledWork) {
+        self.due.insert((at, self.next_due_id), what);
+        self.next_due_id = self.next_due_id.wrapping_add(1);
     }
 
     /// Fails or repairs this node's adapter on `network`.
-    pub(super) fn set_adapter(&mut self, network: NetworkId, works: bool, desk: &mut Desk<'_>) {
+    pub(super) fn set_adapter(
+        &mut self,
+        network: NetworkId,
+        works: bool,
+        desk: &mut HostContext<'_>,
+    ) {
         let Some((card, _)) = self.card(network) else { return };
-        let on = !matches!(desk.life(), Life::Off | Life::Booting);
+        let on = !matches!(desk.host_state(), HostState::Off | HostState::Booting);
         self.dead_cards.retain(|dead| *dead != card);
         if !works {
             self.dead_cards.push(card);
         }
-        desk.set_up(card, works && on);
+        desk.set_adapter_up(card, works && on);
         if self.spec.config.profile.detects_link_failure && on {
             self.answers.push_back(ClusterInput::Interface { network, works });
         }
@@ -214,12 +222,12 @@ impl ClusterHost {
 /// The lifecycle of the service's process.
 impl ClusterHost {
     /// Starts the cluster service with the given switches.
-    pub(super) fn start_with(&mut self, switches: StartSwitches, desk: &mut Desk<'_>) {
+    pub(super) fn start_with(&mut self, switches: StartSwitches, desk: &mut HostContext<'_>) {
         self.switches = Some(switches);
         self.start(desk);
     }
 
-    fn start(&mut self, desk: &mut Desk<'_>) {
+    fn start(&mut self, desk: &mut HostContext<'_>) {
         self.start_at = None;
         if self.machine.is_some() {
             return;
@@ -233,14 +241,14 @@ impl ClusterHost {
             self.switches = None;
             self.halted = Some(HaltReason::CannotStart);
 
-            desk.tell(What::Logged(ENDED_WITH_ERROR));
+            desk.emit(HostEventKind::Logged(ENDED_WITH_ERROR));
             return self.restart_later(desk);
         }
         let switches = self.switches.take().unwrap_or(self.spec.switches);
         let switches = StartSwitches { account: self.site(desk).account, ..switches };
         self.machine = Some(Box::new(ClusterNode::new(self.spec.config.clone(), self.node)));
         (self.hung, self.halted) = (false, None);
-        desk.tell_news(ClusterNews::Up);
+        desk.emit_event(ClusterProtocolEvent::Up);
         let clusdb = ClusterHost::read_own(CLUSDB, desk);
         self.input(ClusterInput::Start { hive: clusdb.as_deref(), switches }, desk);
         if self.spec.config.profile.detects_link_failure {
@@ -252,28 +260,28 @@ impl ClusterHost {
     }
 
     /// Stops the cluster service gracefully.
-    pub(super) fn stop_service(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn stop_service(&mut self, desk: &mut HostContext<'_>) {
         self.start_at = None;
         self.input(ClusterInput::Stop { shutting_down: false }, desk);
         self.drain(desk);
     }
 
     /// Kills the service's process. The service control manager may restart it.
-    pub(super) fn kill(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn kill(&mut self, desk: &mut HostContext<'_>) {
         if self.machine.is_some() {
-            self.ended(None, desk);
+            self.on_process_exit(None, desk);
             self.restart_later(desk);
         }
     }
 
     /// Hangs or resumes the service. Only its drivers run during a hang.
-    pub(super) fn hang(&mut self, hung: bool, desk: &mut Desk<'_>) {
+    pub(super) fn hang(&mut self, hung: bool, desk: &mut HostContext<'_>) {
         let Some(machine) = self.machine.as_mut().filter(|_| self.hung != hung) else { return };
         machine.hang(hung);
         self.hung = hung;
         if !hung {
-            self.went_on = Some(desk.time());
-            if desk.life() == Life::On {
+            self.resumed_at = Some(desk.time());
+            if desk.host_state() == HostState::On {
                 self.drain(desk);
                 self.on_deadline(desk);
             }
@@ -281,7 +289,12 @@ impl ClusterHost {
     }
 
     /// Delivers a control request. Returns `false` if the service is stopped or hung.
-    pub(super) fn ask(&mut self, request: u32, control: &Control, desk: &mut Desk<'_>) -> bool {
+    pub(super) fn send_control(
+        &mut self,
+        request: u32,
+        control: &Control,
+        desk: &mut HostContext<'_>,
+    ) -> bool {
         let awake = self.is_awake();
         if awake {
             self.input(ClusterInput::Control { request, control }, desk);
@@ -290,16 +303,16 @@ impl ClusterHost {
         awake
     }
 
-    fn restart_later(&mut self, desk: &Desk<'_>) {
-        if desk.life() == Life::On {
+    fn restart_later(&mut self, desk: &HostContext<'_>) {
+        if desk.host_state() == HostState::On {
             self.start_at = self.spec.restarts_after.map(|after| desk.time() + after);
         }
     }
 
     /// Handles the service stopping, or halting for the reason `why`. Lets a pending host shutdown
     /// continue.
-    pub(super) fn has_stopped(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
-        self.ended(why, desk);
+    pub(super) fn on_stopped(&mut self, why: Option<HaltReason>, desk: &mut HostContext<'_>) {
+        self.on_process_exit(why, desk);
         if self.stop_by.take().is_some() {
             desk.stopped();
         } else if why.is_some() {
@@ -309,7 +322,7 @@ impl ClusterHost {
 
     /// Cleans up after the process has ended: terminates its resources and takes away its disks and
     /// addresses.
-    fn ended(&mut self, why: Option<HaltReason>, desk: &mut Desk<'_>) {
+    fn on_process_exit(&mut self, why: Option<HaltReason>, desk: &mut HostContext<'_>) {
         if self.machine.take().is_none() {
             return;
         }
@@ -326,22 +339,22 @@ impl ClusterHost {
         }
         self.end_all_resources(desk);
         desk.on_bus(|bus, me, now| {
-            self.spec.disks.iter().for_each(|disk| bus.give_up(me, disk.signature, now));
+            self.spec.disks.iter().for_each(|disk| bus.abandon_mount(me, disk.signature, now));
         });
         let me = self.node;
         let site = self.site(desk);
         site.locks.retain(|_, locker| *locker != me);
         site.owners.iter_mut().for_each(|owner| *owner = owner.filter(|owner| *owner != me));
-        desk.tell_news(ClusterNews::Down(why));
+        desk.emit_event(ClusterProtocolEvent::Down(why));
     }
 }
 
 impl Service for ClusterHost {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         let (from, to) = (*heard.from.ip(), *heard.to.ip());
         let is_there = |card: &Card| card.is_some_and(|(_, own)| own == to);
         if let Some(network) = self.cards_of(self.node).iter().position(is_there) {
@@ -358,12 +371,12 @@ impl Service for ClusterHost {
         machine.into_iter().chain(due).chain(self.start_at).chain(self.stop_by).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         let now = desk.now();
         let is_due = |at: Option<SimTime>| at.is_some_and(|at| at <= now.time);
         while let Some(first) = self.due.first_entry().filter(|first| first.key().0 <= now.time) {
             let what = first.remove();
-            self.comes_due(what, desk);
+            self.on_due(what, desk);
             self.drain(desk);
         }
         if is_due(self.start_at) {
@@ -378,20 +391,20 @@ impl Service for ClusterHost {
             self.drain(desk);
         }
         if is_due(self.stop_by) {
-            self.has_stopped(None, desk);
+            self.on_stopped(None, desk);
         }
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
-        self.dead_cards.iter().for_each(|&card| desk.set_up(card, false));
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
+        self.dead_cards.iter().for_each(|&card| desk.set_adapter_up(card, false));
         let (low, high) = self.spec.starts_after;
-        let mut chance = desk.streams().resume(self.chance);
+        let mut chance = desk.rng_factory().resume(self.rng);
         self.start_at = Some(desk.time() + chance.duration(low, high));
-        self.chance = chance.rest();
+        self.rng = chance.suspend();
         self.switches = None;
     }
 
-    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
+    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
         self.start_at = None;
         self.input(ClusterInput::Stop { shutting_down: true }, desk);
         self.drain(desk);
@@ -400,34 +413,34 @@ impl Service for ClusterHost {
         self.machine.is_none()
     }
 
-    fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
-        self.ended(None, desk);
+    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
+        self.on_process_exit(None, desk);
         (self.start_at, self.stop_by) = (None, None);
         // Locks on this host's files end with the host.
         let me = self.node;
         self.site(desk).locks.retain(|(owner, _), _| *owner != me);
     }
 
-    fn resumed(&mut self, desk: &mut Desk<'_>) {
-        self.went_on = Some(desk.time());
+    fn resumed(&mut self, desk: &mut HostContext<'_>) {
+        self.resumed_at = Some(desk.time());
     }
 
-    fn registry_changed(&mut self, key: Option<&KeyPath>, desk: &mut Desk<'_>) {
-        self.tell_watched_keys(key, desk);
+    fn registry_changed(&mut self, key: Option<&KeyPath>, desk: &mut HostContext<'_>) {
+        self.emit_key_changes(key, desk);
         self.take_signals(desk);
         self.drain(desk);
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         match notice {
-            HostNotice::NameIs { number, name, state } => {
-                self.name_is(*number, *name, *state, desk)
+            HostNotice::NameStatusChanged { number, name, state } => {
+                self.on_name_state(*number, *name, *state, desk)
             }
-            HostNotice::Runs(name) => self.program_is(name, true, desk),
-            HostNotice::Fell(name) => self.program_is(name, false, desk),
+            HostNotice::Running(name) => self.on_program_state(name, true, desk),
+            HostNotice::NotRunning(name) => self.on_program_state(name, false, desk),
             HostNotice::Write { key, name, data } => {
                 let (hive, key) = key.as_str().split_once('\\').unwrap_or((key.as_str(), ""));
-                if is_name(hive, CLUSTER_KEY) {
+                if names_equal(hive, CLUSTER_KEY) {
                     let (key, name, data) = (key.into(), name.clone(), data.into());
                     let change = DbChange::SetValue { key, name, data };
                     let control = &Control::ChangeDatabase(vec![change]);

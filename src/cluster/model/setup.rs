@@ -4,7 +4,7 @@ use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
-use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::{CLUSDB, Database, NodeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ pub(super) fn set_up(
     let mut database = Database::initial(&spec.config);
     for &host in &spec.hosts {
         if let Some(system) = world.host(host).system() {
-            database.take_in(system.registry());
+            database.import(system.registry());
         }
     }
     let clusdb = database.save();
@@ -41,7 +41,7 @@ pub(super) fn set_up(
     for (&host, node) in spec.hosts.iter().zip(1..) {
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
-        world.with(host, sched, |_: &mut ClusterHost, desk| desk.keep_hive(CLUSTER_KEY));
+        world.with(host, sched, |_: &mut ClusterHost, desk| desk.take_over_hive(CLUSTER_KEY));
         if let Some(system) = world.host(host).system() {
             let written = system.disk().replace_file(&own_path(CLUSDB), &clusdb);
             debug_assert!(written.is_ok(), "a new disk is neither full nor failed");
@@ -97,7 +97,8 @@ fn first_checkpoints(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &
         let Ok(bytes) = saved else { continue };
         let path = database.checkpoint_file(resource, number);
         world.with_bus(bus, |bus, _| bus.tamper(signature, &path, |_| Some(bytes)), sched);
-        let what = ClusterNews::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
-        world.with(host, sched, |_: &mut ClusterHost, desk| desk.tell_news(what));
+        let what =
+            ClusterProtocolEvent::Key { key: key_number(&key), event: KeyEvent::Saved, digest };
+        world.with(host, sched, |_: &mut ClusterHost, desk| desk.emit_event(what));
     }
 }

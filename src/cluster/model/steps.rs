@@ -2,7 +2,7 @@
 //! services, files and disks are in [`super::repairs`].
 
 use super::explain::{describe_group, describe_node, describe_resource};
-use super::grammar::WHICH;
+use super::grammar::CLUSTER_SELECTOR;
 use super::now::{group_online, member, service, state_at, state_of};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::{ANY_CLUSTER, ClusterSite, ClusterWorld, configuration};
@@ -12,27 +12,30 @@ use crate::model::reading::refs::{
 use crate::{ClusterNode, Control, GroupId, NodeId, QuorumKind, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, REGISTRY_KEY, Spec, key, must, spec};
-use winstorm_scenario::{Build, Gone, Stage, Step, Word, amounts, table_word, values, word};
+use winstorm_scenario::grammar::{Key, REGISTRY_KEY, Spec, key, required_key, spec};
+use winstorm_scenario::{
+    ActionContext, EffectCheck, Keyword, PlanBuilder, Step, amounts, keyword, table_keyword, values,
+};
 use winstorm_sim::{HostId, World};
 
 /// The cluster step keywords, most commonly used first.
-pub static STEPS: &[Word<Step>] = &[
-    table_word(
+pub static STEPS: &[Keyword<Step>] = &[
+    table_keyword(
         key("move_group", Table(&MOVE_GROUP), "Moves a group to another node."),
         "Before a node is repaired, an administrator moves what it runs to the other one.",
         move_group,
     ),
-    word(
+    keyword(
         key("online_group", Ref("group"), "Brings a group online."),
         "An administrator right-clicks a group and chooses \"Bring Online\".",
         |build, entry| {
             let (cluster, id) = group_named(build, &entry.node)?;
-            let what = format!("{} is brought online", describe_group(&build.words(), cluster, id));
-            Some(ask(build, cluster, None, what, Control::OnlineGroup(id), move |seen| {
+            let what =
+                format!("{} is brought online", describe_group(&build.describer(), cluster, id));
+            Some(control_step(build, cluster, None, what, Control::OnlineGroup(id), move |seen| {
                 let name = seen.group(id)?;
                 // `GetClusterGroupState` reports an empty group as offline.
                 if seen.service.resources_of(id).next().is_none() {
@@ -43,18 +46,21 @@ pub static STEPS: &[Word<Step>] = &[
             }))
         },
     ),
-    word(
+    keyword(
         key("offline_group", Ref("group"), "Takes a group offline."),
         "An application is to be updated: all that belongs to it is stopped in order.",
         |build, entry| {
             let (cluster, id) = group_named(build, &entry.node)?;
-            let what = format!("{} is taken offline", describe_group(&build.words(), cluster, id));
-            let step = ask(build, cluster, None, what, Control::OfflineGroup(id), move |seen| {
-                let mut states = seen.service.resources_of(id).map(|resource| seen.state(resource));
-                let all_offline = states.all(|state| state == Some(ResourceState::Offline));
-                all_offline.then_some(format!("{} is offline already", seen.group(id)?))
-            });
-            Some(step.takes_away(move |world| {
+            let what =
+                format!("{} is taken offline", describe_group(&build.describer(), cluster, id));
+            let step =
+                control_step(build, cluster, None, what, Control::OfflineGroup(id), move |seen| {
+                    let mut states =
+                        seen.service.resources_of(id).map(|resource| seen.state(resource));
+                    let all_offline = states.all(|state| state == Some(ResourceState::Offline));
+                    all_offline.then_some(format!("{} is offline already", seen.group(id)?))
+                });
+            Some(step.with_removal_check(move |world| {
                 let site = &world.clusters()[cluster.index()];
                 let all = (0u16..).map(ResourceId).zip(&site.spec().config.resources);
                 let mut own = all.filter(|(_, config)| config.group == id);
@@ -62,118 +68,141 @@ pub static STEPS: &[Word<Step>] = &[
             }))
         },
     ),
-    word(
+    keyword(
         key("online_resource", Ref("resource"), "Brings a resource online."),
         "One part of an application is started again, without the others.",
         |build, entry| {
             let (cluster, id) = resource_named(build, &entry.node)?;
             let what =
-                format!("{} is brought online", describe_resource(&build.words(), cluster, id));
-            Some(ask(build, cluster, None, what, Control::OnlineResource(id), move |seen| {
-                let online = seen.state(id) == Some(ResourceState::Online);
-                online.then_some(format!("{} is online already", seen.service.resource(id)?.name))
-            }))
+                format!("{} is brought online", describe_resource(&build.describer(), cluster, id));
+            Some(control_step(
+                build,
+                cluster,
+                None,
+                what,
+                Control::OnlineResource(id),
+                move |seen| {
+                    let online = seen.state(id) == Some(ResourceState::Online);
+                    online
+                        .then_some(format!("{} is online already", seen.service.resource(id)?.name))
+                },
+            ))
         },
     ),
-    word(
+    keyword(
         key("offline_resource", Ref("resource"), "Takes a resource offline."),
         "One part of an application is stopped, and with it whatever depends on it.",
         |build, entry| {
             let (cluster, id) = resource_named(build, &entry.node)?;
             refuse_quorum(build, cluster, id, ("taken offline", 5020), entry.node.span);
             let what =
-                format!("{} is taken offline", describe_resource(&build.words(), cluster, id));
-            let step = ask(build, cluster, None, what, Control::OfflineResource(id), move |seen| {
-                let config = seen.service.resource(id)?;
-                // While other resources of the group are pending, an offline one may be waiting for
-                // them.
-                let pending = [ResourceState::OnlinePending, ResourceState::OfflinePending];
-                let mut states = seen.service.resources_of(config.group).map(|id| seen.state(id));
-                let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
-                let offline = seen.state(id) == Some(ResourceState::Offline) && is_quiet;
-                offline.then(|| format!("{} is offline already", config.name))
-            });
+                format!("{} is taken offline", describe_resource(&build.describer(), cluster, id));
+            let step = control_step(
+                build,
+                cluster,
+                None,
+                what,
+                Control::OfflineResource(id),
+                move |seen| {
+                    let config = seen.service.resource(id)?;
+                    // While other resources of the group are pending, an offline one may be waiting for
+                    // them.
+                    let pending = [ResourceState::OnlinePending, ResourceState::OfflinePending];
+                    let mut states =
+                        seen.service.resources_of(config.group).map(|id| seen.state(id));
+                    let is_quiet = !states.any(|state| state.is_some_and(|s| pending.contains(&s)));
+                    let offline = seen.state(id) == Some(ResourceState::Offline) && is_quiet;
+                    offline.then(|| format!("{} is offline already", config.name))
+                },
+            );
             Some(stops(step, cluster, id))
         },
     ),
-    word(
+    keyword(
         key("fail_resource", Ref("resource"), "Initiates a failure of a resource."),
         "\"Initiate Failure\" in Cluster Administrator: the way to see whether a restart or a failover works.",
         |build, entry| {
             let (cluster, id) = resource_named(build, &entry.node)?;
             let what =
-                format!("{} is made to fail", describe_resource(&build.words(), cluster, id));
-            let step = ask(build, cluster, None, what, Control::FailResource(id), |_| None);
+                format!("{} is made to fail", describe_resource(&build.describer(), cluster, id));
+            let step =
+                control_step(build, cluster, None, what, Control::FailResource(id), |_| None);
             Some(stops(step, cluster, id))
         },
     ),
     configuration::CREATE_RESOURCE,
     configuration::CREATE_SHARES,
-    word(
+    keyword(
         key("delete_resource", Ref("resource"), "Deletes a resource."),
         "A share or service is no longer needed.",
         |build, entry| {
             let (cluster, id) = resource_named(build, &entry.node)?;
             refuse_quorum(build, cluster, id, ("deleted", 5068), entry.node.span);
-            let what = format!("{} is deleted", describe_resource(&build.words(), cluster, id));
-            Some(ask(build, cluster, None, what, Control::DeleteResource(id), |_| None))
+            let what = format!("{} is deleted", describe_resource(&build.describer(), cluster, id));
+            Some(control_step(build, cluster, None, what, Control::DeleteResource(id), |_| None))
         },
     ),
-    table_word(
+    table_keyword(
         key("add_checkpoint", Table(&CHECKPOINT), "Adds a registry key to those of a resource."),
         "A program keeps its settings in the registry: from now on they go with it to the other node.",
         |build, table| {
             let (cluster, resource, key, through) = checkpoint(build, table)?;
-            let whose = describe_resource(&build.words(), cluster, resource);
+            let whose = describe_resource(&build.describer(), cluster, resource);
             let what = format!("{whose} gets a checkpoint of {key}");
             let control = Control::AddCheckpoint { resource, key: key.clone() };
-            let step = ask(build, cluster, through, what, control, |_| None);
-            Some(step.tells(AddedKey(key)))
+            let step = control_step(build, cluster, through, what, control, |_| None);
+            Some(step.with_fact(AddedKey(key)))
         },
     ),
-    table_word(
+    table_keyword(
         key("remove_checkpoint", Table(&CHECKPOINT), "Removes one."),
         "A key no longer goes with its program: each node keeps what it has.",
         |build, table| {
             let (cluster, resource, key, through) = checkpoint(build, table)?;
-            let whose = describe_resource(&build.words(), cluster, resource);
+            let whose = describe_resource(&build.describer(), cluster, resource);
             let what = format!("{whose} loses its checkpoint of {key}");
             let control = Control::DeleteCheckpoint { resource, key };
-            Some(ask(build, cluster, through, what, control, |_| None))
+            Some(control_step(build, cluster, through, what, control, |_| None))
         },
     ),
-    word(
+    keyword(
         key("recover_checkpoints", Either(ANY_CLUSTER), "Makes every checkpoint anew."),
         "The files on the quorum disk are lost or wrong; the tool ClusterRecovery writes them anew from what the \
          nodes have.",
         |build, entry| {
             let cluster = cluster_named(build, Some(&entry.node), entry.node.span)?;
             let what = "every checkpoint is made anew from its owner's registry".to_string();
-            Some(ask(build, cluster, None, what, Control::RecoverCheckpoints, |_| None))
+            Some(control_step(build, cluster, None, what, Control::RecoverCheckpoints, |_| None))
         },
     ),
     configuration::SET_PROPERTY,
     configuration::CLUSTER_REGISTRY,
-    word(
+    keyword(
         key("pause_node", Ref("host"), "Pauses a node: it takes no groups."),
         "Before maintenance: what runs there goes on, and nothing new comes.",
         |build, entry| {
-            ask_node(build, &entry.node, "is paused", Control::PauseNode, |id, seen| {
+            node_control_step(build, &entry.node, "is paused", Control::PauseNode, |id, seen| {
                 seen.service.is_paused(id).then_some("is paused already")
             })
         },
     ),
-    word(key("resume_node", Ref("host"), "Resumes it."), "Maintenance is over.", |build, entry| {
-        ask_node(build, &entry.node, "is resumed", Control::ResumeNode, |id, seen| {
-            (!seen.service.is_paused(id)).then_some("is not paused")
-        })
-    }),
-    word(
+    keyword(
+        key("resume_node", Ref("host"), "Resumes it."),
+        "Maintenance is over.",
+        |build, entry| {
+            node_control_step(build, &entry.node, "is resumed", Control::ResumeNode, |id, seen| {
+                (!seen.service.is_paused(id)).then_some("is not paused")
+            })
+        },
+    ),
+    keyword(
         key("evict_node", Ref("host"), "Evicts a node."),
         "A machine leaves the cluster for good, to be replaced or used elsewhere.",
-        |build, entry| ask_node(build, &entry.node, "is evicted", Control::EvictNode, |_, _| None),
+        |build, entry| {
+            node_control_step(build, &entry.node, "is evicted", Control::EvictNode, |_, _| None)
+        },
     ),
-    word(
+    keyword(
         key("set_quorum_log_max", Table(&QUORUM_LOG), "Sets the size of the quorum log."),
         "With many resources the log is full too soon (Q225081): an administrator allows it to grow.",
         |build, entry| {
@@ -181,7 +210,9 @@ pub static STEPS: &[Word<Step>] = &[
             let cluster = cluster_named(build, table.get("cluster"), entry.key_span)?;
             let bytes = u32::try_from(table.parse("size", values::size)?).unwrap_or(u32::MAX);
             let what = format!("the quorum log may have {}", amounts::size(u64::from(bytes)));
-            Some(ask(build, cluster, None, what, Control::SetQuorumLogMax(bytes), |_| None))
+            Some(control_step(build, cluster, None, what, Control::SetQuorumLogMax(bytes), |_| {
+                None
+            }))
         },
     ),
 ];
@@ -192,30 +223,33 @@ struct AddedKey(KeyPath);
 static MOVE_GROUP: Spec = spec(
     "a move of a group",
     &[
-        must("group", Ref("group"), "The group."),
+        required_key("group", Ref("group"), "The group."),
         key("to", Ref("host"), "Where to. Default: the best other node."),
         THROUGH,
     ],
 );
 static CHECKPOINT: Spec = spec(
     "a registry checkpoint",
-    &[must("resource", Ref("resource"), "The resource."), REGISTRY_KEY, THROUGH],
+    &[required_key("resource", Ref("resource"), "The resource."), REGISTRY_KEY, THROUGH],
 );
 static QUORUM_LOG: Spec = spec(
     "a size of the quorum log",
-    &[WHICH, must("size", Size, "The size from which it is reset, such as 4096KB.")],
+    &[
+        CLUSTER_SELECTOR,
+        required_key("size", Size, "The size from which it is reset, such as 4096KB."),
+    ],
 );
 pub(super) const THROUGH: Key =
     key("through", Ref("host"), "The node that is asked. Default: the first that is up.");
 
 /// A cluster as seen by the node that receives a request.
-pub(super) struct AskedCluster<'a> {
+pub(super) struct RequestView<'a> {
     service: &'a ClusterNode,
     site: &'a ClusterSite,
     world: &'a World,
 }
 
-impl AskedCluster<'_> {
+impl RequestView<'_> {
     fn state(&self, resource: ResourceId) -> Option<ResourceState> {
         state_of(resource, self.site, self.world)
     }
@@ -228,16 +262,17 @@ impl AskedCluster<'_> {
 /// Builds a step that sends a control request through the given node, or else the first member that
 /// is up. `idle` returns the reason why the request will have no effect, if that is known in
 /// advance.
-pub(super) fn ask(
-    build: &Build<'_>,
+pub(super) fn control_step(
+    build: &PlanBuilder<'_>,
     cluster: ClusterRef,
     through: Option<NodeId>,
     what: String,
     control: Control,
-    idle: impl Fn(&AskedCluster<'_>) -> Option<String> + Send + Sync + 'static,
+    idle: impl Fn(&RequestView<'_>) -> Option<String> + Send + Sync + 'static,
 ) -> Step {
-    let node = through
-        .map(|node| describe_node(&build.words(), build.plan.cluster(cluster), node).to_string());
+    let node = through.map(|node| {
+        describe_node(&build.describer(), build.plan.cluster(cluster), node).to_string()
+    });
     let node = node.map_or(String::new(), |name| format!(", through {name}"));
     Step::new(format!("{what}{node}"), move |stage| {
         let site = &stage.world.clusters()[cluster.index()];
@@ -248,34 +283,34 @@ pub(super) fn ask(
         let service = host.and_then(|host| service(host, stage.world));
         let service = service.filter(|service| service.is_member());
         let why =
-            service.and_then(|service| idle(&AskedCluster { service, site, world: stage.world }));
+            service.and_then(|service| idle(&RequestView { service, site, world: stage.world }));
         if let Some(why) = why {
-            stage.remark(format!("nothing comes of it: {why}"));
+            stage.note(format!("nothing comes of it: {why}"));
         }
         request(host, &control, stage);
     })
 }
 
-pub(super) fn request(host: Option<HostId>, control: &Control, stage: &mut Stage<'_>) {
+pub(super) fn request(host: Option<HostId>, control: &Control, stage: &mut ActionContext<'_>) {
     let request = stage.next_request();
-    let mut ask = |host| stage.world.ask_cluster(host, request, control, stage.sched);
+    let mut ask = |host| stage.world.send_cluster_control(host, request, control, stage.sched);
     match host.is_some_and(&mut ask) {
-        true => stage.awaits(request),
-        false => stage.remark("nothing comes of it: no node answers"),
+        true => stage.track_request(request),
+        false => stage.note("nothing comes of it: no node answers"),
     }
 }
 
 /// Builds a step that sends a control request concerning a node.
-fn ask_node(
-    build: &mut Build<'_>,
+fn node_control_step(
+    build: &mut PlanBuilder<'_>,
     node: &Item,
     is: &str,
     control: fn(NodeId) -> Control,
-    idle: fn(NodeId, &AskedCluster<'_>) -> Option<&'static str>,
+    idle: fn(NodeId, &RequestView<'_>) -> Option<&'static str>,
 ) -> Option<Step> {
     let (cluster, id) = node_named(build, node)?;
     let name = node.text()?.to_string();
-    Some(ask(build, cluster, None, format!("{name} {is}"), control(id), move |seen| {
+    Some(control_step(build, cluster, None, format!("{name} {is}"), control(id), move |seen| {
         let why = idle(id, seen).filter(|_| seen.service.members().contains(id));
         why.map(|why| format!("{name} {why}"))
     }))
@@ -287,7 +322,7 @@ fn stopped(state: ResourceState) -> bool {
 
 /// Marks `step` as one that stops the resource `id`.
 fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
-    step.takes_away(move |world| {
+    step.with_removal_check(move |world| {
         state_of(id, &world.clusters()[cluster.index()], world).is_none_or(stopped)
     })
 }
@@ -295,7 +330,7 @@ fn stops(step: Step, cluster: ClusterRef, id: ResourceId) -> Step {
 /// Reports an error if `resource` is the quorum resource, which can be neither taken offline nor
 /// deleted.
 fn refuse_quorum(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
     (what, error): (&str, u32),
@@ -308,24 +343,28 @@ fn refuse_quorum(
 }
 
 /// Reads the optional `through` key, which must name a node of the cluster.
-pub(super) fn through(build: &mut Build<'_>, cluster: ClusterRef, table: &Table) -> Option<NodeId> {
+pub(super) fn through(
+    build: &mut PlanBuilder<'_>,
+    cluster: ClusterRef,
+    table: &Table,
+) -> Option<NodeId> {
     read_member(build, cluster, table.get("through")?)
 }
 
-fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn move_group(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let (cluster, group) = group_named(build, table.get("group")?)?;
     let to = table.optional("to", |node| read_member(build, cluster, node))?;
     let through = through(build, cluster, table);
-    let words = build.words();
+    let words = build.describer();
     let there = to.map(|to| describe_node(&words, build.plan.cluster(cluster), to));
     let what = describe_group(&words, cluster, group);
     let what = format!("{what} is moved to {}", there.unwrap_or("the best other node"));
     let control = Control::MoveGroup { group, to };
-    let step = ask(build, cluster, through, what, control, move |seen| {
+    let step = control_step(build, cluster, through, what, control, move |seen| {
         let is_there = to.is_some() && seen.site.owner(group) == to;
         is_there.then_some(format!("{} is there already", seen.group(group)?))
     });
-    Some(step.changes(move |world| -> Gone {
+    Some(step.with_change_check(move |world| -> EffectCheck {
         let now = move |world: &World| {
             let site = &world.clusters()[cluster.index()];
             (site.owner(group), group_online(group, site, world))
@@ -341,7 +380,7 @@ fn move_group(build: &mut Build<'_>, table: &Table) -> Option<Step> {
 
 /// Reads the cluster, resource, key and `through` node of a checkpoint step.
 fn checkpoint(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     table: &Table,
 ) -> Option<(ClusterRef, ResourceId, KeyPath, Option<NodeId>)> {
     let found = resource_named(build, table.get("resource")?);
@@ -353,7 +392,7 @@ fn checkpoint(
 /// Reads a key that `resource` checkpoints. Returns `Some(None)`, meaning all keys, if none is
 /// given, and `None` after reporting an error.
 pub fn checkpointed_key(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     cluster: ClusterRef,
     resource: ResourceId,
     node: Option<&Item>,
@@ -367,9 +406,10 @@ pub fn checkpointed_key(
     // Also accept a key that a step adds. Only the run can show whether it exists at the time.
     let added = build.plan.facts::<AddedKey>().any(|(_, checkpoint)| checkpoint.0 == path);
     if !added && !keys.iter().any(|key| is(&key)) {
-        let mistake = Mistake::new(node.span, format!("`{path}` is not checkpointed"));
+        let mistake = Diagnostic::new(node.span, format!("`{path}` is not checkpointed"));
         let name = &resource.name;
-        let mistake = mistake.among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
+        let mistake =
+            mistake.suggest_among(path.as_str(), &format!("checkpoints of `{name}`"), keys);
         build.out.add(mistake.if_none(&format!("resource `{name}` has no `checkpoints`")));
         return None;
     }

@@ -3,15 +3,15 @@
 //!
 //! A command takes effect immediately, but its result is delivered only when the disk has finished.
 
-use super::service::{ClusterHost, Due};
+use super::service::{ClusterHost, ScheduledWork};
 use crate::{
-    ClusterInput, DiskId, FileOperation, FilePlace, FileResult, NodeId, ScsiCommand, ScsiResult,
+    ClusterInput, DiskId, FileLocation, FileOperation, FileResult, NodeId, ScsiCommand, ScsiResult,
     Ticket,
 };
 use redb::StorageBackend;
 use std::io;
 use winstorm_base::{SimDuration, SimTime, hash_bytes};
-use winstorm_sim::Desk;
+use winstorm_sim::HostContext;
 use winstorm_sim::disk::Disk;
 use winstorm_sim::shared::{
     BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
@@ -40,20 +40,20 @@ impl ClusterHost {
         ticket: Ticket,
         disk: DiskId,
         command: ScsiCommand,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         let signature = self.signature(disk);
         let done = desk.on_bus(|bus, me, now| command_disk(bus, (me, signature), command, now));
         if let Some((at, result)) = done {
-            let answer = |result| Due::Answer(ClusterInput::Scsi { ticket, result });
-            self.later(at, result.map_or(Due::Mounted(ticket, disk), answer));
+            let answer = |result| ScheduledWork::Answer(ClusterInput::Scsi { ticket, result });
+            self.later(at, result.map_or(ScheduledWork::Mounted(ticket, disk), answer));
         }
     }
 
     /// Completes a mount and returns its result.
-    pub(super) fn mounted(&mut self, disk: DiskId, desk: &mut Desk<'_>) -> ScsiResult {
+    pub(super) fn mounted(&mut self, disk: DiskId, desk: &mut HostContext<'_>) -> ScsiResult {
         let signature = self.signature(disk);
-        let mounted = desk.on_bus(|bus, me, now| bus.mounted(me, signature, now));
+        let mounted = desk.on_bus(|bus, me, now| bus.finish_mount(me, signature, now));
         mounted.map_or(ScsiResult::Failed, |mounted| {
             mounted.map_or_else(mount_result, |_| ScsiResult::Done)
         })
@@ -98,29 +98,29 @@ fn command_disk(
 /// File operations.
 impl ClusterHost {
     /// Reads a file from the node's local disk without delay.
-    pub(super) fn read_own(path: &str, desk: &Desk<'_>) -> Option<Vec<u8>> {
+    pub(super) fn read_own(path: &str, desk: &HostContext<'_>) -> Option<Vec<u8>> {
         desk.system()?.disk().read_file(&own_path(path)).ok().flatten()
     }
 
     pub(super) fn file(
         &mut self,
         ticket: Ticket,
-        place: FilePlace,
+        place: FileLocation,
         path: &str,
         operation: FileOperation,
 
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         let now = desk.time();
         let (result, at) = match place {
-            FilePlace::Own => {
+            FileLocation::Own => {
                 let Some(system) = desk.system() else { return };
                 let done = on_own_disk(system.disk(), path, operation, now);
                 system.disk().settle(now);
                 done
             }
-            FilePlace::Replica(owner) => self.on_replica(owner, path, operation, desk),
-            FilePlace::Disk(disk) => {
+            FileLocation::Replica(owner) => self.on_replica(owner, path, operation, desk),
+            FileLocation::Disk(disk) => {
                 let disk = self.signature(disk);
                 let done = desk
                     .on_bus(|bus, me, now| on_shared_disk(bus, (me, disk), path, operation, now));
@@ -135,7 +135,7 @@ impl ClusterHost {
                 (result, done.at)
             }
         };
-        self.later(at, Due::Answer(ClusterInput::File { ticket, result }));
+        self.later(at, ScheduledWork::Answer(ClusterInput::File { ticket, result }));
     }
 
     /// Performs an operation on a file that `owner` shares for the quorum of a majority node set
@@ -146,7 +146,7 @@ impl ClusterHost {
         path: &str,
         operation: FileOperation,
 
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) -> (FileResult, SimTime) {
         let (me, now) = (self.node, desk.time());
         let pairs = self.cards_of(me).iter().zip(self.cards_of(owner));

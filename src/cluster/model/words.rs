@@ -1,9 +1,12 @@
 //! The scenario keywords and profile parameters of the cluster service.
 
-use crate::{BadLog, ClusterProfile, NetworkRole, Planted, ResourceState, RestartAction, Survival};
+use crate::{
+    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, NetworkRole, ResourceState, RestartAction,
+    SurvivalRule,
+};
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::parameters::{Parameters, Setting, Written, parameters, words};
+use winstorm_scenario::parameters::{Parameters, Setting, ValueSyntax, parameters, words};
 
 words! { NetworkRole { "internal" => Internal, "client" => Client, "all" => All, "none" => None } }
 words! { RestartAction { "never" => None, "alone" => Restart, "affect-group" => AffectGroup } }
@@ -14,14 +17,14 @@ words! { ResourceState {
     "online-pending" => OnlinePending,
     "offline-pending" => OfflinePending,
 } }
-words! { BadLog { "rebuild" => Rebuild, "refuse" => Refuse } }
-words! { Survival {
+words! { BadLogPolicy { "rebuild" => Rebuild, "refuse" => Refuse } }
+words! { SurvivalRule {
     "quorum-owner" => QuorumOwner,
     "previous-majority" => PreviousMajority,
 } }
 
 /// The names of the bugs that can be injected.
-const PLANTED: [&str; 5] = [
+const INJECTED_BUGS: [&str; 5] = [
     "late-rearm",
     "restore-after-online",
     "keeps-earlier-record",
@@ -29,11 +32,12 @@ const PLANTED: [&str; 5] = [
     "no-locker-succession",
 ];
 
-impl Setting for Planted {
-    const WRITTEN: Written = Written::Only(List(&Word(&PLANTED)));
-    fn read(node: &Item) -> Option<Planted> {
-        let on = PLANTED.map(|word| node.items().iter().any(|item| item.text() == Some(word)));
-        Some(Planted {
+impl Setting for ClusterInjectedBugs {
+    const WRITTEN: ValueSyntax = ValueSyntax::Only(List(&Keyword(&INJECTED_BUGS)));
+    fn read(node: &Item) -> Option<ClusterInjectedBugs> {
+        let on =
+            INJECTED_BUGS.map(|word| node.items().iter().any(|item| item.text() == Some(word)));
+        Some(ClusterInjectedBugs {
             late_rearm: on[0],
             restore_after_online: on[1],
             keeps_earlier_record: on[2],

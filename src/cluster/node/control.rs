@@ -5,7 +5,7 @@
 
 use super::NodeService;
 use crate::checkpoint::ListedCheckpoint;
-use crate::step::{Asker, Turn};
+use crate::step::{ClusterContext, Proposer};
 use crate::wire::{CheckpointMessage, RpcKind, Wire, errors};
 use crate::{
     ClusterError, ClusterOutput, Control, DbChange, NodeSet, QuorumKind, ResourceId, ResourceState,
@@ -13,12 +13,17 @@ use crate::{
 };
 use winstorm_registry::KeyPath;
 
-pub(super) fn refuse(request: u32, error: ClusterError, step: &mut Turn<'_>) {
+pub(super) fn refuse(request: u32, error: ClusterError, step: &mut ClusterContext<'_>) {
     step.out.push(ClusterOutput::Answer { request, result: Err(error) });
 }
 
 impl NodeService {
-    pub(super) fn control(&mut self, request: u32, control: &Control, step: &mut Turn<'_>) {
+    pub(super) fn control(
+        &mut self,
+        request: u32,
+        control: &Control,
+        step: &mut ClusterContext<'_>,
+    ) {
         if !self.is_member() {
             return refuse(request, errors::SERVICE_NOT_ACTIVE, step);
         }
@@ -64,23 +69,23 @@ impl NodeService {
     }
 
     /// Proposes database changes. The request is answered once every member has applied them.
-    fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut Turn<'_>) {
+    fn change(&mut self, request: u32, changes: Vec<DbChange>, step: &mut ClusterContext<'_>) {
         // A change that fails here would fail everywhere, and halt every node that tried to apply
         // it.
         if self.database.accepts(&changes).is_err() {
             return refuse(request, errors::INVALID_PARAMETER, step);
         }
         let update = Update::Database(changes);
-        self.updates.propose(Asker::Control(request), update, step);
+        self.updates.propose(Proposer::Control(request), update, step);
     }
 
     /// Proposes the deletion of a local resource that the failover manager has found offline and
     /// released.
     pub(super) fn delete_resource(
         &mut self,
-        asker: Asker,
+        asker: Proposer,
         resource: ResourceId,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         match self.database.delete_resource(resource) {
             Ok(changes) => {
@@ -93,15 +98,15 @@ impl NodeService {
 
     pub(super) fn proposed(
         &mut self,
-        asker: Asker,
+        asker: Proposer,
         result: Result<(), ClusterError>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         match asker {
-            Asker::Failover(number) => self.failover.proposed(number, result, step),
-            Asker::Checkpoints(number) => self.checkpoints.proposed(number, result, step),
-            Asker::Control(request) => step.out.push(ClusterOutput::Answer { request, result }),
-            Asker::Node(number) => {
+            Proposer::Failover(number) => self.failover.proposed(number, result, step),
+            Proposer::Checkpoints(number) => self.checkpoints.proposed(number, result, step),
+            Proposer::Control(request) => step.out.push(ClusterOutput::Answer { request, result }),
+            Proposer::Node(number) => {
                 if let (Some(joiner), Err(error)) = (self.sponsored.remove(&number), result) {
                     self.membership.join_failed(joiner, error, step);
                 }
@@ -113,7 +118,7 @@ impl NodeService {
 /// Checkpoints.
 impl NodeService {
     /// Returns the checkpoints of all resources, as listed in the database.
-    pub(super) fn listed(&self) -> Vec<ListedCheckpoint> {
+    pub(super) fn listed_checkpoints(&self) -> Vec<ListedCheckpoint> {
         let all = self.database.all_checkpoints().into_iter();
         let list = |(resource, number, key)| {
             let file = self.database.checkpoint_file(resource, number);
@@ -126,10 +131,10 @@ impl NodeService {
     /// the resource.
     pub(super) fn add_checkpoint(
         &mut self,
-        asker: Asker,
+        asker: Proposer,
         resource: ResourceId,
         key: &KeyPath,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let (number, changes) = match self.database.add_checkpoint(resource, key) {
             Ok(added) => added,
@@ -142,13 +147,13 @@ impl NodeService {
     }
 
     /// Handles another node's request to recreate the checkpoints of all resources.
-    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut Turn<'_>) {
+    pub(super) fn checkpoint_rpc(&mut self, body: &[u8], step: &mut ClusterContext<'_>) {
         if CheckpointMessage::decode(body) == Ok(CheckpointMessage::Recover) {
             self.recover_checkpoints(step);
         }
     }
 
-    fn recover_checkpoints(&mut self, step: &mut Turn<'_>) {
+    fn recover_checkpoints(&mut self, step: &mut ClusterContext<'_>) {
         let failover = &self.failover;
         let mine = |r: &ResourceId| failover.owner_of_resource(*r) == Some(step.me);
         let all = self.database.all_checkpoints().into_iter();

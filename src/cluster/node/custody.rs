@@ -1,15 +1,19 @@
 //! This node's handling of the quorum disk: ownership, logging, and when the disk may be released.
 
 use super::{NodeService, ServicePhase};
-use crate::step::Turn;
+use crate::step::ClusterContext;
 use crate::wire::errors;
 use crate::{DiskId, GroupId, NodeId, QuorumKind};
 
 impl NodeService {
     /// Informs the components of the new quorum owner, which may be this node or `None`.
-    pub(super) fn set_quorum_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
-        self.quorum_given &= owner == Some(step.me);
-        self.membership.quorum_owner(owner);
+    pub(super) fn set_quorum_owner(
+        &mut self,
+        owner: Option<NodeId>,
+        step: &mut ClusterContext<'_>,
+    ) {
+        self.quorum_released &= owner == Some(step.me);
+        self.membership.set_quorum_owner(owner);
         self.quorum.set_owner(owner, step);
         self.write_held_logs(step);
         self.updates.set_quorum_owner(owner, step);
@@ -17,7 +21,12 @@ impl NodeService {
 
     /// Transfers the quorum when the group of the quorum resource moves, because the group's owner
     /// holds the quorum.
-    pub(super) fn group_moved(&mut self, group: GroupId, to: NodeId, step: &mut Turn<'_>) {
+    pub(super) fn group_moved(
+        &mut self,
+        group: GroupId,
+        to: NodeId,
+        step: &mut ClusterContext<'_>,
+    ) {
         let its_group = step.config.quorum_resource().map(|resource| resource.group);
         // A node that has died in the meantime never gets the quorum. The holder named by the
         // regroup keeps it until a node claims the group.
@@ -37,7 +46,11 @@ impl NodeService {
 
     /// Reconciles the quorum with its group after a regroup that `holder` won. If an earlier update
     /// gave the group to another node, the quorum moves there too.
-    pub(super) fn quorum_follows_its_group(&mut self, holder: Option<NodeId>, step: &mut Turn<'_>) {
+    pub(super) fn quorum_follows_its_group(
+        &mut self,
+        holder: Option<NodeId>,
+        step: &mut ClusterContext<'_>,
+    ) {
         let QuorumKind::Disk(resource) = step.config.quorum else { return };
         let owner = self.failover.owner_of_resource(resource);
         if let Some(owner) = owner.filter(|owner| Some(*owner) != holder)
@@ -51,37 +64,42 @@ impl NodeService {
     ///
     /// Releasing the quorum disk is deferred during a regroup: the regroup may rely on this node
     /// having won the disk, and the next challenger would win it as well.
-    pub(super) fn give_disk(&mut self, disk: DiskId, orderly: bool, step: &mut Turn<'_>) {
+    pub(super) fn release_disk(
+        &mut self,
+        disk: DiskId,
+        orderly: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         if Some(disk) == step.config.quorum_disk() && self.membership.is_in_regroup() {
-            self.quorum_give = Some(orderly);
+            self.deferred_quorum_release = Some(orderly);
             return;
         }
-        if self.quorum.before_give(disk, orderly, &self.database, step) {
+        if self.quorum.prepare_release(disk, orderly, &self.database, step) {
             self.disks.give(disk, orderly, step);
         }
     }
 
     /// Performs a deferred release of the quorum disk once the regroup is over.
-    pub(super) fn give_quorum_at_last(&mut self, step: &mut Turn<'_>) {
-        if self.quorum_give.is_some()
+    pub(super) fn release_deferred_quorum(&mut self, step: &mut ClusterContext<'_>) {
+        if self.deferred_quorum_release.is_some()
             && !self.membership.is_in_regroup()
             && let (Some(orderly), Some(disk)) =
-                (self.quorum_give.take(), step.config.quorum_disk())
+                (self.deferred_quorum_release.take(), step.config.quorum_disk())
         {
-            self.give_disk(disk, orderly, step);
+            self.release_disk(disk, orderly, step);
         }
     }
 
     /// Handles the completed release of a disk.
-    pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub(super) fn disk_offline(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let is_quorum = Some(disk) == step.config.quorum_disk();
-        self.quorum_given |= is_quorum && self.quorum.owner() == Some(step.me);
+        self.quorum_released |= is_quorum && self.quorum.owner() == Some(step.me);
         self.failover.disk_offline(disk, step);
         if is_quorum {
             self.write_held_logs(step);
         }
-        if is_quorum && self.giving_quorum {
-            self.left(step);
+        if is_quorum && self.releasing_quorum {
+            self.finish_leaving(step);
         }
     }
 
@@ -90,11 +108,11 @@ impl NodeService {
     /// If this node owns the quorum, the changes wait until the log is open, because a change
     /// applied before it is logged could be lost. An owner that has released the disk but not yet
     /// informed the others rejects them, because the next update must name its successor.
-    pub(super) fn write_held_logs(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn write_held_logs(&mut self, step: &mut ClusterContext<'_>) {
         let mounted = step.config.quorum_disk().is_none_or(|disk| self.disks.is_mounted(disk));
         let is_owner = self.quorum.owner() == Some(step.me);
         if is_owner && !mounted && !self.switches.fix_quorum {
-            while self.quorum_given
+            while self.quorum_released
                 && let Some((sequence, _)) = self.held_logs.pop_front()
             {
                 let refused = Err(errors::NOT_ONLINE);
@@ -108,20 +126,20 @@ impl NodeService {
     }
 
     /// Releases the quorum disk after the log has closed, as the last step of a graceful stop.
-    pub(super) fn quorum_closed(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn quorum_closed(&mut self, step: &mut ClusterContext<'_>) {
         if self.phase != ServicePhase::Leaving {
             return;
         }
         match step.config.quorum_disk() {
             Some(disk) if self.disks.is_mounted(disk) => {
-                self.giving_quorum = true;
+                self.releasing_quorum = true;
                 self.disks.give(disk, true, step);
             }
-            _ => self.left(step),
+            _ => self.finish_leaving(step),
         }
     }
 
-    pub(super) fn left(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn finish_leaving(&mut self, step: &mut ClusterContext<'_>) {
         self.write_database(step);
         self.membership.leave(step);
         self.stopped(step);

@@ -2,13 +2,13 @@
 //! changes.
 
 use super::{NodeService, ServicePhase};
-use crate::step::Turn;
+use crate::step::ClusterContext;
 use crate::wire::{Snapshot, Wire};
-use crate::{Database, HaltReason, NodeId, NodeSet, Sighting};
+use crate::{ClusterObservation, Database, HaltReason, NodeId, NodeSet};
 
 impl NodeService {
     /// Starts forming a cluster, because no sponsor was found.
-    pub(super) fn form(&mut self, step: &mut Turn<'_>) {
+    pub(super) fn form(&mut self, step: &mut ClusterContext<'_>) {
         if self.phase != ServicePhase::Joining {
             return;
         }
@@ -23,7 +23,7 @@ impl NodeService {
         self.quorum.arbitrate((NodeSet::only(step.me), 0), disks, step);
     }
 
-    pub(super) fn arbitrated(&mut self, won: bool, step: &mut Turn<'_>) {
+    pub(super) fn arbitrated(&mut self, won: bool, step: &mut ClusterContext<'_>) {
         match self.phase {
             ServicePhase::Arbitrating if won => {
                 self.phase = ServicePhase::Forming;
@@ -43,7 +43,13 @@ impl NodeService {
     }
 
     /// Completes the forming of a cluster, once this node holds the quorum and the newest database.
-    pub(super) fn formed(&mut self, epoch: u64, sequence: u64, hive: &[u8], step: &mut Turn<'_>) {
+    pub(super) fn formed(
+        &mut self,
+        epoch: u64,
+        sequence: u64,
+        hive: &[u8],
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.phase != ServicePhase::Forming {
             return;
         }
@@ -60,7 +66,7 @@ impl NodeService {
         self.set_quorum_owner(me, step);
         let all = (self.membership.members(), self.membership.epoch());
         self.quorum.members_changed(all, &self.database, step);
-        step.observe(Sighting::Formed);
+        step.observe(ClusterObservation::Formed);
         self.reload(step);
         self.failover.formed(step);
     }
@@ -72,7 +78,7 @@ impl NodeService {
         members: NodeSet,
         sequence: u64,
         bytes: &[u8],
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if self.phase != ServicePhase::Joining {
             return;
@@ -90,11 +96,11 @@ impl NodeService {
         self.database = database;
         self.snapshot = Some(snapshot);
         self.load_hive(step);
-        self.membership.loaded(sequence, step);
+        self.membership.on_snapshot_loaded(sequence, step);
     }
 
     /// Handles the applied update that makes `node` a member.
-    pub(super) fn node_up(&mut self, node: NodeId, step: &mut Turn<'_>) {
+    pub(super) fn node_up(&mut self, node: NodeId, step: &mut ClusterContext<'_>) {
         self.membership.admit(node, step);
         let members = self.membership.members();
         let all = (members, self.membership.epoch());
@@ -108,7 +114,7 @@ impl NodeService {
         }
         let Some(snapshot) = self.snapshot.take() else { return };
         self.phase = ServicePhase::Member;
-        step.observe(Sighting::Joined);
+        step.observe(ClusterObservation::Joined);
         self.set_quorum_owner(snapshot.quorum_owner, step);
         self.quorum.members_changed(all, &self.database, step);
         self.reload(step);
@@ -120,7 +126,7 @@ impl NodeService {
         (members, epoch): (NodeSet, u64),
         left: NodeSet,
         quorum_owner: Option<NodeId>,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         self.set_quorum_owner(quorum_owner, step);
         let all = (members, epoch);

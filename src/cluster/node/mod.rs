@@ -22,7 +22,7 @@ use super::failover::Failover;
 use super::global_update::GlobalUpdates;
 use super::membership::Membership;
 use super::quorum::Quorum;
-use super::step::{Asker, Notice, Turn};
+use super::step::{ClusterContext, Notice, Proposer};
 use crate::wire::{RpcKind, Snapshot, Wire, errors};
 use crate::{
     ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, DbChange,
@@ -86,13 +86,13 @@ struct NodeService {
     held_logs: VecDeque<(u64, Vec<DbChange>)>,
     /// Whether the quorum files are closed and the disk is being released, which is the last step
     /// of a graceful stop.
-    giving_quorum: bool,
+    releasing_quorum: bool,
     /// Whether this node is still the quorum owner but has released the disk. The update that names
     /// the next owner is in flight.
-    quorum_given: bool,
+    quorum_released: bool,
     /// Set if the quorum disk must be released once no regroup is running. The value is `true` for
     /// a graceful release.
-    quorum_give: Option<bool>,
+    deferred_quorum_release: Option<bool>,
 }
 
 /// Construction and accessors.
@@ -127,7 +127,7 @@ impl ClusterNode {
     }
 
     /// Returns `true` if the service is running, even if it is not yet a member.
-    pub fn runs(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         self.service.phase != ServicePhase::Stopped
     }
 
@@ -174,7 +174,7 @@ impl Machine for ClusterNode {
 
     fn handle(&mut self, input: ClusterInput<'_>, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut Turn { now, config, me: *me, out, notices };
+        let step = &mut ClusterContext { now, config, me: *me, out, notices };
         if let ClusterInput::Start { hive, switches } = input {
             service.start(hive, switches, step);
         } else if *hung {
@@ -184,12 +184,12 @@ impl Machine for ClusterNode {
         } else if let ClusterInput::Control { request, .. } = input {
             control::refuse(request, errors::SERVICE_NOT_ACTIVE, step);
         }
-        service.pass_on(step);
+        service.dispatch_notices(step);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClusterOutput>) {
         let ClusterNode { config, me, hung, notices, service } = self;
-        let step = &mut Turn { now, config, me: *me, out, notices };
+        let step = &mut ClusterContext { now, config, me: *me, out, notices };
         match (service.phase, hung) {
             (ServicePhase::Stopped, _) => {}
             (_, true) => service.driver_deadline(step),
@@ -198,7 +198,7 @@ impl Machine for ClusterNode {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        if !self.runs() {
+        if !self.is_running() {
             return None;
         }
         let parts = &self.service;
@@ -224,7 +224,7 @@ impl NodeService {
         matches!(self.phase, ServicePhase::Member | ServicePhase::Leaving)
     }
 
-    fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.next_deadline()) {
@@ -237,7 +237,7 @@ impl NodeService {
             let (database, disks) = (&self.database, &mut self.disks);
             self.quorum.on_deadline(database, disks, step);
         }
-        self.pass_on(step);
+        self.dispatch_notices(step);
         if due(self.failover.next_deadline()) {
             self.failover.on_deadline(step);
         }
@@ -247,10 +247,15 @@ impl NodeService {
         if due(self.flush) && self.is_member() {
             self.write_database(step);
         }
-        self.pass_on(step);
+        self.dispatch_notices(step);
     }
 
-    fn start(&mut self, hive: Option<&[u8]>, switches: StartSwitches, step: &mut Turn<'_>) {
+    fn start(
+        &mut self,
+        hive: Option<&[u8]>,
+        switches: StartSwitches,
+        step: &mut ClusterContext<'_>,
+    ) {
         if self.phase != ServicePhase::Stopped {
             return;
         }
@@ -275,7 +280,7 @@ impl NodeService {
         self.membership.join(step);
     }
 
-    fn input(&mut self, input: ClusterInput<'_>, step: &mut Turn<'_>) {
+    fn input(&mut self, input: ClusterInput<'_>, step: &mut ClusterContext<'_>) {
         match input {
             ClusterInput::Start { .. } => {}
             ClusterInput::Stop { shutting_down } => self.stop(shutting_down, step),
@@ -309,7 +314,7 @@ impl NodeService {
         }
     }
 
-    fn stop(&mut self, shutting_down: bool, step: &mut Turn<'_>) {
+    fn stop(&mut self, shutting_down: bool, step: &mut ClusterContext<'_>) {
         match self.phase {
             ServicePhase::Stopped | ServicePhase::Leaving => {}
             ServicePhase::Joining | ServicePhase::Arbitrating | ServicePhase::Forming => {
@@ -329,7 +334,7 @@ impl NodeService {
         }
     }
 
-    fn stopped(&mut self, step: &mut Turn<'_>) {
+    fn stopped(&mut self, step: &mut ClusterContext<'_>) {
         self.phase = ServicePhase::Stopped;
         step.notices.clear();
         step.log(ClusterEvent::ServiceStopped);
@@ -337,7 +342,7 @@ impl NodeService {
     }
 
     /// Ends the service immediately.
-    fn halt(&mut self, reason: HaltReason, step: &mut Turn<'_>) {
+    fn halt(&mut self, reason: HaltReason, step: &mut ClusterContext<'_>) {
         self.failover.halt(step);
         self.disks.halt(step);
         if reason == HaltReason::CannotStart {
@@ -352,7 +357,7 @@ impl NodeService {
 
 /// Driver activity while the service is hung.
 impl NodeService {
-    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut Turn<'_>) {
+    fn driver_input(&mut self, input: ClusterInput<'_>, step: &mut ClusterContext<'_>) {
         match input {
             ClusterInput::Datagram { network, from, bytes } => {
                 self.membership.driver_datagram(network, from, bytes, step);
@@ -364,7 +369,7 @@ impl NodeService {
         }
     }
 
-    fn driver_deadline(&mut self, step: &mut Turn<'_>) {
+    fn driver_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         let due = |at: Option<SimTime>| at.is_some_and(|at| at <= now);
         if due(self.membership.driver_deadline()) {
@@ -379,10 +384,10 @@ impl NodeService {
 /// Notice dispatch.
 impl NodeService {
     /// Dispatches queued notices, including those raised along the way, until the queue is empty.
-    fn pass_on(&mut self, step: &mut Turn<'_>) {
+    fn dispatch_notices(&mut self, step: &mut ClusterContext<'_>) {
         for _ in 0..NOTICES_MAX {
-            if step.notices.is_empty() && self.quorum_give.is_some() {
-                self.give_quorum_at_last(step);
+            if step.notices.is_empty() && self.deferred_quorum_release.is_some() {
+                self.release_deferred_quorum(step);
             }
             let Some(notice) = step.notices.pop_front() else { return };
             if self.phase == ServicePhase::Stopped {
@@ -394,7 +399,7 @@ impl NodeService {
         panic!("parts of the cluster service tell each other things for ever");
     }
 
-    fn notice(&mut self, notice: Notice, step: &mut Turn<'_>) {
+    fn notice(&mut self, notice: Notice, step: &mut ClusterContext<'_>) {
         let quorum_disk = step.config.quorum_disk();
         match notice {
             Notice::Rpc { to, kind, body } => self.membership.send(to, kind, body, step),
@@ -430,7 +435,7 @@ impl NodeService {
             Notice::Arbitrated { won } => self.arbitrated(won, step),
             Notice::DiskOnline { disk, ok } => {
                 if ok {
-                    self.quorum_given &= Some(disk) != quorum_disk;
+                    self.quorum_released &= Some(disk) != quorum_disk;
                     self.quorum.disk_online(disk, &self.database, step);
                     self.write_held_logs(step);
                 } else {
@@ -463,7 +468,7 @@ impl NodeService {
             }
             Notice::Proposed { asker, result } => self.proposed(asker, result, step),
             Notice::Propose { asker, update } => {
-                if let (Asker::Node(number), Update::NodeUp { node, .. }) = (asker, &update) {
+                if let (Proposer::Node(number), Update::NodeUp { node, .. }) = (asker, &update) {
                     self.sponsored.insert(number, *node);
                 }
                 self.updates.propose(asker, update, step);
@@ -476,7 +481,7 @@ impl NodeService {
             Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
                 self.disks.take(disk, skip_chkdsk, conditional_mount, step);
             }
-            Notice::GiveDisk { disk, orderly } => self.give_disk(disk, orderly, step),
+            Notice::GiveDisk { disk, orderly } => self.release_disk(disk, orderly, step),
             Notice::AllOffline => self.quorum.close(&self.database, step),
             Notice::GroupMoved { group, to } => self.group_moved(group, to, step),
             Notice::DeleteResource { asker, resource } => {
@@ -489,7 +494,7 @@ impl NodeService {
         }
     }
 
-    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut Turn<'_>) {
+    fn rpc(&mut self, from: NodeId, kind: RpcKind, body: &[u8], step: &mut ClusterContext<'_>) {
         match kind {
             RpcKind::GlobalUpdate => self.updates.rpc(from, body, step),
             RpcKind::Failover => self.failover.rpc(from, body, step),

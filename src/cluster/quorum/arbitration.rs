@@ -11,8 +11,8 @@
 //! [`arbitration_min`](crate::ClusterProfile::arbitration_min).
 
 use crate::disks::DiskDriver;
-use crate::step::{Notice, Turn};
-use crate::{ClusterEvent, DiskId, Part, ScsiCommand, ScsiResult, Sighting, Ticket};
+use crate::step::{ClusterContext, Notice};
+use crate::{ClusterEvent, ClusterObservation, DiskId, Part, ScsiCommand, ScsiResult, Ticket};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state machine that arbitrates for the quorum disk.
@@ -31,7 +31,7 @@ pub(super) struct Arbitration {
 
 /// The role that this node takes in an arbitration.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Manner {
+pub(super) enum ArbitrationStrategy {
     /// The node holds the disk, and reports no earlier than the minimum arbitration time.
     Defend,
     /// The node holds the disk and expects no challenger.
@@ -76,10 +76,10 @@ impl Arbitration {
     /// progress, since its result answers both requests.
     pub fn begin(
         &mut self,
-        manner: Manner,
+        manner: ArbitrationStrategy,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if self.is_running() {
             return;
@@ -88,20 +88,21 @@ impl Arbitration {
         let profile = &step.config.profile;
         self.earliest = now + profile.arbitration_min;
         self.latest = now + profile.arbitration_max;
-        let challenge = matches!(manner, Manner::Challenge { .. });
-        step.observe(Sighting::ArbitrationBegan { challenge });
+        let challenge = matches!(manner, ArbitrationStrategy::Challenge { .. });
+        step.observe(ClusterObservation::ArbitrationBegan { challenge });
         match manner {
-            Manner::Defend | Manner::Keep => {
-                let at_once = manner == Manner::Keep || profile.arbitration_min.is_zero();
+            ArbitrationStrategy::Defend | ArbitrationStrategy::Keep => {
+                let at_once =
+                    manner == ArbitrationStrategy::Keep || profile.arbitration_min.is_zero();
                 let until = (!at_once).then_some(self.earliest);
                 self.phase = ArbitrationPhase::Checking { until };
                 self.send(disk, ScsiCommand::Reserve, step);
             }
-            Manner::Yield => {
+            ArbitrationStrategy::Yield => {
                 disks.yield_to_others(disk, step);
                 self.phase = ArbitrationPhase::Yielding { until: self.latest };
             }
-            Manner::Challenge { wait } => {
+            ArbitrationStrategy::Challenge { wait } => {
                 self.phase = ArbitrationPhase::Resetting { wait };
                 self.send(disk, ScsiCommand::Reset, step);
             }
@@ -115,7 +116,7 @@ impl Arbitration {
         result: ScsiResult,
         disk: DiskId,
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if ticket.number != self.command || !self.is_running() {
             return;
@@ -170,7 +171,12 @@ impl Arbitration {
     }
 
     /// Advances the arbitration if its timer has expired.
-    pub fn on_deadline(&mut self, disk: DiskId, disks: &mut DiskDriver, step: &mut Turn<'_>) {
+    pub fn on_deadline(
+        &mut self,
+        disk: DiskId,
+        disks: &mut DiskDriver,
+        step: &mut ClusterContext<'_>,
+    ) {
         let now = step.now.time;
         if self.next_deadline().is_none_or(|at| at > now) {
             return;
@@ -225,16 +231,16 @@ impl Arbitration {
         }
     }
 
-    fn send(&mut self, disk: DiskId, command: ScsiCommand, step: &mut Turn<'_>) {
+    fn send(&mut self, disk: DiskId, command: ScsiCommand, step: &mut ClusterContext<'_>) {
         self.command = self.command.wrapping_add(1);
         self.sent = step.now.time;
         let ticket = Ticket { part: Part::Quorum, number: self.command };
         step.scsi(ticket, disk, command);
     }
 
-    fn end(&mut self, won: bool, step: &mut Turn<'_>) {
+    fn end(&mut self, won: bool, step: &mut ClusterContext<'_>) {
         self.phase = ArbitrationPhase::Idle;
-        step.observe(Sighting::ArbitrationEnded { won });
+        step.observe(ClusterObservation::ArbitrationEnded { won });
         step.notice(Notice::Arbitrated { won });
     }
 }

@@ -5,7 +5,7 @@
 //! product accesses the files from another node was never published.) All operations are
 //! idempotent.
 
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
 use crate::{FileOperation, FileResult, NodeId, Ticket};
 use std::collections::BTreeMap;
@@ -17,19 +17,19 @@ const REQUESTS_MAX: usize = 4096;
 
 /// How long a request waits for some node to own the quorum. By then, arbitration, mount and disk
 /// check have finished or the cluster has stopped.
-const PATIENCE: SimDuration = SimDuration::from_mins(10);
+const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 
 /// The delay before retrying a request that reached a node that no longer owns the quorum.
-const RETRY: SimDuration = SimDuration::from_secs(1);
+const RETRY_DELAY: SimDuration = SimDuration::from_secs(1);
 
 /// The pending requests for quorum files.
 #[derive(Debug, Default)]
 pub(super) struct Files {
     /// This node's requests, keyed by the number that is sent to other nodes.
-    mine: BTreeMap<u32, FileRequest>,
+    local: BTreeMap<u32, FileRequest>,
     /// Other nodes' requests that wait until the files are reachable: sender, its request number,
     /// path and operation.
-    theirs: Vec<(NodeId, u32, String, QuorumFileOperation)>,
+    remote: Vec<(NodeId, u32, String, QuorumFileOperation)>,
     count: u32,
 }
 
@@ -40,60 +40,70 @@ struct FileRequest {
     operation: QuorumFileOperation,
     until: SimTime,
     /// The earliest time at which the request may be resent.
-    rest: Option<SimTime>,
+    retry_at: Option<SimTime>,
     /// The node that the request was sent to, which may be this node. `None` if it has yet to be
     /// sent.
-    asked: Option<NodeId>,
+    sent_to: Option<NodeId>,
 }
 
 /// The requester of a file operation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum For {
+pub(super) enum FileRequester {
     /// This node, with its request number.
-    Me(u32),
+    Local(u32),
     /// Another node, with its request number.
-    Other(NodeId, u32),
+    Remote(NodeId, u32),
 }
 
 /// A file operation to perform on this node.
-pub(super) struct Task {
-    pub purpose: For,
+pub(super) struct FileTask {
+    pub purpose: FileRequester,
     pub path: String,
     pub work: FileOperation,
 }
 
 impl Files {
     /// Queues a request from a component on this node.
-    pub fn ask(
+    pub fn enqueue(
         &mut self,
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        if self.mine.len() >= REQUESTS_MAX {
+        if self.local.len() >= REQUESTS_MAX {
             let result = QuorumFileResult::Failed;
             return step.notice(Notice::QuorumFileDone { ticket, result });
         }
         self.count = self.count.wrapping_add(1);
-        let until = step.now.time + PATIENCE;
-        let request = FileRequest { ticket, path, operation, until, rest: None, asked: None };
-        self.mine.insert(self.count, request);
+        let until = step.now.time + REQUEST_TIMEOUT;
+        let request = FileRequest { ticket, path, operation, until, retry_at: None, sent_to: None };
+        self.local.insert(self.count, request);
     }
 
     /// Sends the pending requests to the owner, or returns them as tasks if the files are on this
     /// node (`is_here`).
-    pub fn send(&mut self, is_here: bool, owner: Option<NodeId>, step: &mut Turn<'_>) -> Vec<Task> {
+    pub fn send(
+        &mut self,
+        is_here: bool,
+        owner: Option<NodeId>,
+        step: &mut ClusterContext<'_>,
+    ) -> Vec<FileTask> {
         let mut tasks = Vec::new();
         let to = if is_here { Some(step.me) } else { owner.filter(|node| *node != step.me) };
         let Some(to) = to else { return tasks };
         let now = step.now.time;
-        let is_due = |r: &FileRequest| r.asked != Some(to) && r.rest.is_none_or(|at| at <= now);
-        for (number, request) in self.mine.iter_mut().filter(|(_, r)| is_due(r)) {
-            (request.asked, request.rest) = (Some(to), None);
+        let is_due =
+            |r: &FileRequest| r.sent_to != Some(to) && r.retry_at.is_none_or(|at| at <= now);
+        for (number, request) in self.local.iter_mut().filter(|(_, r)| is_due(r)) {
+            (request.sent_to, request.retry_at) = (Some(to), None);
             if is_here {
-                let work = work(&request.operation);
-                tasks.push(Task { purpose: For::Me(*number), path: request.path.clone(), work });
+                let work = to_file_operation(&request.operation);
+                tasks.push(FileTask {
+                    purpose: FileRequester::Local(*number),
+                    path: request.path.clone(),
+                    work,
+                });
             } else {
                 let (path, operation) = (request.path.clone(), request.operation.clone());
                 let message = FileMessage::Request { number: *number, path, operation };
@@ -101,9 +111,9 @@ impl Files {
             }
         }
         if is_here {
-            for (node, number, path, operation) in std::mem::take(&mut self.theirs) {
-                let work = work(&operation);
-                tasks.push(Task { purpose: For::Other(node, number), path, work });
+            for (node, number, path, operation) in std::mem::take(&mut self.remote) {
+                let work = to_file_operation(&operation);
+                tasks.push(FileTask { purpose: FileRequester::Remote(node, number), path, work });
             }
         }
         tasks
@@ -112,36 +122,36 @@ impl Files {
     /// Marks the requests sent to `node` for resending, because it has left or no longer has the
     /// files.
     pub fn owner_gone(&mut self, node: NodeId) {
-        for request in self.mine.values_mut().filter(|r| r.asked == Some(node)) {
-            request.asked = None;
+        for request in self.local.values_mut().filter(|r| r.sent_to == Some(node)) {
+            request.sent_to = None;
         }
     }
 
     /// Drops the queued requests of a node that has left.
     pub fn forget_node(&mut self, node: NodeId) {
-        self.theirs.retain(|(from, ..)| *from != node);
+        self.remote.retain(|(from, ..)| *from != node);
     }
 
     /// Handles a message from another node.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
-                if self.theirs.len() < REQUESTS_MAX {
-                    self.theirs.push((from, number, path, operation));
+                if self.remote.len() < REQUESTS_MAX {
+                    self.remote.push((from, number, path, operation));
                 } else {
                     answer(from, number, QuorumFileResult::Failed, step);
                 }
             }
             Ok(FileMessage::NotHere { number }) => {
                 // The quorum has moved. Retry once the new owner is known.
-                if let Some(request) = self.mine.get_mut(&number)
-                    && request.asked == Some(from)
+                if let Some(request) = self.local.get_mut(&number)
+                    && request.sent_to == Some(from)
                 {
-                    (request.asked, request.rest) = (None, Some(step.now.time + RETRY));
+                    (request.sent_to, request.retry_at) = (None, Some(step.now.time + RETRY_DELAY));
                 }
             }
             Ok(FileMessage::Answer { number, result })
-                if self.mine.get(&number).is_some_and(|r| r.asked == Some(from)) =>
+                if self.local.get(&number).is_some_and(|r| r.sent_to == Some(from)) =>
             {
                 self.finish(number, result, step);
             }
@@ -151,15 +161,21 @@ impl Files {
 
     /// Returns the queued remote requests to their senders, because this node does not own the
     /// quorum.
-    pub fn send_back(&mut self, step: &mut Turn<'_>) {
-        for (node, number, ..) in std::mem::take(&mut self.theirs) {
+    pub fn send_back(&mut self, step: &mut ClusterContext<'_>) {
+        for (node, number, ..) in std::mem::take(&mut self.remote) {
             step.send(node, RpcKind::QuorumFile, &FileMessage::NotHere { number });
         }
     }
 
     /// Handles the completion of a local file operation. If `again` is set because the volume is
     /// going away, a failed request of this node is retried with the next owner.
-    pub fn ended(&mut self, purpose: For, outcome: FileResult, again: bool, step: &mut Turn<'_>) {
+    pub fn ended(
+        &mut self,
+        purpose: FileRequester,
+        outcome: FileResult,
+        again: bool,
+        step: &mut ClusterContext<'_>,
+    ) {
         let result = match outcome {
             FileResult::Done => QuorumFileResult::Done,
             FileResult::Content(None) => QuorumFileResult::Missing,
@@ -170,45 +186,45 @@ impl Files {
             }
         };
         match purpose {
-            For::Me(number) if again && result == QuorumFileResult::Failed => {
-                if let Some(request) = self.mine.get_mut(&number) {
-                    (request.asked, request.rest) = (None, Some(step.now.time + RETRY));
+            FileRequester::Local(number) if again && result == QuorumFileResult::Failed => {
+                if let Some(request) = self.local.get_mut(&number) {
+                    (request.sent_to, request.retry_at) = (None, Some(step.now.time + RETRY_DELAY));
                 }
             }
-            For::Me(number) => self.finish(number, result, step),
-            For::Other(node, number) => answer(node, number, result, step),
+            FileRequester::Local(number) => self.finish(number, result, step),
+            FileRequester::Remote(node, number) => answer(node, number, result, step),
         }
     }
 
     /// Fails the requests that have timed out, and releases those whose retry delay has passed.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
-        while let Some((number, request)) = self.mine.first_key_value() {
+        while let Some((number, request)) = self.local.first_key_value() {
             if request.until > now {
                 break;
             }
             self.finish(*number, QuorumFileResult::Failed, step);
         }
-        for request in self.mine.values_mut().filter(|r| r.rest.is_some_and(|at| at <= now)) {
-            request.rest = None;
+        for request in self.local.values_mut().filter(|r| r.retry_at.is_some_and(|at| at <= now)) {
+            request.retry_at = None;
         }
     }
 
     /// Returns the time of the next timeout or retry.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let oldest = self.mine.first_key_value().map(|(_, request)| request.until);
-        self.mine.values().filter_map(|request| request.rest).chain(oldest).min()
+        let oldest = self.local.first_key_value().map(|(_, request)| request.until);
+        self.local.values().filter_map(|request| request.retry_at).chain(oldest).min()
     }
 
-    fn finish(&mut self, number: u32, result: QuorumFileResult, step: &mut Turn<'_>) {
-        if let Some(request) = self.mine.remove(&number) {
+    fn finish(&mut self, number: u32, result: QuorumFileResult, step: &mut ClusterContext<'_>) {
+        if let Some(request) = self.local.remove(&number) {
             step.notice(Notice::QuorumFileDone { ticket: request.ticket, result });
         }
     }
 }
 
 /// Converts a quorum file request into the corresponding file operation.
-fn work(operation: &QuorumFileOperation) -> FileOperation {
+fn to_file_operation(operation: &QuorumFileOperation) -> FileOperation {
     match operation {
         QuorumFileOperation::Read => FileOperation::Read,
         QuorumFileOperation::Replace(bytes) => FileOperation::Replace(bytes.clone()),
@@ -218,6 +234,6 @@ fn work(operation: &QuorumFileOperation) -> FileOperation {
     }
 }
 
-fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut Turn<'_>) {
+fn answer(to: NodeId, number: u32, result: QuorumFileResult, step: &mut ClusterContext<'_>) {
     step.send(to, RpcKind::QuorumFile, &FileMessage::Answer { number, result });
 }

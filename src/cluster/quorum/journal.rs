@@ -14,7 +14,7 @@
 use super::log::{LogCheckpoint, LogRecord};
 use super::volume::QuorumVolume;
 use super::{FilePurpose, log};
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::wire::errors;
 use crate::{ClusterError, ClusterEvent, Database, DiskId, FileOperation, FileResult, HaltReason};
 use std::collections::VecDeque;
@@ -42,15 +42,15 @@ pub(super) struct QuorumJournal {
     /// Whether the log on disk holds every change since its checkpoint.
     logging: bool,
     /// Whether changes should be logged, because a node is down.
-    pub wanted: bool,
+    pub logging_wanted: bool,
     /// Whether an append failed midway, so that nothing more may be appended to this log.
-    is_spoilt: bool,
+    is_torn: bool,
     /// The numbers of obsolete checkpoint files.
-    old: Vec<u32>,
+    old_checkpoints: Vec<u32>,
     /// The number of the last change since the checkpoint.
     pub count: u64,
     jobs: VecDeque<JournalJob>,
-    doing: Option<JournalActivity>,
+    activity: Option<JournalActivity>,
     /// Changes that were logged or needed no logging but may not be applied yet, by sequence
     /// number. A checkpoint made in the meantime lacks them. The list stays short because only one
     /// global update is in flight at a time.
@@ -68,10 +68,10 @@ pub(super) struct QuorumJournal {
 
 /// The volume and database that the journal works with. If the volume goes away, `forget` ends the
 /// journal.
-pub(super) struct Writing<'a, 's> {
+pub(super) struct JournalContext<'a, 's> {
     pub volume: &'a mut QuorumVolume<FilePurpose>,
     pub database: &'a Database,
-    pub step: &'a mut Turn<'s>,
+    pub step: &'a mut ClusterContext<'s>,
 }
 
 /// The reason for a checkpoint.
@@ -100,13 +100,13 @@ enum JournalJob {
 /// The journal's file operation in flight.
 #[derive(Debug)]
 enum JournalActivity {
-    Append { record: Appended, length: usize },
-    Save(Saving),
-    Reset { saving: Saving, length: usize },
+    Append { record: AppendedRecord, length: usize },
+    Save(PendingCheckpoint),
+    Reset { saving: PendingCheckpoint, length: usize },
 }
 
 #[derive(Debug)]
-enum Appended {
+enum AppendedRecord {
     Change { sequence: u64, body: Vec<u8> },
     Off,
     Owner,
@@ -115,17 +115,17 @@ enum Appended {
 
 /// A checkpoint in progress.
 #[derive(Debug)]
-struct Saving {
-    why: CheckpointReason,
+struct PendingCheckpoint {
+    reason: CheckpointReason,
     sequence: u64,
     checkpoint: LogCheckpoint,
     /// A change to log once the checkpoint is complete: its sequence number and body.
-    then: Option<(u64, Vec<u8>)>,
+    waiting_change: Option<(u64, Vec<u8>)>,
 }
 
 /// An event that the journal reports to the quorum component.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Told {
+pub(super) enum JournalEvent {
     /// The forming node's checkpoint has been written, or has failed with a Windows error.
     Formed(Result<(), ClusterError>),
 }
@@ -146,12 +146,13 @@ impl QuorumJournal {
         length: usize,
         logging: bool,
         old: Vec<u32>,
-        step: &Turn<'_>,
+        step: &ClusterContext<'_>,
     ) {
         let interval = step.config.profile.hive_checkpoint_interval;
         self.is_open = true;
-        (self.number, self.length, self.logging, self.old) = (number, length, logging, old);
-        (self.is_spoilt, self.is_closing) = (false, false);
+        (self.number, self.length, self.logging, self.old_checkpoints) =
+            (number, length, logging, old);
+        (self.is_torn, self.is_closing) = (false, false);
         self.timer = (!interval.is_zero()).then_some(step.now.time + interval);
     }
 
@@ -160,7 +161,7 @@ impl QuorumJournal {
         self.max = Some(bytes);
     }
 
-    fn max(&self, step: &Turn<'_>) -> usize {
+    fn max(&self, step: &ClusterContext<'_>) -> usize {
         self.max.unwrap_or(step.config.profile.quorum_log_max) as usize
     }
 
@@ -175,7 +176,7 @@ impl QuorumJournal {
     }
 
     /// Queues a change to be logged.
-    pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut Turn<'_>) {
+    pub fn change(&mut self, sequence: u64, body: Vec<u8>, step: &mut ClusterContext<'_>) {
         if self.jobs.len() >= JOBS_MAX {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ENOUGH_SPACE) });
         }
@@ -184,7 +185,7 @@ impl QuorumJournal {
 
     /// Records a change that need not be logged here. It is remembered until it is applied, because
     /// a checkpoint made in the meantime lacks it.
-    pub fn pass(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
+    pub fn skip_change(&mut self, sequence: u64, body: Vec<u8>, database: &Database) {
         self.forget_saved(database);
         self.recent.retain(|(other, _)| *other < sequence);
         self.recent.push((sequence, body));
@@ -192,7 +193,7 @@ impl QuorumJournal {
 
     /// Drops the remembered changes that are applied and that no checkpoint in progress lacks.
     fn forget_saved(&mut self, database: &Database) {
-        let saved = match &self.doing {
+        let saved = match &self.activity {
             Some(JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. }) => {
                 saving.sequence
             }
@@ -207,8 +208,8 @@ impl QuorumJournal {
     }
 
     /// Switches logging on or off after a membership change. `gone` is whether any node has left.
-    pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &Turn<'_>) {
-        self.wanted = wanted;
+    pub fn nodes_changed(&mut self, wanted: bool, gone: bool, step: &ClusterContext<'_>) {
+        self.logging_wanted = wanted;
         if !self.is_open {
             return;
         }
@@ -235,13 +236,18 @@ impl QuorumJournal {
 
     /// Resets the journal when this node loses the quorum. Pending changes are reported as logged,
     /// since they need not be logged here.
-    pub fn forget(&mut self, step: &mut Turn<'_>) {
-        let done = self.doing.take();
+    pub fn forget(&mut self, step: &mut ClusterContext<'_>) {
+        let done = self.activity.take();
         let jobs = std::mem::take(&mut self.jobs);
         if let Some(
-            JournalActivity::Append { record: Appended::Change { sequence, .. }, .. }
-            | JournalActivity::Save(Saving { then: Some((sequence, _)), .. })
-            | JournalActivity::Reset { saving: Saving { then: Some((sequence, _)), .. }, .. },
+            JournalActivity::Append { record: AppendedRecord::Change { sequence, .. }, .. }
+            | JournalActivity::Save(PendingCheckpoint {
+                waiting_change: Some((sequence, _)), ..
+            })
+            | JournalActivity::Reset {
+                saving: PendingCheckpoint { waiting_change: Some((sequence, _)), .. },
+                ..
+            },
         ) = done
         {
             step.notice(Notice::Logged { sequence, result: Ok(()) });
@@ -250,7 +256,7 @@ impl QuorumJournal {
             self.forget_job(job, step);
         }
         *self = QuorumJournal {
-            wanted: self.wanted,
+            logging_wanted: self.logging_wanted,
             recent: std::mem::take(&mut self.recent),
             epoch: self.epoch,
             max: self.max,
@@ -259,7 +265,7 @@ impl QuorumJournal {
         };
     }
 
-    fn forget_job(&mut self, job: JournalJob, step: &mut Turn<'_>) {
+    fn forget_job(&mut self, job: JournalJob, step: &mut ClusterContext<'_>) {
         match job {
             JournalJob::Change { sequence, .. } => {
                 step.notice(Notice::Logged { sequence, result: Ok(()) })
@@ -281,7 +287,7 @@ impl QuorumJournal {
     }
 
     /// Queues the periodic checkpoint if it is due.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let profile = &step.config.profile;
         if self.timer.is_some_and(|at| at <= step.now.time) {
             self.timer = Some(step.now.time + profile.hive_checkpoint_interval);
@@ -293,10 +299,10 @@ impl QuorumJournal {
     }
 
     /// Runs queued jobs until one has to wait for the disk.
-    pub fn work(&mut self, on: &mut Writing<'_, '_>) -> Option<Told> {
+    pub fn run_jobs(&mut self, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
         self.forget_saved(on.database);
         let mut told = None;
-        while self.is_open && self.doing.is_none() {
+        while self.is_open && self.activity.is_none() {
             let Some(job) = self.jobs.pop_front() else { break };
             let now = self.do_job(job, on);
             told = told.or(now);
@@ -304,36 +310,38 @@ impl QuorumJournal {
         told
     }
 
-    fn do_job(&mut self, job: JournalJob, on: &mut Writing<'_, '_>) -> Option<Told> {
+    fn do_job(&mut self, job: JournalJob, on: &mut JournalContext<'_, '_>) -> Option<JournalEvent> {
         match job {
             JournalJob::Change { sequence, body } => self.do_change(sequence, body, on),
             JournalJob::Checkpoint(why) => return self.save(why, None, on),
-            JournalJob::Off if self.wanted || !self.logging => {}
-            JournalJob::Off => self.append(Appended::Off, &LogRecord::Off, on),
-            JournalJob::Owner => self.append(Appended::Owner, &LogRecord::Owner(on.step.me), on),
-            JournalJob::Regroup => self.append(Appended::Regroup, &LogRecord::Regroup, on),
+            JournalJob::Off if self.logging_wanted || !self.logging => {}
+            JournalJob::Off => self.append(AppendedRecord::Off, &LogRecord::Off, on),
+            JournalJob::Owner => {
+                self.append(AppendedRecord::Owner, &LogRecord::Owner(on.step.me), on)
+            }
+            JournalJob::Regroup => self.append(AppendedRecord::Regroup, &LogRecord::Regroup, on),
             JournalJob::Close | JournalJob::Release { .. } => return self.do_close(job, on),
         }
         None
     }
 
-    fn do_change(&mut self, sequence: u64, body: Vec<u8>, on: &mut Writing<'_, '_>) {
+    fn do_change(&mut self, sequence: u64, body: Vec<u8>, on: &mut JournalContext<'_, '_>) {
         let max = self.max(on.step);
         let length = log::CHANGE_HEADER + body.len();
-        if !self.wanted && !self.logging {
-            self.pass(sequence, body, on.database);
+        if !self.logging_wanted && !self.logging {
+            self.skip_change(sequence, body, on.database);
             on.step.notice(Notice::Logged { sequence, result: Ok(()) });
         } else if length > max {
             on.step.notice(Notice::Logged { sequence, result: Err(errors::RECORD_EXCEEDS_MAX) });
-        } else if !self.logging || self.is_spoilt {
+        } else if !self.logging || self.is_torn {
             self.save(CheckpointReason::NodeDown, Some((sequence, body)), on);
         } else if self.length + length > max {
             self.save(CheckpointReason::LogFull, Some((sequence, body)), on);
         } else {
             let mut bytes = Vec::new();
             self.put_change(sequence, self.count + 1, &body, &mut bytes);
-            let record = Appended::Change { sequence, body };
-            self.doing = Some(JournalActivity::Append { record, length: bytes.len() });
+            let record = AppendedRecord::Change { sequence, body };
+            self.activity = Some(JournalActivity::Append { record, length: bytes.len() });
             on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
         }
     }
@@ -343,10 +351,15 @@ impl QuorumJournal {
         log::put(self.epoch, sequence, &record, out);
     }
 
-    fn append(&mut self, appended: Appended, record: &LogRecord, on: &mut Writing<'_, '_>) {
+    fn append(
+        &mut self,
+        appended: AppendedRecord,
+        record: &LogRecord,
+        on: &mut JournalContext<'_, '_>,
+    ) {
         let mut bytes = Vec::new();
         log::put(self.epoch, on.database.sequence, record, &mut bytes);
-        self.doing = Some(JournalActivity::Append { record: appended, length: bytes.len() });
+        self.activity = Some(JournalActivity::Append { record: appended, length: bytes.len() });
         on.volume.begin(FilePurpose::Journal, LOG, FileOperation::Append(bytes), on.step);
     }
 
@@ -355,8 +368,8 @@ impl QuorumJournal {
         &mut self,
         why: CheckpointReason,
         then: Option<(u64, Vec<u8>)>,
-        on: &mut Writing<'_, '_>,
-    ) -> Option<Told> {
+        on: &mut JournalContext<'_, '_>,
+    ) -> Option<JournalEvent> {
         let profile = &on.step.config.profile;
         let mut bytes = on.database.save();
         let checksum = profile.checkpoint_checksum.then(|| crc32fast::hash(&bytes));
@@ -367,16 +380,16 @@ impl QuorumJournal {
                 on.step.log(ClusterEvent::CheckpointNotObtained);
                 self.refuse(then, errors::NOT_ENOUGH_SPACE, on.step);
                 return (why == CheckpointReason::Form)
-                    .then_some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
+                    .then_some(JournalEvent::Formed(Err(errors::LOG_NOT_USABLE)));
             }
         }
         let number = self.number.wrapping_add(1);
-        let checkpoint = LogCheckpoint { number, logging: self.wanted, checksum };
-        self.doing = Some(JournalActivity::Save(Saving {
-            why,
+        let checkpoint = LogCheckpoint { number, logging: self.logging_wanted, checksum };
+        self.activity = Some(JournalActivity::Save(PendingCheckpoint {
+            reason: why,
             sequence: on.database.sequence,
             checkpoint,
-            then,
+            waiting_change: then,
         }));
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
         on.volume.begin(FilePurpose::Journal, &log::checkpoint_name(number), work, on.step);
@@ -384,9 +397,13 @@ impl QuorumJournal {
     }
 
     /// Handles the completion of the journal's file operation.
-    pub fn ended(&mut self, outcome: &FileResult, on: &mut Writing<'_, '_>) -> Option<Told> {
+    pub fn ended(
+        &mut self,
+        outcome: &FileResult,
+        on: &mut JournalContext<'_, '_>,
+    ) -> Option<JournalEvent> {
         self.forget_saved(on.database);
-        match (self.doing.take()?, outcome) {
+        match (self.activity.take()?, outcome) {
             (JournalActivity::Append { record, length }, FileResult::Done) => {
                 self.length += length;
                 self.appended(record, on.step);
@@ -394,12 +411,12 @@ impl QuorumJournal {
             }
             (JournalActivity::Append { record, .. }, FileResult::Full) => {
                 // A new log may be smaller.
-                self.is_spoilt = true;
+                self.is_torn = true;
                 match record {
-                    Appended::Change { sequence, body } => {
+                    AppendedRecord::Change { sequence, body } => {
                         self.save(CheckpointReason::LogFull, Some((sequence, body)), on)
                     }
-                    Appended::Off | Appended::Owner | Appended::Regroup => {
+                    AppendedRecord::Off | AppendedRecord::Owner | AppendedRecord::Regroup => {
                         self.save(CheckpointReason::LogFull, None, on)
                     }
                 }
@@ -418,30 +435,34 @@ impl QuorumJournal {
                 on.step.log(ClusterEvent::QuorumNearlyFull);
                 on.step.log(ClusterEvent::QuorumWriteFailed { error: errors::DISK_FULL });
                 on.step.log(ClusterEvent::CheckpointNotObtained);
-                self.old.push(saving.checkpoint.number);
+                self.old_checkpoints.push(saving.checkpoint.number);
                 self.delete_old(on);
-                let is_form = saving.why == CheckpointReason::Form;
-                self.refuse(saving.then, errors::NOT_ENOUGH_SPACE, on.step);
-                is_form.then_some(Told::Formed(Err(errors::DISK_FULL)))
+                let is_form = saving.reason == CheckpointReason::Form;
+                self.refuse(saving.waiting_change, errors::NOT_ENOUGH_SPACE, on.step);
+                is_form.then_some(JournalEvent::Formed(Err(errors::DISK_FULL)))
             }
             (doing, _) => self.failed(doing, on.step),
         }
     }
 
     /// Handles a disk failure, after which the service can no longer guarantee durability.
-    fn failed(&mut self, doing: JournalActivity, step: &mut Turn<'_>) -> Option<Told> {
+    fn failed(
+        &mut self,
+        doing: JournalActivity,
+        step: &mut ClusterContext<'_>,
+    ) -> Option<JournalEvent> {
         let (is_form, then) = match doing {
             JournalActivity::Save(saving) | JournalActivity::Reset { saving, .. } => {
-                (saving.why == CheckpointReason::Form, saving.then)
+                (saving.reason == CheckpointReason::Form, saving.waiting_change)
             }
-            JournalActivity::Append { record: Appended::Change { sequence, body }, .. } => {
-                (false, Some((sequence, body)))
-            }
+            JournalActivity::Append {
+                record: AppendedRecord::Change { sequence, body }, ..
+            } => (false, Some((sequence, body))),
             JournalActivity::Append { .. } => (false, None),
         };
         step.log(ClusterEvent::QuorumWriteFailed { error: ClusterError(21) });
         if is_form {
-            return Some(Told::Formed(Err(errors::LOG_NOT_USABLE)));
+            return Some(JournalEvent::Formed(Err(errors::LOG_NOT_USABLE)));
         }
         step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
         self.refuse(then, errors::LOG_NOT_USABLE, step);
@@ -449,21 +470,21 @@ impl QuorumJournal {
         None
     }
 
-    fn appended(&mut self, record: Appended, step: &mut Turn<'_>) {
+    fn appended(&mut self, record: AppendedRecord, step: &mut ClusterContext<'_>) {
         match record {
-            Appended::Change { sequence, body } => {
+            AppendedRecord::Change { sequence, body } => {
                 self.count += 1;
                 self.recent.retain(|(other, _)| *other < sequence);
                 self.recent.push((sequence, body));
                 step.notice(Notice::Logged { sequence, result: Ok(()) });
             }
-            Appended::Off => self.logging = false,
-            Appended::Owner | Appended::Regroup => {}
+            AppendedRecord::Off => self.logging = false,
+            AppendedRecord::Owner | AppendedRecord::Regroup => {}
         }
     }
 
     /// Replaces the log with one that starts at the checkpoint just written.
-    fn reset(&mut self, mut saving: Saving, on: &mut Writing<'_, '_>) {
+    fn reset(&mut self, mut saving: PendingCheckpoint, on: &mut JournalContext<'_, '_>) {
         let profile = &on.step.config.profile;
         let max = self.max(on.step);
         let mut bytes = log::header();
@@ -475,47 +496,52 @@ impl QuorumJournal {
             self.count += 1;
             self.put_change(*sequence, self.count, body, &mut bytes);
         }
-        if let Some((sequence, body)) = &saving.then {
-            let drops = saving.why == CheckpointReason::LogFull && profile.full_log_drops_change;
+        if let Some((sequence, body)) = &saving.waiting_change {
+            let drops = saving.reason == CheckpointReason::LogFull && profile.full_log_drops_change;
             if bytes.len() + log::CHANGE_HEADER + body.len() > max {
-                self.refuse(saving.then.take(), errors::LOG_EXCEEDS_MAX, on.step);
+                self.refuse(saving.waiting_change.take(), errors::LOG_EXCEEDS_MAX, on.step);
             } else if !drops {
                 self.put_change(*sequence, self.count + 1, body, &mut bytes);
             }
         }
         let length = bytes.len();
         let work = FileOperation::put(bytes, profile.quorum_files_atomic);
-        self.doing = Some(JournalActivity::Reset { saving, length });
+        self.activity = Some(JournalActivity::Reset { saving, length });
         on.volume.begin(FilePurpose::Journal, LOG, work, on.step);
     }
 
     fn checkpoint_made(
         &mut self,
-        saving: Saving,
+        saving: PendingCheckpoint,
         length: usize,
-        on: &mut Writing<'_, '_>,
-    ) -> Option<Told> {
+        on: &mut JournalContext<'_, '_>,
+    ) -> Option<JournalEvent> {
         if self.number != 0 {
-            self.old.push(self.number);
+            self.old_checkpoints.push(self.number);
         }
         self.number = saving.checkpoint.number;
         (self.length, self.logging) = (length, saving.checkpoint.logging);
-        self.is_spoilt = false;
+        self.is_torn = false;
         self.delete_old(on);
-        if let Some((sequence, body)) = saving.then {
-            self.appended(Appended::Change { sequence, body }, on.step);
+        if let Some((sequence, body)) = saving.waiting_change {
+            self.appended(AppendedRecord::Change { sequence, body }, on.step);
         }
-        (saving.why == CheckpointReason::Form).then_some(Told::Formed(Ok(())))
+        (saving.reason == CheckpointReason::Form).then_some(JournalEvent::Formed(Ok(())))
     }
 
-    fn delete_old(&mut self, on: &mut Writing<'_, '_>) {
-        for number in std::mem::take(&mut self.old) {
+    fn delete_old(&mut self, on: &mut JournalContext<'_, '_>) {
+        for number in std::mem::take(&mut self.old_checkpoints) {
             let name = log::checkpoint_name(number);
             on.volume.begin(FilePurpose::Nothing, &name, FileOperation::Delete, on.step);
         }
     }
 
-    fn refuse(&mut self, change: Option<(u64, Vec<u8>)>, error: ClusterError, step: &mut Turn<'_>) {
+    fn refuse(
+        &mut self,
+        change: Option<(u64, Vec<u8>)>,
+        error: ClusterError,
+        step: &mut ClusterContext<'_>,
+    ) {
         if let Some((sequence, _)) = change {
             step.notice(Notice::Logged { sequence, result: Err(error) });
         }
@@ -523,7 +549,11 @@ impl QuorumJournal {
 
     /// Closes the log. First writes a final checkpoint if this Windows version does so and no other
     /// node will.
-    fn do_close(&mut self, job: JournalJob, on: &mut Writing<'_, '_>) -> Option<Told> {
+    fn do_close(
+        &mut self,
+        job: JournalJob,
+        on: &mut JournalContext<'_, '_>,
+    ) -> Option<JournalEvent> {
         let last = matches!(job, JournalJob::Close | JournalJob::Release { last: true, .. });
         if last && on.step.config.profile.checkpoint_at_shutdown && !self.is_closing {
             self.is_closing = true;

@@ -66,7 +66,7 @@ pub(super) enum LogRecord {
 
 /// A log record with its epoch and sequence number.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct DatedRecord {
+pub(super) struct SequencedRecord {
     /// The membership epoch of the node that wrote the record.
     pub epoch: u64,
     /// The sequence number of the global update that the record belongs to or follows.
@@ -88,7 +88,7 @@ pub(super) struct LogCheckpoint {
 /// A parsed quorum log.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Log {
-    pub records: Vec<DatedRecord>,
+    pub records: Vec<SequencedRecord>,
     /// The offset in bytes of the end of the last valid record.
     pub length: usize,
     /// Whether a torn record was discarded at the end.
@@ -209,7 +209,7 @@ fn is_torn(bytes: &[u8], start: usize) -> bool {
 /// keeps the earlier of two records with the same number.
 pub(super) fn replay(log: Log, keeps_earlier: bool) -> Replay {
     let mut replay = Replay::default();
-    for DatedRecord { epoch, sequence, record } in log.records {
+    for SequencedRecord { epoch, sequence, record } in log.records {
         replay.epoch = replay.epoch.max(epoch);
         match record {
             LogRecord::Checkpoint(checkpoint) => {
@@ -294,7 +294,7 @@ fn checksum(record: &[u8]) -> u32 {
 
 /// Parses the record at the start of `bytes`, and returns it with its length. Returns `None` if it
 /// is invalid.
-fn read_record(bytes: &[u8]) -> Option<(DatedRecord, usize)> {
+fn read_record(bytes: &[u8]) -> Option<(SequencedRecord, usize)> {
     let mut head = LittleEndian::new(bytes.strip_prefix(&MARK.to_le_bytes())?);
     let (kind, length) = (head.u8().ok()?, head.u32().ok()? as usize);
     let (epoch, sequence, sum) = (head.u64().ok()?, head.u64().ok()?, head.u32().ok()?);
@@ -313,5 +313,5 @@ fn read_record(bytes: &[u8]) -> Option<(DatedRecord, usize)> {
         6 => LogRecord::Regroup,
         _ => return None,
     };
-    (body.left() == 0).then_some((DatedRecord { epoch, sequence, record }, whole.len()))
+    (body.remaining() == 0).then_some((SequencedRecord { epoch, sequence, record }, whole.len()))
 }

@@ -26,17 +26,17 @@ mod volume;
 mod votes;
 
 use super::disks::{DiskDriver, quorum_mount};
-use super::step::{Notice, Turn};
+use super::step::{ClusterContext, Notice};
 use crate::wire::{QuorumFileOperation, encode_list, errors};
 use crate::{
-    Database, DbChange, DiskId, FileOperation, FilePlace, FileResult, NetworkId, NetworkRole,
+    Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, NetworkId, NetworkRole,
     NodeId, NodeSet, QuorumKind, ScsiResult, StartSwitches, Ticket,
 };
-use arbitration::{Arbitration, Manner};
-use files::{Files, For};
+use arbitration::{Arbitration, ArbitrationStrategy};
+use files::{FileRequester, Files};
 pub(super) use journal::LOG;
-use journal::{QuorumJournal, Writing};
-use opening::{Opening, OpeningStage};
+use journal::{JournalContext, QuorumJournal};
+use opening::{OpeningPhase, QuorumOpening};
 use volume::{QuorumVolume, TICKETS_MAX};
 use votes::Votes;
 use winstorm_base::{SimDuration, SimTime};
@@ -53,22 +53,22 @@ pub(super) struct Quorum {
     owner: Option<NodeId>,
     /// The epoch in which this node acquired or released the quorum: the last one for which it
     /// knows everything written to the quorum.
-    held_in: u64,
+    held_in_epoch: u64,
     /// The epoch that was installed at this node's last arbitration. Kept separately because this
     /// component learns of new epochs only later.
-    arbitrated_in: u64,
+    arbitrated_in_epoch: u64,
     /// Whether this node has closed the log while still holding the disk.
     is_closed: bool,
     arbitration: Arbitration,
     votes: Votes,
-    opening: Option<Opening>,
+    opening: Option<QuorumOpening>,
     volume: QuorumVolume<FilePurpose>,
     journal: QuorumJournal,
     files: Files,
     /// Whether the disk is being released, in which case failures on it are expected.
     is_leaving: bool,
     /// The networks on which this node's adapter has failed.
-    dead: Vec<NetworkId>,
+    failed_networks: Vec<NetworkId>,
 }
 
 /// The originator of a file operation, which receives its result.
@@ -76,7 +76,7 @@ pub(super) struct Quorum {
 enum FilePurpose {
     Journal,
     Opening,
-    File(For),
+    File(FileRequester),
     Nothing,
 }
 
@@ -94,9 +94,9 @@ impl Quorum {
         &mut self,
         (members, epoch): (NodeSet, u64),
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        self.arbitrated_in = epoch;
+        self.arbitrated_in_epoch = epoch;
         let disk = match step.config.quorum {
             _ if self.switches.fix_quorum => None,
             QuorumKind::Disk(_) => step.config.quorum_disk(),
@@ -111,17 +111,17 @@ impl Quorum {
         let manner = if disks.is_held(disk) {
             self.defence(members, step)
         } else {
-            Manner::Challenge { wait: self.challenge_wait(step) }
+            ArbitrationStrategy::Challenge { wait: self.challenge_wait(step) }
         };
         self.arbitration.begin(manner, disk, disks, step);
     }
 
     /// Returns the nodes that make up the majority node set.
-    fn voters(&self, step: &Turn<'_>) -> NodeSet {
+    fn voters(&self, step: &ClusterContext<'_>) -> NodeSet {
         self.switches.force_quorum.unwrap_or_else(|| step.config.node_ids().collect())
     }
 
-    fn challenge_wait(&self, step: &Turn<'_>) -> SimDuration {
+    fn challenge_wait(&self, step: &ClusterContext<'_>) -> SimDuration {
         let profile = &step.config.profile;
         if profile.planted.hasty_challenger {
             profile.reservation_renewal / 3
@@ -132,34 +132,36 @@ impl Quorum {
         }
     }
 
-    fn defence(&self, members: NodeSet, step: &Turn<'_>) -> Manner {
+    fn defence(&self, members: NodeSet, step: &ClusterContext<'_>) -> ArbitrationStrategy {
         let profile = &step.config.profile;
         let gone = self.members.without(members);
-        if profile.trusts_announced_shutdown && self.announced.covers(gone) && !gone.is_empty() {
-            Manner::Keep
+        if profile.trusts_announced_shutdown && self.announced.is_superset(gone) && !gone.is_empty()
+        {
+            ArbitrationStrategy::Keep
         } else if profile.isolated_owner_yields && self.in_cluster && self.is_isolated(step) {
-            Manner::Yield
+            ArbitrationStrategy::Yield
         } else {
-            Manner::Defend
+            ArbitrationStrategy::Defend
         }
     }
 
     /// Returns `true` if this node has client networks and all of them have failed.
-    fn is_isolated(&self, step: &Turn<'_>) -> bool {
+    fn is_isolated(&self, step: &ClusterContext<'_>) -> bool {
         let Some(node) = step.config.node(step.me) else { return false };
         let for_clients = (0u8..).zip(&step.config.networks).filter(|(i, network)| {
             matches!(network.role, NetworkRole::Client | NetworkRole::All)
                 && node.addresses.get(usize::from(*i)).is_some_and(Option::is_some)
         });
-        let mut works = for_clients.map(|(i, _)| !self.dead.contains(&NetworkId(i))).peekable();
+        let mut works =
+            for_clients.map(|(i, _)| !self.failed_networks.contains(&NetworkId(i))).peekable();
         works.peek().is_some() && works.all(|works| !works)
     }
 
     /// Records whether the adapter on `network` works, as far as this Windows version can detect.
     pub fn interface(&mut self, network: NetworkId, works: bool) {
-        self.dead.retain(|dead| *dead != network);
+        self.failed_networks.retain(|dead| *dead != network);
         if !works {
-            self.dead.push(network);
+            self.failed_networks.push(network);
         }
     }
 
@@ -170,15 +172,20 @@ impl Quorum {
 
     /// Mounts the quorum and replays its log over `database`, after this node has won arbitration
     /// while forming. The outcome is a `DatabaseReady` or `CannotForm` notice.
-    pub fn form(&mut self, database: &Database, disks: &mut DiskDriver, step: &mut Turn<'_>) {
+    pub fn form(
+        &mut self,
+        database: &Database,
+        disks: &mut DiskDriver,
+        step: &mut ClusterContext<'_>,
+    ) {
         self.members = NodeSet::only(step.me);
         self.in_cluster = true;
         if self.switches.fix_quorum {
             return self.ready(database, step);
         }
         self.owner = Some(step.me);
-        self.journal.wanted = self.wants_logging(database, step);
-        self.opening = Some(Opening::new(true));
+        self.journal.logging_wanted = self.wants_logging(database, step);
+        self.opening = Some(QuorumOpening::new(true));
         match quorum_mount(step.config) {
             Some((disk, skip, conditional)) => disks.take(disk, skip, conditional, step),
             None => {
@@ -205,12 +212,12 @@ impl Quorum {
     }
 
     /// Records the new quorum owner, which may be this node.
-    pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut Turn<'_>) {
+    pub fn set_owner(&mut self, owner: Option<NodeId>, step: &mut ClusterContext<'_>) {
         if self.owner == owner {
             return;
         }
         if owner == Some(step.me) {
-            self.comes_to_hold();
+            self.on_acquired();
         }
         let before = std::mem::replace(&mut self.owner, owner);
         if let Some(before) = before {
@@ -219,15 +226,20 @@ impl Quorum {
         if owner != Some(step.me) {
             self.close_volume(step);
         }
-        self.serve(step);
+        self.dispatch_file_requests(step);
     }
 
-    fn comes_to_hold(&mut self) {
-        self.held_in = self.journal.epoch.max(self.arbitrated_in);
+    fn on_acquired(&mut self) {
+        self.held_in_epoch = self.journal.epoch.max(self.arbitrated_in_epoch);
     }
 
     /// Opens the log if the disk that came online on this node is the quorum disk.
-    pub fn disk_online(&mut self, disk: DiskId, database: &Database, step: &mut Turn<'_>) {
+    pub fn disk_online(
+        &mut self,
+        disk: DiskId,
+        database: &Database,
+        step: &mut ClusterContext<'_>,
+    ) {
         if step.config.quorum_disk() != Some(disk)
             || self.switches.fix_quorum
             || self.volume.is_open()
@@ -235,15 +247,15 @@ impl Quorum {
             return;
         }
         if self.owner.replace(step.me) != Some(step.me) {
-            self.comes_to_hold();
+            self.on_acquired();
         }
-        self.opening.get_or_insert_with(|| Opening::new(false));
-        self.volume.open(FilePlace::Disk(disk));
+        self.opening.get_or_insert_with(|| QuorumOpening::new(false));
+        self.volume.open(FileLocation::Disk(disk));
         self.mounted(database, step);
     }
 
     /// Handles a disk that failed to come online on this node.
-    pub fn disk_failed(&mut self, disk: DiskId, step: &mut Turn<'_>) {
+    pub fn disk_failed(&mut self, disk: DiskId, step: &mut ClusterContext<'_>) {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if is_quorum && let Some(opening) = self.opening.take() {
             if opening.forms {
@@ -257,12 +269,12 @@ impl Quorum {
     /// Prepares for the release of a disk, and returns `true` if it can be released now.
     ///
     /// Otherwise the log is closed first, and the `GiveDisk` notice is raised again afterwards.
-    pub fn before_give(
+    pub fn prepare_release(
         &mut self,
         disk: DiskId,
         orderly: bool,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> bool {
         let is_quorum = step.config.quorum_disk() == Some(disk);
         if !is_quorum || !self.volume.is_open() {
@@ -275,7 +287,7 @@ impl Quorum {
         if !self.is_leaving {
             (self.is_leaving, self.is_closed) = (true, true);
             self.journal.release(disk, orderly, self.is_alone(step));
-            self.work(database, step);
+            self.run_journal(database, step);
         }
         false
     }
@@ -286,13 +298,13 @@ impl Quorum {
         &mut self,
         (members, epoch): (NodeSet, u64),
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         self.journal.epoch = epoch;
         let gone = self.members.without(members);
         self.members = members;
         self.in_cluster = true;
-        self.announced = self.announced.and(members);
+        self.announced = self.announced.intersection(members);
         for node in gone.iter() {
             self.files.forget_node(node);
             self.files.owner_gone(node);
@@ -300,15 +312,15 @@ impl Quorum {
                 self.owner = None;
             }
         }
-        self.take_set_over(database, step);
+        self.coordinate_node_set(database, step);
         let wanted = self.wants_logging(database, step);
         self.journal.nodes_changed(wanted, !gone.is_empty(), step);
-        self.work(database, step);
+        self.run_journal(database, step);
     }
 
     /// Starts coordinating a majority node set as soon as a regroup has chosen this node, and
     /// requests all votes again whenever the members change.
-    fn take_set_over(&mut self, database: &Database, step: &mut Turn<'_>) {
+    fn coordinate_node_set(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         if step.config.quorum != QuorumKind::MajorityNodeSet
             || self.owner != Some(step.me)
             || self.switches.fix_quorum
@@ -318,21 +330,21 @@ impl Quorum {
         if self.volume.is_open() {
             return self.votes.hold(self.voters(step), step);
         }
-        self.journal.wanted = self.wants_logging(database, step);
-        self.opening = Some(Opening::new(false));
+        self.journal.logging_wanted = self.wants_logging(database, step);
+        self.opening = Some(QuorumOpening::new(false));
         self.open_volume(step);
         self.mounted(database, step);
     }
 
-    fn is_alone(&self, step: &Turn<'_>) -> bool {
+    fn is_alone(&self, step: &ClusterContext<'_>) -> bool {
         self.members == NodeSet::only(step.me)
     }
 
     /// Returns `true` if changes must be logged, which is the case while any node that has not been
     /// evicted is down.
-    fn wants_logging(&self, database: &Database, step: &Turn<'_>) -> bool {
+    fn wants_logging(&self, database: &Database, step: &ClusterContext<'_>) -> bool {
         let nodes = Some(database.nodes()).filter(|nodes| !nodes.is_empty());
-        !self.members.covers(nodes.unwrap_or_else(|| step.config.node_ids().collect()))
+        !self.members.is_superset(nodes.unwrap_or_else(|| step.config.node_ids().collect()))
     }
 
     /// Logs a change if this node owns the quorum and logging is on. The outcome is a `Logged`
@@ -342,7 +354,7 @@ impl Quorum {
         sequence: u64,
         changes: &[DbChange],
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let mut body = Vec::new();
         encode_list(changes, &mut body);
@@ -350,13 +362,13 @@ impl Quorum {
         let is_off = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if is_here && !is_off && !self.is_closed {
             self.journal.change(sequence, body, step);
-            return self.work(database, step);
+            return self.run_journal(database, step);
         }
         // The next quorum owner has the change too, unless there is no other member.
         if self.is_closed && self.is_alone(step) && !is_off {
             return step.notice(Notice::Logged { sequence, result: Err(errors::NOT_ONLINE) });
         }
-        self.journal.pass(sequence, body, database);
+        self.journal.skip_change(sequence, body, database);
         step.notice(Notice::Logged { sequence, result: Ok(()) });
     }
 
@@ -367,25 +379,25 @@ impl Quorum {
         ticket: Ticket,
         path: String,
         operation: QuorumFileOperation,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        self.files.ask(ticket, path, operation, step);
-        self.serve(step);
+        self.files.enqueue(ticket, path, operation, step);
+        self.dispatch_file_requests(step);
     }
 
     /// Handles another node's message about files of the quorum resource.
-    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut Turn<'_>) {
+    pub fn rpc(&mut self, from: NodeId, body: &[u8], step: &mut ClusterContext<'_>) {
         self.files.rpc(from, body, step);
-        self.serve(step);
+        self.dispatch_file_requests(step);
     }
 
     /// Writes a final checkpoint and closes the files when the service stops. The outcome is a
     /// `QuorumClosed` notice.
-    pub fn close(&mut self, database: &Database, step: &mut Turn<'_>) {
+    pub fn close(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         self.is_closed = true;
         if self.journal.is_open() {
             self.journal.close();
-            self.work(database, step);
+            self.run_journal(database, step);
         } else {
             step.notice(Notice::QuorumClosed);
         }
@@ -397,7 +409,7 @@ impl Quorum {
         ticket: Ticket,
         result: ScsiResult,
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
             let was_running = self.arbitration.is_running();
@@ -413,12 +425,12 @@ impl Quorum {
         was_running: bool,
         (disk, skip, conditional): (DiskId, bool, bool),
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let won = was_running && !self.arbitration.is_running() && disks.is_held(disk);
         if won && self.in_cluster && self.opening.is_none() && !self.volume.is_open() {
             self.set_owner(Some(step.me), step);
-            self.opening = Some(Opening::new(false));
+            self.opening = Some(QuorumOpening::new(false));
             disks.take(disk, skip, conditional, step);
         }
     }
@@ -429,13 +441,13 @@ impl Quorum {
         ticket: Ticket,
         result: FileResult,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if ticket.number > TICKETS_MAX {
             return self.votes.ended(ticket, result, self.members, step);
         }
         if result == FileResult::Failed {
-            self.votes.doubt(step);
+            self.votes.renew_soon(step);
         }
         for (purpose, outcome) in self.volume.ended(ticket, result, step) {
             if outcome == FileResult::Failed && self.in_cluster {
@@ -450,21 +462,22 @@ impl Quorum {
         purpose: FilePurpose,
         outcome: FileResult,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         match purpose {
             FilePurpose::Nothing => {}
-            FilePurpose::Opening => self.opened_more(outcome, database, step),
+            FilePurpose::Opening => self.continue_opening(outcome, database, step),
             FilePurpose::File(whom) => {
                 self.files.ended(whom, outcome, self.is_leaving, step);
-                self.serve(step);
+                self.dispatch_file_requests(step);
             }
             FilePurpose::Journal => {
-                let told = self
-                    .journal
-                    .ended(&outcome, &mut Writing { volume: &mut self.volume, database, step });
+                let told = self.journal.ended(
+                    &outcome,
+                    &mut JournalContext { volume: &mut self.volume, database, step },
+                );
                 self.formed(told, step);
-                self.work(database, step);
+                self.run_journal(database, step);
             }
         }
     }
@@ -474,7 +487,7 @@ impl Quorum {
         &mut self,
         database: &Database,
         disks: &mut DiskDriver,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         if let Some((disk, skip, conditional)) = quorum_mount(step.config) {
             let was_running = self.arbitration.is_running();
@@ -484,8 +497,8 @@ impl Quorum {
         self.votes.on_deadline(step);
         self.journal.on_deadline(step);
         self.files.on_deadline(step);
-        self.serve(step);
-        self.work(database, step);
+        self.dispatch_file_requests(step);
+        self.run_journal(database, step);
     }
 
     /// Returns the time of the earliest pending timer.
@@ -500,21 +513,21 @@ impl Quorum {
     }
 
     /// Opens a quorum that is not a shared disk and therefore needs no mount.
-    fn open_volume(&mut self, step: &mut Turn<'_>) {
+    fn open_volume(&mut self, step: &mut ClusterContext<'_>) {
         match step.config.quorum {
             QuorumKind::MajorityNodeSet => {
                 let voters = self.voters(step);
                 self.votes.hold(voters, step);
                 self.volume.open_replicas(voters, step);
             }
-            QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(FilePlace::Own),
+            QuorumKind::Local | QuorumKind::Disk(_) => self.volume.open(FileLocation::Own),
         }
     }
 
     /// Starts listing the files on the newly available volume.
-    fn mounted(&mut self, database: &Database, step: &mut Turn<'_>) {
+    fn mounted(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
         (self.is_leaving, self.is_closed) = (false, false);
-        self.serve(step);
+        self.dispatch_file_requests(step);
         if self.switches.no_quorum_logging {
             if self.opening.take().is_some_and(|opening| opening.forms) {
                 self.ready(database, step);
@@ -522,13 +535,13 @@ impl Quorum {
             return;
         }
         if let Some(opening) = &mut self.opening {
-            opening.stage = OpeningStage::Listing;
+            opening.phase = OpeningPhase::Listing;
             self.volume.begin(FilePurpose::Opening, r"MSCS\", FileOperation::List, step);
         }
     }
 
     /// Closes the volume when its files are no longer reachable from this node.
-    fn close_volume(&mut self, step: &mut Turn<'_>) {
+    fn close_volume(&mut self, step: &mut ClusterContext<'_>) {
         for purpose in self.volume.close() {
             if let FilePurpose::File(whom) = purpose {
                 self.files.ended(whom, FileResult::Failed, true, step);
@@ -536,7 +549,7 @@ impl Quorum {
         }
         if self.owner == Some(step.me) {
             // Everything written so far was written by this node.
-            self.held_in = self.held_in.max(self.journal.epoch);
+            self.held_in_epoch = self.held_in_epoch.max(self.journal.epoch);
         }
         self.journal.forget(step);
         self.votes.release(step);
@@ -545,11 +558,13 @@ impl Quorum {
         self.files.owner_gone(step.me);
     }
 
-    fn work(&mut self, database: &Database, step: &mut Turn<'_>) {
-        if matches!(&self.opening, Some(Opening { stage: OpeningStage::Writing { .. }, .. })) {
+    fn run_journal(&mut self, database: &Database, step: &mut ClusterContext<'_>) {
+        if matches!(&self.opening, Some(QuorumOpening { phase: OpeningPhase::Writing { .. }, .. }))
+        {
             return;
         }
-        let told = self.journal.work(&mut Writing { volume: &mut self.volume, database, step });
+        let told =
+            self.journal.run_jobs(&mut JournalContext { volume: &mut self.volume, database, step });
         self.formed(told, step);
         if self.is_leaving && !self.journal.is_open() {
             self.close_volume(step);
@@ -557,7 +572,7 @@ impl Quorum {
     }
 
     /// Dispatches the pending file requests.
-    fn serve(&mut self, step: &mut Turn<'_>) {
+    fn dispatch_file_requests(&mut self, step: &mut ClusterContext<'_>) {
         let is_here = self.volume.is_open() && !self.is_leaving;
         if self.owner.is_some_and(|owner| owner != step.me) {
             self.files.send_back(step);

@@ -3,16 +3,16 @@
 //!
 //! The log always overrides the node's local copy of the database, even a newer one (Q216064).
 //! Changes made while every node was up reach the quorum only with the next checkpoint. Windows
-//! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLog`].
+//! versions differ most in how they treat a missing or damaged log or checkpoint; see [`BadLogPolicy`].
 
-use super::journal::{CheckpointReason, LOG, TOMBSTONE, Told, Writing};
+use super::journal::{CheckpointReason, JournalContext, JournalEvent, LOG, TOMBSTONE};
 use super::log::{Log, LogCheckpoint, LogError, Replay};
 use super::{FilePurpose, Quorum, log};
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::wire::{Wire, errors};
 use crate::{
-    BadLog, CLUSDB, ClusterError, ClusterEvent, Database, FileOperation, FilePlace, FileResult,
-    HaltReason, Part, Sighting, StartSwitches, Ticket, Update,
+    BadLogPolicy, CLUSDB, ClusterError, ClusterEvent, ClusterObservation, Database, FileLocation,
+    FileOperation, FileResult, HaltReason, Part, StartSwitches, Ticket, Update,
 };
 use winstorm_registry::Checks;
 
@@ -21,17 +21,17 @@ const CHECKPOINT_FILE: &str = ".CPT";
 
 /// The state of opening the quorum.
 #[derive(Debug)]
-pub(super) struct Opening {
+pub(super) struct QuorumOpening {
     /// Whether the node is forming a cluster.
     pub forms: bool,
-    pub stage: OpeningStage,
+    pub phase: OpeningPhase,
     /// The names of the files on the quorum.
     pub names: Vec<String>,
 }
 
 /// The progress of opening the quorum.
 #[derive(Debug)]
-pub(super) enum OpeningStage {
+pub(super) enum OpeningPhase {
     /// The disk is being mounted.
     Mounting,
     /// The files are being listed.
@@ -70,25 +70,25 @@ pub(super) enum FoundLog {
     Good(Log),
 }
 
-impl Opening {
+impl QuorumOpening {
     /// Creates the state for a quorum whose disk has yet to be mounted.
-    pub fn new(forms: bool) -> Opening {
-        Opening { forms, stage: OpeningStage::Mounting, names: Vec::new() }
+    pub fn new(forms: bool) -> QuorumOpening {
+        QuorumOpening { forms, phase: OpeningPhase::Mounting, names: Vec::new() }
     }
 
     /// Returns the highest number of any checkpoint file.
-    pub fn newest(&self) -> Option<u32> {
+    pub fn newest_checkpoint(&self) -> Option<u32> {
         self.names.iter().filter_map(|name| log::checkpoint_number(name)).max()
     }
 
     /// Returns the numbers of all checkpoint files except `number`.
-    pub fn others(&self, number: u32) -> Vec<u32> {
+    pub fn other_checkpoints(&self, number: u32) -> Vec<u32> {
         let numbers = self.names.iter().filter_map(|name| log::checkpoint_number(name));
         numbers.filter(|n| *n != number).collect()
     }
 
     /// Classifies the log from its contents. `bytes` is `None` if the file is missing.
-    pub fn found(&self, bytes: Option<&[u8]>) -> FoundLog {
+    pub fn classify_log(&self, bytes: Option<&[u8]>) -> FoundLog {
         let has = |path: &str| self.names.iter().any(|name| name.eq_ignore_ascii_case(path));
         if has(TOMBSTONE) {
             return FoundLog::Missing;
@@ -105,16 +105,17 @@ impl Opening {
 
     /// Returns `true` if there is neither a log nor a checkpoint.
     fn is_new(&self) -> bool {
-        self.newest().is_none() && !self.names.iter().any(|n| n.eq_ignore_ascii_case(LOG))
+        self.newest_checkpoint().is_none()
+            && !self.names.iter().any(|n| n.eq_ignore_ascii_case(LOG))
     }
 
     /// Decides how the forming node recovers the database from the log that was found.
-    pub fn judge(
+    pub fn choose_remedy(
         &self,
         found: FoundLog,
         own_sequence: u64,
         switches: StartSwitches,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> LogRemedy {
         let profile = &step.config.profile;
         let tombstone = self.names.iter().any(|n| n.eq_ignore_ascii_case(TOMBSTONE));
@@ -136,7 +137,7 @@ impl Opening {
             // The quorum was new, and its first checkpoint was not finished.
             None => return LogRemedy::Own,
             Some(checkpoint) if profile.checkpoint_checksum => Some(checkpoint.number),
-            Some(_) => self.newest(),
+            Some(_) => self.newest_checkpoint(),
         };
         match number {
             Some(number) => LogRemedy::Load { replay, number, named },
@@ -146,20 +147,20 @@ impl Opening {
 }
 
 /// Decides what to do about a missing or damaged log.
-fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut Turn<'_>) -> LogRemedy {
+fn bad_log(is_missing: bool, switches: StartSwitches, step: &mut ClusterContext<'_>) -> LogRemedy {
     let profile = &step.config.profile;
     match profile.bad_log {
-        BadLog::Rebuild => {
+        BadLogPolicy::Rebuild => {
             if !is_missing {
                 step.log(ClusterEvent::LogCorrupt);
             }
             LogRemedy::Own
         }
-        BadLog::Refuse if switches.reset_quorum_log => {
+        BadLogPolicy::Refuse if switches.reset_quorum_log => {
             step.log(ClusterEvent::LogCorrupt);
             LogRemedy::Own
         }
-        BadLog::Refuse => {
+        BadLogPolicy::Refuse => {
             step.log(ClusterEvent::LogCorrupt);
             step.log(ClusterEvent::LogFatal);
             LogRemedy::Refuse(errors::TERMINATED)
@@ -187,7 +188,7 @@ pub(super) fn load(
     replay: &Replay,
     named: Option<LogCheckpoint>,
     switches: StartSwitches,
-    step: &mut Turn<'_>,
+    step: &mut ClusterContext<'_>,
 ) -> ReplayedLog {
     let profile = &step.config.profile;
     let sum = named.and_then(|checkpoint| checkpoint.checksum);
@@ -204,9 +205,9 @@ pub(super) fn load(
                 ClusterEvent::CheckpointNotObtained
             });
             return match profile.bad_checkpoint {
-                BadLog::Rebuild => ReplayedLog::Own,
-                BadLog::Refuse if switches.reset_quorum_log => ReplayedLog::Own,
-                BadLog::Refuse => {
+                BadLogPolicy::Rebuild => ReplayedLog::Own,
+                BadLogPolicy::Refuse if switches.reset_quorum_log => ReplayedLog::Own,
+                BadLogPolicy::Refuse => {
                     step.log(ClusterEvent::LogFatal);
                     ReplayedLog::Refuse(errors::TERMINATED)
                 }
@@ -220,7 +221,7 @@ pub(super) fn load(
     if let Some((sequence, _)) = replay.checkpoint.filter(|_| is_checked) {
         database.sequence = sequence;
     }
-    step.observe(Sighting::ReplayBegan { sequence: database.sequence });
+    step.observe(ClusterObservation::ReplayBegan { sequence: database.sequence });
     for (sequence, body) in &replay.changes {
         if *sequence <= database.sequence {
             continue;
@@ -229,7 +230,7 @@ pub(super) fn load(
         if let Ok(changes) = Vec::decode(body) {
             let _ = database.apply(&changes);
             let digest = Update::Database(changes).digest();
-            step.observe(Sighting::Replayed { sequence: *sequence, digest });
+            step.observe(ClusterObservation::Replayed { sequence: *sequence, digest });
         }
         database.sequence = *sequence;
     }
@@ -238,37 +239,37 @@ pub(super) fn load(
 
 /// The steps of opening the quorum.
 impl Quorum {
-    pub(super) fn opened_more(
+    pub(super) fn continue_opening(
         &mut self,
         outcome: FileResult,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Some(mut opening) = self.opening.take() else { return };
-        match (std::mem::replace(&mut opening.stage, OpeningStage::Mounting), outcome) {
-            (OpeningStage::Listing, FileResult::Names(names)) => {
+        match (std::mem::replace(&mut opening.phase, OpeningPhase::Mounting), outcome) {
+            (OpeningPhase::Listing, FileResult::Names(names)) => {
                 opening.names = names;
-                opening.stage = OpeningStage::ReadingLog;
+                opening.phase = OpeningPhase::ReadingLog;
                 self.opening = Some(opening);
                 self.volume.begin(FilePurpose::Opening, LOG, FileOperation::Read, step);
             }
-            (OpeningStage::ReadingLog, FileResult::Content(bytes)) => {
-                let found = opening.found(bytes.as_deref());
+            (OpeningPhase::ReadingLog, FileResult::Content(bytes)) => {
+                let found = opening.classify_log(bytes.as_deref());
                 if opening.forms {
-                    self.judge(opening, found, database, step);
+                    self.recover_from_log(opening, found, database, step);
                 } else {
                     self.take_over(&opening, found, database, step);
                 }
             }
-            (OpeningStage::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
+            (OpeningPhase::ReadingCheckpoint { replay, named }, FileResult::Content(bytes)) => {
                 let bytes = bytes.as_deref();
                 let loaded = load(bytes, &replay, named, self.switches, step);
                 self.loaded(opening, bytes, loaded, database, step);
             }
-            (OpeningStage::NewLog { database: own }, FileResult::Done) => {
-                self.write_first(opening, own, step);
+            (OpeningPhase::NewLog { database: own }, FileResult::Done) => {
+                self.write_first_checkpoint(opening, own, step);
             }
-            (OpeningStage::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
+            (OpeningPhase::NewLog { .. }, FileResult::Full) => self.cannot_form_full(step),
             _ => {
                 step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 if opening.forms {
@@ -280,12 +281,12 @@ impl Quorum {
         }
     }
 
-    fn judge(
+    fn recover_from_log(
         &mut self,
-        mut opening: Opening,
+        mut opening: QuorumOpening,
         found: FoundLog,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let is_empty = found == FoundLog::Empty;
         // The new cluster's epoch must exceed that of every cluster that has written to this
@@ -296,7 +297,7 @@ impl Quorum {
         }
         self.journal.epoch += 1;
         let profile = &step.config.profile;
-        let verdict = opening.judge(found, database.sequence, self.switches, step);
+        let verdict = opening.choose_remedy(found, database.sequence, self.switches, step);
         match verdict {
             LogRemedy::Refuse(error) => step.notice(Notice::CannotForm { error }),
             LogRemedy::Own if is_empty => {
@@ -304,14 +305,16 @@ impl Quorum {
                 // first checkpoint cannot leave a checkpoint without a log.
                 let mut bytes = log::header();
                 log::put(self.journal.epoch, database.sequence, &log::LogRecord::New, &mut bytes);
-                opening.stage = OpeningStage::NewLog { database: Box::new(database.clone()) };
+                opening.phase = OpeningPhase::NewLog { database: Box::new(database.clone()) };
                 self.opening = Some(opening);
                 let work = FileOperation::put(bytes, profile.quorum_files_atomic);
                 self.volume.begin(FilePurpose::Opening, LOG, work, step);
             }
-            LogRemedy::Own => self.write_first(opening, Box::new(database.clone()), step),
+            LogRemedy::Own => {
+                self.write_first_checkpoint(opening, Box::new(database.clone()), step)
+            }
             LogRemedy::Load { replay, number, named } => {
-                opening.stage = OpeningStage::ReadingCheckpoint { replay, named };
+                opening.phase = OpeningPhase::ReadingCheckpoint { replay, named };
                 self.opening = Some(opening);
                 let path = log::checkpoint_name(number);
                 self.volume.begin(FilePurpose::Opening, &path, FileOperation::Read, step);
@@ -321,23 +324,25 @@ impl Quorum {
 
     fn loaded(
         &mut self,
-        opening: Opening,
+        opening: QuorumOpening,
         bytes: Option<&[u8]>,
         loaded: ReplayedLog,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         match loaded {
             ReplayedLog::Database(database) => {
                 self.delete_unlisted(&opening, &database, step);
-                self.write_first(opening, database, step);
+                self.write_first_checkpoint(opening, database, step);
             }
-            ReplayedLog::Own => self.write_first(opening, Box::new(database.clone()), step),
+            ReplayedLog::Own => {
+                self.write_first_checkpoint(opening, Box::new(database.clone()), step)
+            }
             ReplayedLog::Refuse(error) => step.notice(Notice::CannotForm { error }),
             ReplayedLog::Destroyed => {
                 let ticket = Ticket { part: Part::Quorum, number: 0 };
                 let replace = FileOperation::Replace(bytes.unwrap_or_default().to_vec());
-                step.file(ticket, FilePlace::Own, CLUSDB.into(), replace);
+                step.file(ticket, FileLocation::Own, CLUSDB.into(), replace);
                 step.log(ClusterEvent::DatabaseNotOpened);
                 step.log(ClusterEvent::Fatal { error: errors::DATABASE_DAMAGED });
                 step.notice(Notice::CannotForm { error: errors::DATABASE_DAMAGED });
@@ -346,21 +351,29 @@ impl Quorum {
     }
 
     /// Writes the forming node's first checkpoint, after which the database is ready.
-    fn write_first(&mut self, mut opening: Opening, database: Box<Database>, step: &mut Turn<'_>) {
-        let number = opening.newest().unwrap_or(0);
-        self.journal.open(number, 0, false, opening.others(number), step);
+    fn write_first_checkpoint(
+        &mut self,
+        mut opening: QuorumOpening,
+        database: Box<Database>,
+        step: &mut ClusterContext<'_>,
+    ) {
+        let number = opening.newest_checkpoint().unwrap_or(0);
+        self.journal.open(number, 0, false, opening.other_checkpoints(number), step);
         self.journal.checkpoint_first(CheckpointReason::Form);
-        let told =
-            self.journal.work(&mut Writing { volume: &mut self.volume, database: &database, step });
-        opening.stage = OpeningStage::Writing { database };
+        let told = self.journal.run_jobs(&mut JournalContext {
+            volume: &mut self.volume,
+            database: &database,
+            step,
+        });
+        opening.phase = OpeningPhase::Writing { database };
         self.opening = Some(opening);
         self.formed(told, step);
     }
 
-    pub(super) fn formed(&mut self, told: Option<Told>, step: &mut Turn<'_>) {
-        let Some(Told::Formed(result)) = told else { return };
+    pub(super) fn formed(&mut self, told: Option<JournalEvent>, step: &mut ClusterContext<'_>) {
+        let Some(JournalEvent::Formed(result)) = told else { return };
         let Some(opening) = self.opening.take() else { return };
-        let OpeningStage::Writing { database } = opening.stage else { return };
+        let OpeningPhase::Writing { database } = opening.phase else { return };
         match result {
             Ok(()) => {
                 self.ready(&database, step);
@@ -373,14 +386,14 @@ impl Quorum {
         }
     }
 
-    pub(super) fn ready(&self, database: &Database, step: &mut Turn<'_>) {
+    pub(super) fn ready(&self, database: &Database, step: &mut ClusterContext<'_>) {
         let (sequence, hive) = (database.sequence, database.save());
         step.notice(Notice::DatabaseReady { epoch: self.journal.epoch, sequence, hive });
     }
 
     /// Fails the form because the quorum disk is full. No node then holds the disk, so no space can
     /// be freed on it (Q251284).
-    fn cannot_form_full(&mut self, step: &mut Turn<'_>) {
+    fn cannot_form_full(&mut self, step: &mut ClusterContext<'_>) {
         step.log(ClusterEvent::Fatal { error: errors::DISK_FULL });
         step.log(ClusterEvent::QuorumFull);
         step.notice(Notice::CannotForm { error: errors::DISK_FULL });
@@ -390,12 +403,12 @@ impl Quorum {
     /// members. Continues the log if it is complete, and starts a new one otherwise.
     fn take_over(
         &mut self,
-        opening: &Opening,
+        opening: &QuorumOpening,
         found: FoundLog,
         database: &Database,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
-        let newest = opening.newest().unwrap_or(0);
+        let newest = opening.newest_checkpoint().unwrap_or(0);
         let (mut goes_on, mut length, mut number) = (false, 0, newest);
         if let FoundLog::Good(log) = found {
             length = log.length;
@@ -404,7 +417,7 @@ impl Quorum {
             // Halt if others continued without this node, because their confirmed changes must not
             // be lost. The signs are a later epoch than this node's, or more updates than the one
             // that can be in flight.
-            if replay.epoch > self.held_in || replay.tail > database.sequence + 1 {
+            if replay.epoch > self.held_in_epoch || replay.tail > database.sequence + 1 {
                 step.log(ClusterEvent::HaltedToStayConsistent { error: errors::LOG_NOT_USABLE });
                 return step.notice(Notice::Halt(HaltReason::Inconsistent));
             }
@@ -413,15 +426,22 @@ impl Quorum {
                 goes_on = is_whole
                     && self.journal.is_settled(database)
                     && checkpoint.number == newest
-                    && (replay.logging && replay.tail >= database.sequence || !self.journal.wanted);
-                self.journal.open(number, length, replay.logging, opening.others(number), step);
+                    && (replay.logging && replay.tail >= database.sequence
+                        || !self.journal.logging_wanted);
+                self.journal.open(
+                    number,
+                    length,
+                    replay.logging,
+                    opening.other_checkpoints(number),
+                    step,
+                );
                 self.journal.count = replay.applied(database.sequence);
             }
         } else if let FoundLog::Damaged(_) = found {
             step.log(ClusterEvent::LogCorrupt);
         }
         if !self.journal.is_open() {
-            self.journal.open(number, length, false, opening.others(number), step);
+            self.journal.open(number, length, false, opening.other_checkpoints(number), step);
         }
         if goes_on {
             self.journal.owner_first();
@@ -429,13 +449,18 @@ impl Quorum {
             self.journal.checkpoint_first(CheckpointReason::Opened);
         }
         self.delete_unlisted(opening, database, step);
-        self.work(database, step);
+        self.run_journal(database, step);
     }
 
     /// Deletes registry checkpoint files that the database does not list, left by a quorum owner
     /// that died before deleting them. This is safe because a new file is written only after every
     /// member has its entry.
-    fn delete_unlisted(&mut self, opening: &Opening, database: &Database, step: &mut Turn<'_>) {
+    fn delete_unlisted(
+        &mut self,
+        opening: &QuorumOpening,
+        database: &Database,
+        step: &mut ClusterContext<'_>,
+    ) {
         let is_file = |name: &&String| name.to_ascii_uppercase().ends_with(CHECKPOINT_FILE);
         let mut files = opening.names.iter().filter(is_file).peekable();
         // Before SP5 there is no way to know whether the database is intact.

@@ -13,8 +13,8 @@
 //! in the majority that is read. Registry checkpoint files are then deleted again.
 
 use super::journal::LOG;
-use crate::step::Turn;
-use crate::{FileOperation, FilePlace, FileResult, NodeSet, Part, Ticket};
+use crate::step::ClusterContext;
+use crate::{FileLocation, FileOperation, FileResult, NodeSet, Part, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::LittleEndian;
 
@@ -29,7 +29,7 @@ const MAGIC: [u8; 4] = *b"WSQR";
 /// The quorum's files and the operations in flight on them, each tagged with a purpose of type `P`.
 #[derive(Debug)]
 pub(super) struct QuorumVolume<P> {
-    places: Vec<FilePlace>,
+    places: Vec<FileLocation>,
     replicas: Option<Replicas<P>>,
     /// The number of the latest request sent.
     count: u32,
@@ -55,9 +55,9 @@ struct VolumeOperation<P> {
     purpose: VolumePurpose<P>,
     is_log: bool,
     /// The number of answers still outstanding.
-    left: usize,
-    need: usize,
-    good: usize,
+    outstanding: usize,
+    needed: usize,
+    succeeded: usize,
     full: bool,
     answer: Consensus,
 }
@@ -75,7 +75,7 @@ enum Consensus {
 enum VolumePurpose<P> {
     ReadEpoch,
     WriteEpoch(u64),
-    Of(P),
+    Caller(P),
 }
 
 impl<P> Default for QuorumVolume<P> {
@@ -92,13 +92,13 @@ impl<P> QuorumVolume<P> {
     }
 
     /// Opens the volume at a single location.
-    pub fn open(&mut self, place: FilePlace) {
+    pub fn open(&mut self, place: FileLocation) {
         self.places = vec![place];
     }
 
     /// Opens the volume as the coordinator of the replicas on `nodes`.
-    pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut Turn<'_>) {
-        self.places = nodes.iter().map(FilePlace::Replica).collect();
+    pub fn open_replicas(&mut self, nodes: NodeSet, step: &mut ClusterContext<'_>) {
+        self.places = nodes.iter().map(FileLocation::Replica).collect();
         let (log, waiting) = (Vec::new(), Vec::new());
         self.replicas = Some(Replicas { epoch: None, version: 0, log, waiting });
         self.send(VolumePurpose::ReadEpoch, EPOCH, FileOperation::Read, step);
@@ -112,20 +112,26 @@ impl<P> QuorumVolume<P> {
         let waiting = waiting.into_iter().map(|(purpose, ..)| purpose);
         let operations = std::mem::take(&mut self.operations).into_values();
         let open = operations.filter_map(|operation| match operation.purpose {
-            VolumePurpose::Of(purpose) => Some(purpose),
+            VolumePurpose::Caller(purpose) => Some(purpose),
             VolumePurpose::ReadEpoch | VolumePurpose::WriteEpoch(_) => None,
         });
         open.chain(waiting).collect()
     }
 
     /// Starts a file operation. Does nothing if the volume is not open.
-    pub fn begin(&mut self, purpose: P, path: &str, work: FileOperation, step: &mut Turn<'_>) {
+    pub fn begin(
+        &mut self,
+        purpose: P,
+        path: &str,
+        work: FileOperation,
+        step: &mut ClusterContext<'_>,
+    ) {
         match &mut self.replicas {
             Some(replicas) if replicas.epoch.is_none() => {
                 replicas.waiting.push((purpose, path.to_owned(), work));
             }
             _ if self.places.is_empty() => {}
-            _ => self.send(VolumePurpose::Of(purpose), path, work, step),
+            _ => self.send(VolumePurpose::Caller(purpose), path, work, step),
         }
     }
 
@@ -134,7 +140,7 @@ impl<P> QuorumVolume<P> {
         purpose: VolumePurpose<P>,
         path: &str,
         work: FileOperation,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let is_log = path.eq_ignore_ascii_case(LOG);
         let replica = self.replicas.as_mut().and_then(|replicas| replicas.write(is_log, &work));
@@ -147,8 +153,15 @@ impl<P> QuorumVolume<P> {
         let places = self.places.clone();
         let (left, need) = (places.len(), places.len() / 2 + 1);
         let number = self.count.wrapping_add(1) & TICKETS_MAX;
-        let operation =
-            VolumeOperation { purpose, is_log, left, need, good: 0, full: false, answer };
+        let operation = VolumeOperation {
+            purpose,
+            is_log,
+            outstanding: left,
+            needed: need,
+            succeeded: 0,
+            full: false,
+            answer,
+        };
         self.operations.insert(number, operation);
         for place in places {
             self.count = self.count.wrapping_add(1) & TICKETS_MAX;
@@ -164,17 +177,19 @@ impl<P> QuorumVolume<P> {
         &mut self,
         ticket: Ticket,
         result: FileResult,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> Vec<(P, FileResult)> {
         let Some(number) = self.tickets.remove(&ticket.number) else { return Vec::new() };
         let is_set = self.replicas.is_some();
         let Some(operation) = self.operations.get_mut(&number) else { return Vec::new() };
         operation.answered(result, is_set);
-        if operation.good < operation.need && operation.good + operation.left >= operation.need {
+        if operation.succeeded < operation.needed
+            && operation.succeeded + operation.outstanding >= operation.needed
+        {
             return Vec::new();
         }
         let operation = self.operations.remove(&number).expect("the operation was found above");
-        let outcome = if operation.good >= operation.need {
+        let outcome = if operation.succeeded >= operation.needed {
             match operation.answer {
                 Consensus::Done => FileResult::Done,
                 Consensus::Content(newest) => FileResult::Content(newest.map(|(.., bytes)| bytes)),
@@ -191,7 +206,7 @@ impl<P> QuorumVolume<P> {
             replicas.log.clone_from(bytes);
         }
         match operation.purpose {
-            VolumePurpose::Of(purpose) => vec![(purpose, outcome)],
+            VolumePurpose::Caller(purpose) => vec![(purpose, outcome)],
             internal => self.epoch_ended(&internal, outcome, step),
         }
     }
@@ -202,7 +217,7 @@ impl<P> QuorumVolume<P> {
         &mut self,
         purpose: &VolumePurpose<P>,
         outcome: FileResult,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) -> Vec<(P, FileResult)> {
         let Some(replicas) = &mut self.replicas else { return Vec::new() };
         match (purpose, outcome) {
@@ -256,7 +271,7 @@ impl<P> Replicas<P> {
 impl<P> VolumeOperation<P> {
     /// Records the answer from one location.
     fn answered(&mut self, result: FileResult, is_replica: bool) {
-        self.left -= 1;
+        self.outstanding -= 1;
         let is_good = match (&mut self.answer, result) {
             (Consensus::Done, FileResult::Done) => true,
             (Consensus::Content(_), FileResult::Content(None)) => true,
@@ -284,7 +299,7 @@ impl<P> VolumeOperation<P> {
             }
             _ => false,
         };
-        self.good += usize::from(is_good);
+        self.succeeded += usize::from(is_good);
     }
 }
 

@@ -13,8 +13,8 @@
 //! the majority.
 
 use super::volume::TICKETS_MAX;
-use crate::step::{Notice, Turn};
-use crate::{FileOperation, FilePlace, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket};
+use crate::step::{ClusterContext, Notice};
+use crate::{FileLocation, FileOperation, FileResult, HaltReason, NodeId, NodeSet, Part, Ticket};
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -36,7 +36,7 @@ pub(super) struct Votes {
     /// The number of the latest request sent.
     count: u32,
     asked: BTreeMap<u32, NodeId>,
-    yes: NodeSet,
+    granted: NodeSet,
     /// The hosts that answered, even if only to report that another node holds the lock.
     reached: NodeSet,
     phase: VotePhase,
@@ -54,7 +54,7 @@ enum VotePhase {
 
 impl Votes {
     /// Starts collecting votes in order to form. The outcome is an `Arbitrated` notice.
-    pub fn begin(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
+    pub fn begin(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
         let (now, profile) = (step.now.time, &step.config.profile);
         self.phase = VotePhase::Voting {
             earliest: now + profile.arbitration_min,
@@ -65,25 +65,25 @@ impl Votes {
     }
 
     /// Acquires or renews the locks as the coordinator of a running cluster.
-    pub fn hold(&mut self, voters: NodeSet, step: &mut Turn<'_>) {
+    pub fn hold(&mut self, voters: NodeSet, step: &mut ClusterContext<'_>) {
         self.voters = voters;
         self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         self.ask(step);
     }
 
     /// Releases the locks so that another node can coordinate.
-    pub fn release(&mut self, step: &mut Turn<'_>) {
+    pub fn release(&mut self, step: &mut ClusterContext<'_>) {
         if self.phase != VotePhase::Idle {
             self.phase = VotePhase::Idle;
-            for node in self.yes.iter() {
+            for node in self.granted.iter() {
                 self.request(node, FileOperation::Unlock, step);
             }
-            (self.yes, self.asked) = (NodeSet::EMPTY, BTreeMap::new());
+            (self.granted, self.asked) = (NodeSet::EMPTY, BTreeMap::new());
         }
     }
 
-    fn ask(&mut self, step: &mut Turn<'_>) {
-        (self.yes, self.reached) = (NodeSet::EMPTY, NodeSet::EMPTY);
+    fn ask(&mut self, step: &mut ClusterContext<'_>) {
+        (self.granted, self.reached) = (NodeSet::EMPTY, NodeSet::EMPTY);
         self.asked.clear();
         for node in self.voters.iter() {
             let number = self.request(node, FileOperation::Lock, step);
@@ -91,11 +91,16 @@ impl Votes {
         }
     }
 
-    fn request(&mut self, node: NodeId, operation: FileOperation, step: &mut Turn<'_>) -> u32 {
+    fn request(
+        &mut self,
+        node: NodeId,
+        operation: FileOperation,
+        step: &mut ClusterContext<'_>,
+    ) -> u32 {
         self.count = (self.count + 1) & TICKETS_MAX;
         let number = self.count | !TICKETS_MAX;
         let ticket = Ticket { part: Part::Quorum, number };
-        step.file(ticket, FilePlace::Replica(node), FILE.into(), operation);
+        step.file(ticket, FileLocation::Replica(node), FILE.into(), operation);
         number
     }
 
@@ -104,7 +109,7 @@ impl Votes {
     }
 
     /// Brings the next renewal forward, because a folder was unreachable and its lock may be lost.
-    pub fn doubt(&mut self, step: &Turn<'_>) {
+    pub fn renew_soon(&mut self, step: &ClusterContext<'_>) {
         if let VotePhase::Holding { next } = &mut self.phase {
             *next = (*next).min(step.now.time + SHORT_ROUND);
         }
@@ -115,9 +120,9 @@ impl Votes {
     ///
     /// There is no time to verify the locks first, because another node can win the quorum within
     /// the minimum arbitration time.
-    pub fn failed(&self, members: NodeSet, step: &mut Turn<'_>) {
+    pub fn failed(&self, members: NodeSet, step: &mut ClusterContext<'_>) {
         let is_holding = matches!(self.phase, VotePhase::Holding { .. });
-        if is_holding && members.and(self.voters).len() < self.majority() {
+        if is_holding && members.intersection(self.voters).len() < self.majority() {
             step.notice(Notice::Halt(HaltReason::LostQuorum));
         }
     }
@@ -128,19 +133,20 @@ impl Votes {
         ticket: Ticket,
         result: FileResult,
         members: NodeSet,
-        step: &mut Turn<'_>,
+        step: &mut ClusterContext<'_>,
     ) {
         let Some(node) = self.asked.remove(&ticket.number) else { return };
         if matches!(result, FileResult::Done | FileResult::Locked) {
             self.reached.insert(node);
         }
         if result == FileResult::Done {
-            self.yes.insert(node);
+            self.granted.insert(node);
         }
-        let has_majority = self.yes.len() >= self.majority();
-        let is_lost = self.yes.len() + self.asked.len() < self.majority();
+        let has_majority = self.granted.len() >= self.majority();
+        let is_lost = self.granted.len() + self.asked.len() < self.majority();
         let majority = self.majority();
-        let may_be_two = self.reached.len() < majority && members.and(self.voters).len() < majority;
+        let may_be_two =
+            self.reached.len() < majority && members.intersection(self.voters).len() < majority;
         match &mut self.phase {
             VotePhase::Voting { earliest, .. } if has_majority && step.now.time >= *earliest => {
                 self.decide(true, step);
@@ -156,7 +162,7 @@ impl Votes {
         }
     }
 
-    fn decide(&mut self, won: bool, step: &mut Turn<'_>) {
+    fn decide(&mut self, won: bool, step: &mut ClusterContext<'_>) {
         if won {
             self.phase = VotePhase::Holding { next: step.now.time + ROUND };
         } else {
@@ -166,11 +172,11 @@ impl Votes {
     }
 
     /// Decides the vote or renews the locks if the timer has expired.
-    pub fn on_deadline(&mut self, step: &mut Turn<'_>) {
+    pub fn on_deadline(&mut self, step: &mut ClusterContext<'_>) {
         let now = step.now.time;
         match self.phase {
             VotePhase::Voting { earliest, .. }
-                if earliest <= now && self.yes.len() >= self.majority() =>
+                if earliest <= now && self.granted.len() >= self.majority() =>
             {
                 self.decide(true, step);
             }
@@ -184,7 +190,7 @@ impl Votes {
     pub fn next_deadline(&self) -> Option<SimTime> {
         match self.phase {
             VotePhase::Idle => None,
-            VotePhase::Voting { earliest, .. } if self.yes.len() >= self.majority() => {
+            VotePhase::Voting { earliest, .. } if self.granted.len() >= self.majority() => {
                 Some(earliest)
             }
             VotePhase::Voting { latest, .. } => Some(latest),

@@ -3,7 +3,9 @@
 
 use crate::*;
 use std::collections::BTreeMap;
-use winstorm_registry::{Caller, Checks, KeyPath, Registry, Restore, Value, WatchFilter, WatchId};
+use winstorm_registry::{
+    Caller, Checks, KeyPath, Registry, RestoreOptions, Value, WatchFilter, WatchId,
+};
 
 pub const ME: Caller<'static> = Caller { process: "clussvc", account: "cluster" };
 
@@ -84,23 +86,23 @@ impl Storage {
     pub fn operate(
         &mut self,
         node: usize,
-        place: FilePlace,
+        place: FileLocation,
         path: &str,
         operation: &FileOperation,
     ) -> FileResult {
         match place {
-            FilePlace::Disk(disk) => {
+            FileLocation::Disk(disk) => {
                 // A reset clears all reservations, so writes still reach the disk.
                 let fenced = self.reserved.get(&disk.0).is_some_and(|holder| *holder != node)
                     || self.mounted.get(&disk.0) != Some(&node)
                     || self.broken;
                 if fenced { FileResult::Failed } else { self.file("", path, operation) }
             }
-            FilePlace::Replica(NodeId(there)) => match usize::from(there) - 1 {
+            FileLocation::Replica(NodeId(there)) => match usize::from(there) - 1 {
                 there if there != node && self.unreachable.contains(&there) => FileResult::Failed,
                 there => self.replica(node, there, path, operation),
             },
-            FilePlace::Own => self.file(&format!("{node}:"), path, operation),
+            FileLocation::Own => self.file(&format!("{node}:"), path, operation),
         }
     }
 
@@ -219,8 +221,11 @@ impl NodeKeys {
             }
             RegistryAction::Restore { key, bytes, checked } => {
                 let checks = if *checked { Checks::All } else { Checks::None };
-                let done =
-                    self.registry.restore(key, bytes, &Restore { checks, ..Restore::by(ME) });
+                let done = self.registry.restore(
+                    key,
+                    bytes,
+                    &RestoreOptions { checks, ..RestoreOptions::new(ME) },
+                );
                 return Some(RegistryReply::Restored(done.map(drop)));
             }
             RegistryAction::Watch(key) => {

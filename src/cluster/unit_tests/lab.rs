@@ -2,52 +2,52 @@
 //! and the event log.
 //!
 //! The bench runs either the whole service or one component. A component's tests implement
-//! [`Around`] to stub the other components, since each needs them to be slow, wrong or dead in its
+//! [`Harness`] to stub the other components, since each needs them to be slow, wrong or dead in its
 //! own way.
 
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::*;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
-use winstorm_base::{Now, Outbox, SimDuration, SimTime, Stream, Streams, WallTime};
+use winstorm_base::{Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
 
 /// The code under test on every node, together with the stubs around it.
-pub trait Around: Sized {
+pub trait Harness: Sized {
     /// The type of scheduled events.
-    type Later: Debug;
+    type Event: Debug;
 
     /// Handles an event that is due.
-    fn happen(lab: &mut Lab<Self>, what: Self::Later);
+    fn handle_event(lab: &mut Lab<Self>, what: Self::Event);
 
     /// Returns the earliest deadline that is not in the queue, with its event.
-    fn deadline(&self) -> Option<(SimTime, Self::Later)> {
+    fn deadline(&self) -> Option<(SimTime, Self::Event)> {
         None
     }
 }
 
 /// The test bench. Dereferences to its harness.
-pub struct Lab<A: Around> {
-    pub around: A,
+pub struct Lab<A: Harness> {
+    pub harness: A,
     pub config: Arc<ClusterConfig>,
     pub now: SimTime,
-    pub chance: Stream,
+    pub chance: RngStream,
     pub log: Vec<(SimTime, NodeId, ClusterEvent)>,
     /// Whether to print each event, for debugging a seed.
     pub verbose: bool,
-    pub queue: BTreeMap<(SimTime, u64), A::Later>,
+    pub queue: BTreeMap<(SimTime, u64), A::Event>,
     queued: u64,
 }
 
-impl<A: Around> Lab<A> {
-    pub fn of(around: A, config: ClusterConfig, seed: u64) -> Lab<A> {
+impl<A: Harness> Lab<A> {
+    pub fn with_harness(around: A, config: ClusterConfig, seed: u64) -> Lab<A> {
         Lab {
-            around,
+            harness: around,
             config: Arc::new(config),
             now: SimTime::ZERO,
-            chance: Streams::new(seed).stream("lab"),
+            chance: RngFactory::new(seed).stream("lab"),
             log: Vec::new(),
             verbose: false,
             queue: BTreeMap::new(),
@@ -64,12 +64,13 @@ impl<A: Around> Lab<A> {
     pub fn turn(
         &mut self,
         me: NodeId,
-        act: impl FnOnce(&mut A, &mut Turn<'_>),
+        act: impl FnOnce(&mut A, &mut ClusterContext<'_>),
     ) -> (Outbox<ClusterOutput>, VecDeque<Notice>) {
         let (mut out, mut notices) = (Outbox::default(), VecDeque::new());
         let now = Now { time: self.now, wall: WallTime(self.now.0) };
-        let mut step = Turn { now, config: &self.config, me, out: &mut out, notices: &mut notices };
-        act(&mut self.around, &mut step);
+        let mut step =
+            ClusterContext { now, config: &self.config, me, out: &mut out, notices: &mut notices };
+        act(&mut self.harness, &mut step);
         if self.verbose {
             println!("{} {me:?}    -> {:?} {notices:?}", self.now, out.items);
         }
@@ -81,19 +82,19 @@ impl<A: Around> Lab<A> {
         (out, notices)
     }
 
-    pub fn at(&mut self, time: SimTime, what: A::Later) {
+    pub fn at(&mut self, time: SimTime, what: A::Event) {
         self.queued += 1;
         self.queue.insert((time, self.queued), what);
     }
 
-    pub fn after(&mut self, wait: SimDuration, what: A::Later) {
+    pub fn after(&mut self, wait: SimDuration, what: A::Event) {
         self.at(self.now + wait, what);
     }
 
     /// Processes one event; on a tie, queued events precede the deadline. Returns `false` if
     /// nothing is due by `end`.
     pub fn step(&mut self, end: SimTime) -> bool {
-        let deadline = self.around.deadline().filter(|(at, _)| *at <= end);
+        let deadline = self.harness.deadline().filter(|(at, _)| *at <= end);
         let end = deadline.as_ref().map_or(end, |(at, _)| *at);
         let queued = self.queue.first_entry().filter(|first| first.key().0 <= end);
         let queued = queued.map(|first| (first.key().0, first.remove()));
@@ -102,7 +103,7 @@ impl<A: Around> Lab<A> {
         if self.verbose {
             println!("{} {what:?}", self.now);
         }
-        A::happen(self, what);
+        A::handle_event(self, what);
         true
     }
 
@@ -134,16 +135,16 @@ impl<A: Around> Lab<A> {
     }
 }
 
-impl<A: Around> Deref for Lab<A> {
+impl<A: Harness> Deref for Lab<A> {
     type Target = A;
     fn deref(&self) -> &A {
-        &self.around
+        &self.harness
     }
 }
 
-impl<A: Around> DerefMut for Lab<A> {
+impl<A: Harness> DerefMut for Lab<A> {
     fn deref_mut(&mut self) -> &mut A {
-        &mut self.around
+        &mut self.harness
     }
 }
 

@@ -20,7 +20,7 @@ fn running(nodes: usize, groups: usize, profile: ClusterProfile, seed: u64) -> W
 fn a_cluster_forms_and_the_others_join() {
     for nodes in 1..=4 {
         let lab = running(nodes, 2, ClusterProfile::w2k(4), nodes as u64);
-        assert_eq!(lab.is_whole(), Ok(()), "{nodes} nodes");
+        assert_eq!(lab.check_converged(), Ok(()), "{nodes} nodes");
     }
 }
 
@@ -59,10 +59,10 @@ fn a_crash_moves_every_group_to_a_survivor() {
             let mut lab = running(nodes, 2, ClusterProfile::w2k(4), victim as u64);
             lab.crash(victim);
             lab.run(secs(60));
-            assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes}");
+            assert_eq!(lab.check_converged(), Ok(()), "node {victim} of {nodes}");
             lab.boot(victim);
             lab.run(secs(60));
-            assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes} is back");
+            assert_eq!(lab.check_converged(), Ok(()), "node {victim} of {nodes} is back");
             assert_eq!(lab.violations, Vec::<String>::new());
         }
     }
@@ -75,10 +75,10 @@ fn an_orderly_stop_moves_every_group_to_a_survivor() {
             let mut lab = running(nodes, 2, ClusterProfile::w2k(4), victim as u64);
             lab.stop_service(victim, false);
             lab.run(secs(60));
-            assert!(!lab.hosts[victim].node.runs(), "node {victim} of {nodes}");
+            assert!(!lab.hosts[victim].node.is_running(), "node {victim} of {nodes}");
             lab.start_service(victim);
             lab.run(secs(60));
-            assert_eq!(lab.is_whole(), Ok(()), "node {victim} of {nodes} is back");
+            assert_eq!(lab.check_converged(), Ok(()), "node {victim} of {nodes} is back");
             assert_eq!(lab.violations, Vec::<String>::new());
         }
     }
@@ -158,7 +158,7 @@ fn storm(nodes: usize, seed: u64, profile: ClusterProfile) -> Result<(), String>
     if let Some(violation) = lab.violations.first() {
         return Err(violation.clone());
     }
-    lab.is_whole()
+    lab.check_converged()
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! every event.
 
 use super::devices::{NodeKeys, Storage};
-use super::lab::{Around, Lab, address, cluster, disk, resource};
+use super::lab::{Harness, Lab, address, cluster, disk, resource};
 use crate::*;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -12,7 +12,7 @@ use winstorm_base::{Machine, Outbox, SimDuration};
 
 /// A scheduled event.
 #[derive(Clone, Debug)]
-pub enum Later {
+pub enum WholeLabEvent {
     Deadline,
     Start,
     Datagram {
@@ -27,7 +27,7 @@ pub enum Later {
     },
     File {
         ticket: Ticket,
-        place: FilePlace,
+        place: FileLocation,
         path: String,
         operation: FileOperation,
     },
@@ -47,17 +47,17 @@ pub struct Host {
     pub up: bool,
     pub paused: bool,
     /// Distinguishes runs of the host, so that events from an earlier run are dropped.
-    life: u32,
+    generation: u32,
     keys: NodeKeys,
     pub online: BTreeSet<ResourceId>,
     running: BTreeSet<ResourceId>,
-    waiting: Vec<(u32, Later)>,
+    waiting: Vec<(u32, WholeLabEvent)>,
 }
 
-pub type WholeLab = Lab<AroundNodes>;
+pub type WholeLab = Lab<WholeHarness>;
 
 #[derive(Default)]
-pub struct AroundNodes {
+pub struct WholeHarness {
     pub hosts: Vec<Host>,
     /// The network directions that are cut.
     pub cut: BTreeSet<(NetworkId, usize, usize)>,
@@ -70,17 +70,17 @@ pub struct AroundNodes {
     pub storage: Storage,
 }
 
-impl Around for AroundNodes {
-    type Later = (usize, u32, Later);
+impl Harness for WholeHarness {
+    type Event = (usize, u32, WholeLabEvent);
 
-    fn happen(lab: &mut WholeLab, (host, life, what): Self::Later) {
-        if lab.hosts[host].life == life && lab.hosts[host].up {
+    fn handle_event(lab: &mut WholeLab, (host, life, what): Self::Event) {
+        if lab.hosts[host].generation == life && lab.hosts[host].up {
             match (lab.hosts[host].paused, what) {
-                (true, Later::Deadline) => {}
+                (true, WholeLabEvent::Deadline) => {}
                 (true, what) => lab.hosts[host].waiting.push((life, what)),
                 (false, what) => lab.happen(host, what),
             }
-            lab.judge();
+            lab.check_invariants();
         }
     }
 }
@@ -119,15 +119,18 @@ impl WholeLab {
             node: ClusterNode::new(Arc::new(config.clone()), NodeId(i as u8 + 1)),
             up: false,
             paused: false,
-            life: 0,
+            generation: 0,
             keys: NodeKeys::default(),
             online: BTreeSet::new(),
             running: BTreeSet::new(),
             waiting: Vec::new(),
         };
         let hosts = (0..config.nodes.len()).map(host).collect();
-        let mut lab =
-            Lab::of(AroundNodes { hosts, writes: true, ..AroundNodes::default() }, config, seed);
+        let mut lab = Lab::with_harness(
+            WholeHarness { hosts, writes: true, ..WholeHarness::default() },
+            config,
+            seed,
+        );
         // The service is installed on every node.
         for resource in lab.config.clone().resources.iter() {
             for key in &resource.checkpoints {
@@ -137,8 +140,8 @@ impl WholeLab {
         lab
     }
 
-    fn later(&mut self, after: SimDuration, host: usize, what: Later) {
-        self.after(after, (host, self.hosts[host].life, what));
+    fn later(&mut self, after: SimDuration, host: usize, what: WholeLabEvent) {
+        self.after(after, (host, self.hosts[host].generation, what));
     }
 
     fn millis(&mut self, low: u64, high: u64) -> SimDuration {
@@ -150,9 +153,9 @@ impl WholeLab {
             return;
         }
         self.hosts[host].up = true;
-        self.hosts[host].life += 1;
+        self.hosts[host].generation += 1;
         let takes = self.millis(100, 3000);
-        self.later(takes, host, Later::Start);
+        self.later(takes, host, WholeLabEvent::Start);
     }
 
     /// Stops the host immediately. Its pending disk requests are not carried out.
@@ -160,19 +163,19 @@ impl WholeLab {
         if !self.hosts[host].up {
             return;
         }
-        self.gone(host);
+        self.clear_host(host);
         let node = self.hosts[host].node.id();
-        let h = &mut self.around.hosts[host];
+        let h = &mut self.harness.hosts[host];
         h.up = false;
         h.paused = false;
-        h.life += 1;
+        h.generation += 1;
         h.waiting.clear();
         h.node = ClusterNode::new(self.config.clone(), node);
         self.storage.node_gone(host);
     }
 
     /// Clears everything that was running on the host.
-    fn gone(&mut self, host: usize) {
+    fn clear_host(&mut self, host: usize) {
         self.hosts[host].online.clear();
         self.hosts[host].running.clear();
         self.hosts[host].keys.watches.clear();
@@ -183,13 +186,13 @@ impl WholeLab {
     }
 
     pub fn resume(&mut self, host: usize) {
-        if std::mem::take(&mut self.around.hosts[host].paused) {
-            for (life, what) in std::mem::take(&mut self.around.hosts[host].waiting) {
-                if life == self.hosts[host].life {
+        if std::mem::take(&mut self.harness.hosts[host].paused) {
+            for (life, what) in std::mem::take(&mut self.harness.hosts[host].waiting) {
+                if life == self.hosts[host].generation {
                     self.later(SimDuration::ZERO, host, what);
                 }
             }
-            self.later(SimDuration::ZERO, host, Later::Deadline);
+            self.later(SimDuration::ZERO, host, WholeLabEvent::Deadline);
         }
     }
 
@@ -209,12 +212,12 @@ impl WholeLab {
     }
 
     pub fn start_service(&mut self, host: usize) {
-        self.later(SimDuration::ZERO, host, Later::Start);
+        self.later(SimDuration::ZERO, host, WholeLabEvent::Start);
     }
 
-    fn happen(&mut self, host: usize, what: Later) {
+    fn happen(&mut self, host: usize, what: WholeLabEvent) {
         match what {
-            Later::Deadline => {
+            WholeLabEvent::Deadline => {
                 let due = self.hosts[host].node.next_deadline();
                 if due.is_some_and(|due| due <= self.now) {
                     let (out, _) = self.turn(NodeId(host as u8 + 1), |around, step| {
@@ -223,30 +226,35 @@ impl WholeLab {
                     self.outputs(host, out);
                 }
             }
-            Later::Start => {
-                let read = self.storage.operate(host, FilePlace::Own, CLUSDB, &FileOperation::Read);
+            WholeLabEvent::Start => {
+                let read =
+                    self.storage.operate(host, FileLocation::Own, CLUSDB, &FileOperation::Read);
                 let FileResult::Content(hive) = read else { panic!("{read:?}") };
                 let switches = StartSwitches::default();
                 self.input(host, ClusterInput::Start { hive: hive.as_deref(), switches });
             }
-            Later::Datagram { network, from, bytes } => {
+            WholeLabEvent::Datagram { network, from, bytes } => {
                 self.input(host, ClusterInput::Datagram { network, from, bytes: &bytes });
             }
-            Later::Scsi { ticket, disk, command } => {
+            WholeLabEvent::Scsi { ticket, disk, command } => {
                 let result = self.storage.command(host, disk, command);
                 self.input(host, ClusterInput::Scsi { ticket, result });
             }
-            Later::File { ticket, place, path, operation } => {
+            WholeLabEvent::File { ticket, place, path, operation } => {
                 let result = self.storage.operate(host, place, &path, &operation);
                 self.input(host, ClusterInput::File { ticket, result });
             }
-            Later::Resource { resource, event } => {
-                let h = &mut self.around.hosts[host];
+            WholeLabEvent::Resource { resource, event } => {
+                let h = &mut self.harness.hosts[host];
                 match event {
                     ResourceEvent::Online if !h.running.contains(&resource) => return,
                     ResourceEvent::Online => {
                         h.online.insert(resource);
-                        self.later(SimDuration::from_secs(1), host, Later::Write { resource });
+                        self.later(
+                            SimDuration::from_secs(1),
+                            host,
+                            WholeLabEvent::Write { resource },
+                        );
                     }
                     ResourceEvent::Offline => {
                         h.online.remove(&resource);
@@ -256,7 +264,7 @@ impl WholeLab {
                 }
                 self.input(host, ClusterInput::Resource { resource, event });
             }
-            Later::Write { resource } => self.write(host, resource),
+            WholeLabEvent::Write { resource } => self.write(host, resource),
         }
     }
 
@@ -269,7 +277,7 @@ impl WholeLab {
         self.values += 1;
         keys.iter().for_each(|key| self.set(host, key, self.values));
         let after = self.millis(50, 20_000);
-        self.later(after, host, Later::Write { resource });
+        self.later(after, host, WholeLabEvent::Write { resource });
     }
 
     pub fn set(&mut self, host: usize, key: &str, value: u32) {
@@ -296,7 +304,7 @@ impl WholeLab {
         }
         if let Some(at) = self.hosts[host].node.next_deadline() {
             let after = SimDuration(at.0.saturating_sub(self.now.0));
-            self.later(after, host, Later::Deadline);
+            self.later(after, host, WholeLabEvent::Deadline);
         }
     }
 
@@ -311,7 +319,7 @@ impl WholeLab {
                 }
                 let from = address(NodeId(host as u8 + 1), network.0);
                 let after = SimDuration::from_micros(self.chance.between(100, 2000));
-                self.later(after, target, Later::Datagram { network, from, bytes });
+                self.later(after, target, WholeLabEvent::Datagram { network, from, bytes });
             }
             ClusterOutput::Scsi { ticket, disk, command } => {
                 let after = match command {
@@ -319,14 +327,14 @@ impl WholeLab {
                     ScsiCommand::Reset => self.millis(100, 800),
                     _ => self.millis(1, 10),
                 };
-                let what = Later::Scsi { ticket: *ticket, disk: *disk, command: *command };
+                let what = WholeLabEvent::Scsi { ticket: *ticket, disk: *disk, command: *command };
                 self.later(after, host, what);
             }
             ClusterOutput::File { ticket, place, path, operation } => {
                 // A constant delay keeps the operations in request order.
                 let after = SimDuration::from_millis(15);
                 let (path, operation) = (path.clone(), operation.clone());
-                let what = Later::File { ticket: *ticket, place: *place, path, operation };
+                let what = WholeLabEvent::File { ticket: *ticket, place: *place, path, operation };
                 self.later(after, host, what);
             }
             ClusterOutput::Registry { ticket, action } => {
@@ -336,11 +344,11 @@ impl WholeLab {
             }
             ClusterOutput::Resource { resource, call } => self.call(host, *resource, *call),
             ClusterOutput::Halted(_) => {
-                self.gone(host);
+                self.clear_host(host);
                 // The service control manager restarts the service after a delay.
-                self.later(SimDuration::from_secs(60), host, Later::Start);
+                self.later(SimDuration::from_secs(60), host, WholeLabEvent::Start);
             }
-            ClusterOutput::Stopped => self.gone(host),
+            ClusterOutput::Stopped => self.clear_host(host),
             ClusterOutput::Log(_) | ClusterOutput::Answer { .. } | ClusterOutput::Observe(_) => {}
         }
     }
@@ -350,12 +358,16 @@ impl WholeLab {
             ResourceCall::Online => {
                 self.hosts[host].running.insert(resource);
                 let after = self.millis(50, 1500);
-                self.later(after, host, Later::Resource { resource, event: ResourceEvent::Online });
+                self.later(
+                    after,
+                    host,
+                    WholeLabEvent::Resource { resource, event: ResourceEvent::Online },
+                );
             }
             ResourceCall::Offline => {
                 let after = self.millis(50, 800);
                 let event = ResourceEvent::Offline;
-                self.later(after, host, Later::Resource { resource, event });
+                self.later(after, host, WholeLabEvent::Resource { resource, event });
             }
             ResourceCall::Terminate => {
                 self.hosts[host].online.remove(&resource);
@@ -368,7 +380,7 @@ impl WholeLab {
     ///
     /// A node that was removed from the membership cannot know that immediately. Whether it stops
     /// is checked once the cluster has settled.
-    fn judge(&mut self) {
+    fn check_invariants(&mut self) {
         for r in 0..self.config.resources.len() as u16 {
             let on = |h: &&Host| h.online.contains(&ResourceId(r)) && !h.paused;
             let online: Vec<&Host> = self.hosts.iter().filter(on).collect();
@@ -395,7 +407,7 @@ impl WholeLab {
 
     /// Checks that every resource with a DLL is online on exactly one node, and that the databases
     /// of all members agree.
-    pub fn is_whole(&self) -> Result<(), String> {
+    pub fn check_converged(&self) -> Result<(), String> {
         for (r, resource) in self.config.resources.iter().enumerate() {
             let disk = matches!(resource.kind, ResourceKind::PhysicalDisk { .. });
             if !disk && self.online_at(r as u16).len() != 1 {

@@ -14,7 +14,7 @@ impl Wire<'_> for Result<(), ClusterError> {
     fn encode(&self, out: &mut Vec<u8>) {
         self.err().map_or(0, |error| error.0).encode(out);
     }
-    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
         ClusterError::read(reader).map(|error| if error.0 == 0 { Ok(()) } else { Err(error) })
     }
 }

@@ -19,7 +19,7 @@ pub enum UpdateMessage {
     /// order.
     Grant { number: u32, sequence: u64 },
     /// Instructs every member to apply an update.
-    Apply(Numbered),
+    Apply(SequencedUpdate),
     /// Acknowledges that the update with this sequence number has been applied.
     Applied { sequence: u64 },
     /// Returns the lock held by request `number` to the locker.
@@ -57,14 +57,14 @@ layout!(struct UpdateOrigin { node, start, number });
 
 /// An update with its position in the global order.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Numbered {
+pub struct SequencedUpdate {
     /// The update's position in the global order.
     pub sequence: u64,
     /// The request that produced the update.
     pub origin: UpdateOrigin,
     pub update: Update,
 }
-layout!(struct Numbered { sequence, origin, update as Enclosed });
+layout!(struct SequencedUpdate { sequence, origin, update as Enclosed });
 
 /// The update state that a survivor of a regroup reports to the locker.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,9 +74,9 @@ pub struct RepairReport {
     /// The sequence number of the last update that the survivor applied.
     pub sequence: u64,
     /// The last applied update and the update currently being sent.
-    pub known: Vec<Numbered>,
+    pub known: Vec<SequencedUpdate>,
 }
-layout!(struct RepairReport { epoch, sequence, known as Few });
+layout!(struct RepairReport { epoch, sequence, known as ShortList });
 
 /// The state of the global update protocol, as transferred to a joining node.
 #[derive(Clone, PartialEq, Eq, Debug)]

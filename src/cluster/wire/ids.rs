@@ -37,7 +37,7 @@ impl Wire<'_> for Option<NodeId> {
     fn encode(&self, out: &mut Vec<u8>) {
         out.push(self.map_or(0, |node| node.0));
     }
-    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
         Ok(Some(NodeId::read(reader)?).filter(|node| node.0 != 0))
     }
 }
@@ -95,12 +95,12 @@ impl NodeSet {
     }
 
     /// Returns the nodes that are in both sets.
-    pub const fn and(self, other: NodeSet) -> NodeSet {
+    pub const fn intersection(self, other: NodeSet) -> NodeSet {
         NodeSet(self.0 & other.0)
     }
 
     /// Returns the nodes that are in either set.
-    pub const fn or(self, other: NodeSet) -> NodeSet {
+    pub const fn union(self, other: NodeSet) -> NodeSet {
         NodeSet(self.0 | other.0)
     }
 
@@ -110,7 +110,7 @@ impl NodeSet {
     }
 
     /// Returns `true` if every node of `other` is in `self`.
-    pub const fn covers(self, other: NodeSet) -> bool {
+    pub const fn is_superset(self, other: NodeSet) -> bool {
         other.0 & !self.0 == 0
     }
 
@@ -157,6 +157,8 @@ mod tests {
         let set: NodeSet = [NodeId(64), NodeId(1), NodeId(3), NodeId(0)].into_iter().collect();
         assert_eq!(set.iter().collect::<Vec<_>>(), [NodeId(1), NodeId(3), NodeId(64)]);
         assert_eq!((set.len(), set.lowest()), (3, Some(NodeId(1))));
-        assert!(set.covers(NodeSet::only(NodeId(3))) && !set.covers(NodeSet::only(NodeId(2))));
+        assert!(
+            set.is_superset(NodeSet::only(NodeId(3))) && !set.is_superset(NodeSet::only(NodeId(2)))
+        );
     }
 }

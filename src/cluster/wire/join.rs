@@ -51,7 +51,7 @@ pub enum JoinMessage<'a> {
     },
 }
 layout!(enum JoinMessage<'a> {
-    1 => Snapshot { epoch, sequence, members as Few, bytes as Rest },
+    1 => Snapshot { epoch, sequence, members as ShortList, bytes as Rest },
     2 => Loaded { sequence },
     3 => Announcement { joiner, incarnation },
     4 => Answer { joiner, incarnation, result },

@@ -17,7 +17,7 @@
 //! The decoder accepts only canonical encodings, so equal values have equal bytes.
 
 use thiserror::Error;
-use winstorm_base::{ByteReader, Misread, SimTime};
+use winstorm_base::{BinaryFormatError, ByteReader, SimTime};
 
 /// Maximum number of entries in a list. Guards against corrupt counts, and is far above what a
 /// service writes in one step.
@@ -52,8 +52,8 @@ pub enum ClusterWireError {
     TooMany(u32),
 }
 
-impl Misread for ClusterWireError {
-    const HIGHEST_FIRST: bool = false;
+impl BinaryFormatError for ClusterWireError {
+    const BIG_ENDIAN: bool = false;
     fn truncated(len: usize) -> ClusterWireError {
         ClusterWireError::Truncated(len)
     }
@@ -63,7 +63,7 @@ impl Misread for ClusterWireError {
 pub type ClusterReader<'a> = ByteReader<'a, ClusterWireError>;
 
 /// The result of decoding a cluster value.
-pub type Decoded<T> = Result<T, ClusterWireError>;
+pub type DecodeResult<T> = Result<T, ClusterWireError>;
 
 /// A type with a binary encoding in cluster messages.
 pub trait Wire<'a>: Sized {
@@ -75,7 +75,7 @@ pub trait Wire<'a>: Sized {
     /// # Errors
     ///
     /// Returns a [`ClusterWireError`] if the input is truncated or invalid.
-    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self>;
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self>;
 
     /// Returns the encoded value in a new vector.
     fn to_bytes(&self) -> Vec<u8> {
@@ -90,10 +90,10 @@ pub trait Wire<'a>: Sized {
     ///
     /// Returns a [`ClusterWireError`] if the input is truncated, invalid or followed by extra
     /// bytes.
-    fn decode(bytes: &'a [u8]) -> Decoded<Self> {
+    fn decode(bytes: &'a [u8]) -> DecodeResult<Self> {
         let mut reader = ClusterReader::new(bytes);
         let value = Self::read(&mut reader)?;
-        match reader.left() {
+        match reader.remaining() {
             0 => Ok(value),
             more => Err(ClusterWireError::TooLong(more)),
         }
@@ -109,7 +109,7 @@ macro_rules! layout {
             fn encode(&self, out: &mut Vec<u8>) {
                 $(layout!(@encode $($form)?)(&self.$field, out);)*
             }
-            fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+            fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
                 Ok(Self { $($field: layout!(@read $($form)?)(reader)?),* })
             }
         }
@@ -142,7 +142,7 @@ macro_rules! layout {
                 }
             }
 
-            fn read_fields(code: u8, _reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+            fn read_fields(code: u8, _reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
                 match code {
                     $($code => Ok(Self::$kind
                         $((layout!(@read $($its_form)?)(_reader)?))?
@@ -157,7 +157,7 @@ macro_rules! layout {
                 out.push(self.code());
                 self.encode_fields(out);
             }
-            fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+            fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
                 Self::read_fields(reader.u8()?, reader)
             }
         }
@@ -179,7 +179,7 @@ macro_rules! numbers {
                 out.extend_from_slice(&self.to_le_bytes());
             }
             #[inline]
-            fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+            fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
                 reader.$number()
             }
         }
@@ -192,7 +192,7 @@ impl Wire<'_> for bool {
     fn encode(&self, out: &mut Vec<u8>) {
         out.push(u8::from(*self));
     }
-    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
         match reader.u8()? {
             code @ 0..=1 => Ok(code == 1),
             other => Err(ClusterWireError::Unknown(other)),
@@ -204,7 +204,7 @@ impl Wire<'_> for String {
     fn encode(&self, out: &mut Vec<u8>) {
         Counted::encode(self.as_bytes(), out);
     }
-    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
         String::from_utf8(Counted::read(reader)?).map_err(|_| ClusterWireError::Text)
     }
 }
@@ -214,7 +214,7 @@ impl<'a, A: Wire<'a>, B: Wire<'a>> Wire<'a> for (A, B) {
         self.0.encode(out);
         self.1.encode(out);
     }
-    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         Ok((A::read(reader)?, B::read(reader)?))
     }
 }
@@ -229,7 +229,7 @@ impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
     fn encode(&self, out: &mut Vec<u8>) {
         encode_list(self, out);
     }
-    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         match reader.u32()? {
             count @ ..=COUNT_MAX => (0..count).map(|_| T::read(reader)).collect(),
             count => Err(ClusterWireError::TooMany(count)),
@@ -238,14 +238,14 @@ impl<'a, T: Wire<'a>> Wire<'a> for Vec<T> {
 }
 
 /// A field encoding for lists with a one-byte count.
-pub(super) struct Few;
+pub(super) struct ShortList;
 
-impl Few {
+impl ShortList {
     pub fn encode<'a>(list: &[impl Wire<'a>], out: &mut Vec<u8>) {
         out.push(u8::try_from(list.len()).expect("no more entries than a cluster has nodes"));
         list.iter().for_each(|entry| entry.encode(out));
     }
-    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> Decoded<Vec<T>> {
+    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<Vec<T>> {
         (0..reader.u8()?).map(|_| T::read(reader)).collect()
     }
 }
@@ -258,7 +258,7 @@ impl Counted {
         (bytes.len() as u32).encode(out);
         out.extend_from_slice(bytes);
     }
-    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> Decoded<T> {
+    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         let length = reader.u32()?;
         reader.take(length as usize).map(T::from)
     }
@@ -271,7 +271,7 @@ impl Enclosed {
     pub fn encode<'a>(value: &impl Wire<'a>, out: &mut Vec<u8>) {
         Counted::encode(&value.to_bytes(), out);
     }
-    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> Decoded<T> {
+    pub fn read<'a, T: Wire<'a>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         T::decode(Counted::read(reader)?)
     }
 }
@@ -283,7 +283,7 @@ impl Rest {
     pub fn encode(bytes: &[u8], out: &mut Vec<u8>) {
         out.extend_from_slice(bytes);
     }
-    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> Decoded<T> {
+    pub fn read<'a, T: From<&'a [u8]>>(reader: &mut ClusterReader<'a>) -> DecodeResult<T> {
         Ok(reader.rest().into())
     }
 }

@@ -44,10 +44,10 @@ mod update;
 pub use errors::ClusterError;
 pub use failover::{FailoverMessage, OwnerRequest, OwnerRow, OwnerTable, OwnerTask};
 pub use files::{CheckpointMessage, FileMessage, QuorumFileOperation, QuorumFileResult};
-pub use global_update::{Numbered, RepairReport, UpdateMessage, UpdateOrder, UpdateOrigin};
+pub use global_update::{RepairReport, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin};
 pub use ids::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 pub use join::{JoinMessage, Snapshot};
-pub use layout::{ClusterReader, ClusterWireError, Decoded, Wire, encode_list};
+pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire, encode_list};
 pub use regroup::{Proposal, Regroup, RegroupStage};
 pub use segment::{FRAGMENT_MAX, Segment};
 pub use update::{DbChange, DbData, OwnerChange, Update};
@@ -204,7 +204,7 @@ impl<'a> Wire<'a> for Packet<'a> {
         }
     }
 
-    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         if reader.array::<4>()? != MAGIC {
             return Err(ClusterWireError::Magic);
         }

@@ -105,7 +105,7 @@ impl RegroupStage {
 layout!(struct Proposal { by, arbiter, owner, set });
 
 impl Wire<'_> for Regroup {
-    fn read(reader: &mut ClusterReader<'_>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
         let mut regroup = Regroup {
             epoch: reader.u64()?,
             stage: RegroupStage::from_code(reader.u8()?),

@@ -23,7 +23,7 @@ pub struct Segment<'a> {
     /// The cumulative acknowledgement: the sender has received all segments up to this number.
     pub ack: u64,
     /// The selective acknowledgement: bit `i` acknowledges segment `ack + 2 + i`.
-    pub also: u64,
+    pub selective_ack: u64,
     /// The code of an [`super::RpcKind`], or [`super::KIND_JOIN`].
     pub kind: u8,
     /// Flag bits. Bit 0 marks the last segment of a message.
@@ -40,16 +40,16 @@ impl Segment<'_> {
 }
 
 impl<'a> Wire<'a> for Segment<'a> {
-    fn read(reader: &mut ClusterReader<'a>) -> Decoded<Self> {
+    fn read(reader: &mut ClusterReader<'a>) -> DecodeResult<Self> {
         let (sequence, ack, also) = (reader.u64()?, reader.u64()?, reader.u64()?);
         let (kind, flags, len) = (reader.u8()?, reader.u8()?, reader.u16()?);
         let bytes = reader.take(usize::from(len))?;
-        Ok(Segment { sequence, ack, also, kind, flags, bytes })
+        Ok(Segment { sequence, ack, selective_ack: also, kind, flags, bytes })
     }
 
     fn encode(&self, out: &mut Vec<u8>) {
         assert!(self.bytes.len() <= usize::from(u16::MAX), "a segment of {}", self.bytes.len());
-        for word in [self.sequence, self.ack, self.also] {
+        for word in [self.sequence, self.ack, self.selective_ack] {
             out.extend_from_slice(&word.to_le_bytes());
         }
         out.extend_from_slice(&[self.kind, self.flags]);

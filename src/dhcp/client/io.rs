@@ -37,7 +37,7 @@ pub enum ClientInput<'a> {
 
 /// The way in which a lease was obtained.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Obtained {
+pub enum LeaseOrigin {
     /// The client had no lease, or now has a different address.
     New,
     /// A server extended the existing lease, possibly with different options.
@@ -49,7 +49,7 @@ pub enum Obtained {
 
 /// The reason why a client lost its address.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Lost {
+pub enum LossReason {
     /// The lease expired without being renewed.
     Expired,
     /// A server refused the address with a DHCPNAK (event 1006, Q163055).
@@ -80,7 +80,7 @@ pub enum ClientOutput {
         /// The address and settings.
         lease: Lease,
         /// The way in which the lease was obtained.
-        how: Obtained,
+        origin: LeaseOrigin,
     },
     /// Configure the host with an automatic private address, without a router or name servers.
     Private {
@@ -92,7 +92,7 @@ pub enum ClientOutput {
         /// The address that the host had, or was about to use.
         address: Ipv4Addr,
         /// The reason for the loss.
-        why: Lost,
+        reason: LossReason,
     },
     /// Use ARP to check whether another host has this address.
     ProbeAddress { address: Ipv4Addr },

@@ -20,12 +20,12 @@ pub struct Lease {
     pub options: Arc<LeaseOptions>,
     /// The time at which the lease was obtained, by the host's clock.
     pub obtained: WallTime,
-    /// The lease duration in seconds, or [`Lease::FOR_EVER`] for an infinite lease.
-    pub lasts: u32,
+    /// The lease duration in seconds, or [`Lease::INFINITE`] for an infinite lease.
+    pub duration_secs: u32,
     /// The seconds after which the client asks its server to renew the lease (T1).
-    pub renews: u32,
+    pub renewal_secs: u32,
     /// The seconds after which the client asks any server to renew the lease (T2).
-    pub rebinds: u32,
+    pub rebinding_secs: u32,
 }
 
 /// The contents of a lease other than its address and times. Thousands of clients have identical
@@ -78,7 +78,7 @@ impl SharedOptions {
 
 impl Lease {
     /// The duration of an infinite lease (RFC 2131 3.3).
-    pub const FOR_EVER: u32 = u32::MAX;
+    pub const INFINITE: u32 = u32::MAX;
 
     /// Extracts the lease from a DHCPACK. Returns `None` if the server, the address or a non-zero
     /// lease time is missing.
@@ -90,7 +90,7 @@ impl Lease {
         let part = |eighths: u64| (u64::from(lasts) * eighths / 8) as u32;
         let said = (options.number(OptionCode::Renewal), options.number(OptionCode::Rebinding));
         let (renews, rebinds) = match said {
-            _ if lasts == Lease::FOR_EVER => (lasts, lasts),
+            _ if lasts == Lease::INFINITE => (lasts, lasts),
             (Some(renews), Some(rebinds)) if renews < rebinds && rebinds < lasts => {
                 (renews, rebinds)
             }
@@ -114,16 +114,16 @@ impl Lease {
             server: ack.server()?,
             options: Arc::new(read),
             obtained: now.wall,
-            lasts,
-            renews,
-            rebinds,
+            duration_secs: lasts,
+            renewal_secs: renews,
+            rebinding_secs: rebinds,
         })
     }
 
     /// Returns the time remaining until `seconds` after the lease was obtained, or zero if that has
     /// passed.
     pub(super) fn left(&self, seconds: u32, now: Now) -> SimDuration {
-        if seconds == Lease::FOR_EVER {
+        if seconds == Lease::INFINITE {
             return SimDuration::MAX;
         }
         let end = self.obtained + SimDuration::from_secs(seconds.into());

@@ -9,7 +9,7 @@ mod lease;
 mod phases;
 mod profile;
 
-pub use io::{ClientInput, ClientOutput, Lost, Obtained};
+pub use io::{ClientInput, ClientOutput, LeaseOrigin, LossReason};
 pub use lease::{Lease, LeaseOptions, SharedOptions};
 pub use profile::ClientProfile;
 
@@ -18,7 +18,9 @@ use dhcproto::v4::MessageType;
 use phases::LeasePhase;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Stream, Streams};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, SuspendedRngStream,
+};
 
 /// The maximum number of host name bytes sent: a NetBIOS name without its suffix.
 pub const HOST_NAME_MAX: usize = 15;
@@ -29,14 +31,14 @@ pub struct DhcpClient {
     profile: Arc<ClientProfile>,
     /// The current lease or, during conflict detection, the lease about to be used.
     lease: Option<Lease>,
-    streams: Streams,
-    chance: RestingStream,
+    streams: RngFactory,
+    rng: SuspendedRngStream,
     /// The time at which the client began to request an address.
     began: SimTime,
     /// The deadline of the current phase, or [`SimTime::MAX`] for none.
     deadline: SimTime,
     /// The address to request: the one offered, or the previous one.
-    wished: Ipv4Addr,
+    requested_address: Ipv4Addr,
     /// The server whose offer was accepted.
     server: Ipv4Addr,
     /// The automatic private address (169.254/16) that is in use or being probed.
@@ -66,8 +68,8 @@ impl DhcpClient {
         profile: Arc<ClientProfile>,
         adapter: [u8; 6],
         host_name: &[u8],
-        streams: Streams,
-        chance: RestingStream,
+        streams: RngFactory,
+        chance: SuspendedRngStream,
     ) -> DhcpClient {
         let length = host_name.len().min(HOST_NAME_MAX);
         let mut bytes = [0; HOST_NAME_MAX];
@@ -76,10 +78,10 @@ impl DhcpClient {
             profile,
             lease: None,
             streams,
-            chance,
+            rng: chance,
             began: SimTime::ZERO,
             deadline: SimTime::MAX,
-            wished: Ipv4Addr::UNSPECIFIED,
+            requested_address: Ipv4Addr::UNSPECIFIED,
             server: Ipv4Addr::UNSPECIFIED,
             private: None,
             xid: 0,
@@ -119,11 +121,11 @@ impl DhcpClient {
         self.phase.waits_for_answer() && is_answer && bytes.get(28..34) == Some(&self.adapter)
     }
 
-    fn draw<T>(&mut self, draw: impl FnOnce(&mut Stream) -> T) -> T {
-        self.streams.draw(&mut self.chance, draw)
+    fn draw<T>(&mut self, draw: impl FnOnce(&mut RngStream) -> T) -> T {
+        self.streams.draw(&mut self.rng, draw)
     }
 
-    fn datagram(&mut self, bytes: &[u8], now: Now, out: &mut Outbox<ClientOutput>) {
+    fn on_datagram(&mut self, bytes: &[u8], now: Now, out: &mut Outbox<ClientOutput>) {
         if !self.wants(bytes) {
             return;
         }
@@ -133,12 +135,12 @@ impl DhcpClient {
             return;
         }
         match (self.phase, answer.kind) {
-            (LeasePhase::Selecting, MessageType::Offer) => self.offered(&answer, now, out),
+            (LeasePhase::Selecting, MessageType::Offer) => self.on_offer(&answer, now, out),
             (LeasePhase::Selecting, _) => {}
-            (_, MessageType::Ack) => self.granted(&answer, now, out),
+            (_, MessageType::Ack) => self.on_ack(&answer, now, out),
             // Ignore a NAK from a server whose offer was not accepted.
             (LeasePhase::Requesting, MessageType::Nak) if answer.server() != Some(self.server) => {}
-            (_, MessageType::Nak) => self.refused(now, out),
+            (_, MessageType::Nak) => self.on_nak(now, out),
             _ => {}
         }
     }
@@ -155,10 +157,10 @@ impl Machine for DhcpClient {
                 if self.profile.releases_at_shutdown {
                     self.release(now, out);
                 }
-                self.rest(LeasePhase::Off);
+                self.idle_in(LeasePhase::Off);
             }
-            ClientInput::Datagram { bytes } => self.datagram(bytes, now, out),
-            ClientInput::AddressInUse { address } => self.in_use(address, now, out),
+            ClientInput::Datagram { bytes } => self.on_datagram(bytes, now, out),
+            ClientInput::AddressInUse { address } => self.on_address_in_use(address, now, out),
             ClientInput::RouterAnswered if self.phase == LeasePhase::AskingRouter => {
                 self.check_address(now, out);
             }
@@ -169,19 +171,19 @@ impl Machine for DhcpClient {
             }
             ClientInput::LinkUp => {}
             ClientInput::Renew if self.phase.has_address() => {
-                self.ask(LeasePhase::Renewing, now, out)
+                self.enter_and_send(LeasePhase::Renewing, now, out)
             }
             ClientInput::Renew => self.discover(now, out),
             ClientInput::Release => {
                 self.release(now, out);
-                self.rest(LeasePhase::Off);
+                self.idle_in(LeasePhase::Off);
             }
         }
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ClientOutput>) {
         if self.deadline <= now.time && self.deadline != SimTime::MAX {
-            self.waited(now, out);
+            self.on_phase_deadline(now, out);
         }
     }
 

@@ -14,11 +14,11 @@
 //! | `CheckingPrivate` | ARP for a private address | the address is free | `Pausing` |
 //! | `Pausing` | | the pause ends | `Selecting` |
 
-use super::io::{ClientOutput, Lost, Obtained};
+use super::io::{ClientOutput, LeaseOrigin, LossReason};
 use super::lease::{Lease, LeaseOptions};
 use super::{DhcpClient, after};
 use crate::message::{DhcpMessage, HardwareAddress};
-use crate::planted::DhcpClientMistake;
+use crate::planted::DhcpClientInjectedBug;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ pub(super) enum LeasePhase {
     Requesting,
     Rebooting,
     AskingRouter,
-    Checking(Obtained),
+    Checking(LeaseOrigin),
     Bound,
     Unconfirmed,
     Renewing,
@@ -65,29 +65,30 @@ impl LeasePhase {
 
 impl DhcpClient {
     pub(super) fn start(&mut self, remembered: Option<Lease>, now: Now, out: &mut ClientOut) {
-        self.wished = remembered.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |lease| lease.address);
-        self.lease = remembered.filter(|lease| !lease.left(lease.lasts, now).is_zero());
+        self.requested_address =
+            remembered.as_ref().map_or(Ipv4Addr::UNSPECIFIED, |lease| lease.address);
+        self.lease = remembered.filter(|lease| !lease.left(lease.duration_secs, now).is_zero());
         (self.private, self.declines) = (None, 0);
         if self.lease.is_some() {
-            self.ask(LeasePhase::Rebooting, now, out)
+            self.enter_and_send(LeasePhase::Rebooting, now, out)
         } else {
             self.discover(now, out)
         }
     }
 
     /// Enters `phase` without a deadline, so that the client is idle until the next input.
-    pub(super) fn rest(&mut self, phase: LeasePhase) {
+    pub(super) fn idle_in(&mut self, phase: LeasePhase) {
         (self.phase, self.deadline) = (phase, SimTime::MAX);
     }
 
     pub(super) fn discover(&mut self, now: Now, out: &mut ClientOut) {
         self.lease = None;
         self.began = now.time;
-        self.ask(LeasePhase::Selecting, now, out);
+        self.enter_and_send(LeasePhase::Selecting, now, out);
     }
 
     /// Enters `phase` and sends its first message.
-    pub(super) fn ask(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
+    pub(super) fn enter_and_send(&mut self, phase: LeasePhase, now: Now, out: &mut ClientOut) {
         (self.phase, self.tries) = (phase, 0);
         // A request for an offer keeps the offer's transaction id (RFC 2131 4.4.1).
         if phase != LeasePhase::Requesting {
@@ -97,11 +98,11 @@ impl DhcpClient {
         if matches!(phase, LeasePhase::Rebooting | LeasePhase::Renewing) {
             self.began = now.time;
         }
-        self.repeat(now, out);
+        self.transmit(now, out);
     }
 
     /// Sends the current phase's message and sets the deadline for a reply.
-    fn repeat(&mut self, now: Now, out: &mut ClientOut) {
+    fn transmit(&mut self, now: Now, out: &mut ClientOut) {
         let (kind, to) = match self.phase {
             LeasePhase::Selecting => (MessageType::Discover, Ipv4Addr::BROADCAST),
             LeasePhase::Renewing => {
@@ -112,8 +113,8 @@ impl DhcpClient {
         };
         let mut message = self.message(kind, now);
         let options = &mut message.options;
-        if message.client.is_unspecified() && !self.wished.is_unspecified() {
-            options.set_address(OptionCode::RequestedIpAddress, self.wished);
+        if message.client.is_unspecified() && !self.requested_address.is_unspecified() {
+            options.set_address(OptionCode::RequestedIpAddress, self.requested_address);
         }
         if self.phase == LeasePhase::Requesting {
             options.set_address(OptionCode::ServerIdentifier, self.server);
@@ -156,10 +157,10 @@ impl DhcpClient {
     fn wait(&mut self, now: Now) -> SimDuration {
         let end = match (&self.lease, self.phase) {
             (Some(lease), LeasePhase::Unconfirmed) => {
-                return self.profile.pause.min(lease.left(lease.renews, now)).max(WAIT_MIN);
+                return self.profile.pause.min(lease.left(lease.renewal_secs, now)).max(WAIT_MIN);
             }
-            (Some(lease), LeasePhase::Renewing) => lease.left(lease.rebinds, now),
-            (Some(lease), LeasePhase::Rebinding) => lease.left(lease.lasts, now),
+            (Some(lease), LeasePhase::Renewing) => lease.left(lease.rebinding_secs, now),
+            (Some(lease), LeasePhase::Rebinding) => lease.left(lease.duration_secs, now),
             _ => {
                 let wait = self.profile.waits[usize::from(self.tries)];
                 let jitter = self.profile.jitter;
@@ -172,9 +173,9 @@ impl DhcpClient {
     }
 
     /// Handles the expiry of the current phase's deadline.
-    pub(super) fn waited(&mut self, now: Now, out: &mut ClientOut) {
+    pub(super) fn on_phase_deadline(&mut self, now: Now, out: &mut ClientOut) {
         match self.phase {
-            LeasePhase::Off => self.rest(LeasePhase::Off),
+            LeasePhase::Off => self.idle_in(LeasePhase::Off),
             LeasePhase::Selecting | LeasePhase::Requesting | LeasePhase::Rebooting => {
                 self.tries += 1;
                 if usize::from(self.tries) >= self.profile.waits.len() {
@@ -183,10 +184,10 @@ impl DhcpClient {
                 if self.profile.forgets_tries && self.phase == LeasePhase::Selecting {
                     self.xid = self.draw(|stream| stream.next_u64() as u32);
                 }
-                self.repeat(now, out);
+                self.transmit(now, out);
             }
             LeasePhase::AskingRouter => {
-                self.lose(Lost::Moved, out);
+                self.lose(LossReason::Moved, out);
                 self.discover(now, out);
             }
             LeasePhase::Checking(how) => self.use_lease(how, now, out),
@@ -249,32 +250,32 @@ impl DhcpClient {
     }
 
     /// Accepts the first offer, without waiting for a better one.
-    pub(super) fn offered(&mut self, offer: &DhcpMessage, now: Now, out: &mut ClientOut) {
+    pub(super) fn on_offer(&mut self, offer: &DhcpMessage, now: Now, out: &mut ClientOut) {
         let Some(server) = offer.server().filter(|_| !offer.yours.is_unspecified()) else { return };
-        (self.wished, self.server) = (offer.yours, server);
-        self.ask(LeasePhase::Requesting, now, out);
+        (self.requested_address, self.server) = (offer.yours, server);
+        self.enter_and_send(LeasePhase::Requesting, now, out);
     }
 
-    pub(super) fn granted(&mut self, ack: &DhcpMessage, now: Now, out: &mut ClientOut) {
+    pub(super) fn on_ack(&mut self, ack: &DhcpMessage, now: Now, out: &mut ClientOut) {
         let Some(mut lease) = Lease::read(ack, now) else { return };
         if let Some(before) = self.lease().filter(|before| before.address == lease.address) {
             if self.profile.node_type_at_start {
                 lease.options = with_node_type_of(&lease.options, &before.options);
             }
             self.lease = Some(lease);
-            return self.use_lease(Obtained::Renewed, now, out);
+            return self.use_lease(LeaseOrigin::Renewed, now, out);
         }
-        let again = self.phase == LeasePhase::Rebooting && self.wished == lease.address;
+        let again = self.phase == LeasePhase::Rebooting && self.requested_address == lease.address;
         self.lease = Some(lease);
-        self.check(if again { Obtained::Renewed } else { Obtained::New }, now, out);
+        self.check(if again { LeaseOrigin::Renewed } else { LeaseOrigin::New }, now, out);
     }
 
     /// Resumes the lease from before the restart, without confirmation from its server.
     pub(super) fn check_address(&mut self, now: Now, out: &mut ClientOut) {
-        self.check(Obtained::Kept, now, out);
+        self.check(LeaseOrigin::Kept, now, out);
     }
 
-    fn check(&mut self, how: Obtained, now: Now, out: &mut ClientOut) {
+    fn check(&mut self, how: LeaseOrigin, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         if !self.profile.checks_address {
             return self.use_lease(how, now, out);
@@ -284,16 +285,16 @@ impl DhcpClient {
             (LeasePhase::Checking(how), after(now, self.profile.probe_wait));
     }
 
-    fn use_lease(&mut self, how: Obtained, now: Now, out: &mut ClientOut) {
+    fn use_lease(&mut self, how: LeaseOrigin, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
-        (self.wished, self.private, self.declines) = (lease.address, None, 0);
-        out.push(ClientOutput::Configured { lease: lease.clone(), how });
+        (self.requested_address, self.private, self.declines) = (lease.address, None, 0);
+        out.push(ClientOutput::Configured { lease: lease.clone(), origin: how });
         // A client that got no reply at start-up tries again after a pause (Q238917).
         let (phase, pause) = match how {
-            Obtained::Kept => (LeasePhase::Unconfirmed, self.profile.pause),
+            LeaseOrigin::Kept => (LeasePhase::Unconfirmed, self.profile.pause),
             _ => (LeasePhase::Bound, SimDuration::MAX),
         };
-        let wait = lease.left(lease.renews, now).min(pause).max(WAIT_MIN);
+        let wait = lease.left(lease.renewal_secs, now).min(pause).max(WAIT_MIN);
         (self.phase, self.deadline) = (phase, after(now, wait));
     }
 
@@ -303,44 +304,52 @@ impl DhcpClient {
     fn age(&mut self, now: Now, out: &mut ClientOut) {
         let Some(lease) = &self.lease else { return };
         let left = |seconds| lease.left(seconds, now);
-        let clings = self.profile.planted.contains(&DhcpClientMistake::KeepsExpiredAddress);
-        if left(lease.lasts).is_zero() && clings {
-            self.ask(LeasePhase::Rebinding, now, out);
+        let clings = self.profile.planted.contains(&DhcpClientInjectedBug::KeepsExpiredAddress);
+        if left(lease.duration_secs).is_zero() && clings {
+            self.enter_and_send(LeasePhase::Rebinding, now, out);
             self.deadline = after(now, self.profile.pause);
-        } else if left(lease.lasts).is_zero() {
-            self.lose(Lost::Expired, out);
+        } else if left(lease.duration_secs).is_zero() {
+            self.lose(LossReason::Expired, out);
             if self.profile.pause_after_end.is_zero() {
                 self.discover(now, out);
             } else {
                 self.pause(self.profile.pause_after_end, now);
             }
-        } else if left(lease.rebinds).is_zero() {
+        } else if left(lease.rebinding_secs).is_zero() {
             let again = self.phase == LeasePhase::Rebinding;
-            if again { self.repeat(now, out) } else { self.ask(LeasePhase::Rebinding, now, out) }
-        } else if left(lease.renews).is_zero() {
+            if again {
+                self.transmit(now, out)
+            } else {
+                self.enter_and_send(LeasePhase::Rebinding, now, out)
+            }
+        } else if left(lease.renewal_secs).is_zero() {
             let again = self.phase == LeasePhase::Renewing;
-            if again { self.repeat(now, out) } else { self.ask(LeasePhase::Renewing, now, out) }
+            if again {
+                self.transmit(now, out)
+            } else {
+                self.enter_and_send(LeasePhase::Renewing, now, out)
+            }
         } else if self.phase == LeasePhase::Unconfirmed {
-            self.ask(LeasePhase::Unconfirmed, now, out);
+            self.enter_and_send(LeasePhase::Unconfirmed, now, out);
         } else {
-            self.deadline = after(now, left(lease.renews));
+            self.deadline = after(now, left(lease.renewal_secs));
         }
     }
 
-    pub(super) fn refused(&mut self, now: Now, out: &mut ClientOut) {
-        self.lose(Lost::Refused, out);
-        self.wished = Ipv4Addr::UNSPECIFIED;
+    pub(super) fn on_nak(&mut self, now: Now, out: &mut ClientOut) {
+        self.lose(LossReason::Refused, out);
+        self.requested_address = Ipv4Addr::UNSPECIFIED;
         self.discover(now, out);
     }
 
     /// Discards the lease and reports the loss of the address, whether it was in use or about to
     /// be.
-    fn lose(&mut self, why: Lost, out: &mut ClientOut) {
-        let address = self.lease.take().map_or(self.wished, |lease| lease.address);
-        out.push(ClientOutput::Lost { address, why });
+    fn lose(&mut self, why: LossReason, out: &mut ClientOut) {
+        let address = self.lease.take().map_or(self.requested_address, |lease| lease.address);
+        out.push(ClientOutput::Lost { address, reason: why });
     }
 
-    pub(super) fn in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut ClientOut) {
+    pub(super) fn on_address_in_use(&mut self, address: Ipv4Addr, now: Now, out: &mut ClientOut) {
         match self.phase {
             LeasePhase::CheckingPrivate if self.private == Some(address) => {
                 self.tries += 1;
@@ -358,11 +367,11 @@ impl DhcpClient {
                 message.options.set_address(OptionCode::RequestedIpAddress, address);
                 message.options.set_address(OptionCode::ServerIdentifier, server);
                 self.send(&message, Ipv4Addr::BROADCAST, out);
-                self.lose(Lost::InUse, out);
-                self.wished = Ipv4Addr::UNSPECIFIED;
+                self.lose(LossReason::InUse, out);
+                self.requested_address = Ipv4Addr::UNSPECIFIED;
                 self.declines = self.declines.saturating_add(1);
                 if self.profile.declines_max.is_some_and(|most| self.declines >= most) {
-                    return self.rest(LeasePhase::Off);
+                    return self.idle_in(LeasePhase::Off);
                 }
                 self.pause(self.profile.declined_pause, now);
             }
@@ -377,7 +386,7 @@ impl DhcpClient {
         message.secs = 0;
         message.options.set_address(OptionCode::ServerIdentifier, server);
         self.send(&message, server, out);
-        self.lose(Lost::Released, out);
+        self.lose(LossReason::Released, out);
     }
 }
 

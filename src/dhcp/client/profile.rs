@@ -3,7 +3,7 @@
 //! Each field can be set individually; the constructors supply the documented defaults. Where no
 //! documentation was found, the field's comment notes that its value was chosen.
 
-use crate::planted::DhcpClientMistake;
+use crate::planted::DhcpClientInjectedBug;
 use winstorm_base::SimDuration;
 
 /// The behaviour of one version of the Windows DHCP client.
@@ -12,7 +12,7 @@ pub struct ClientProfile {
     /// The version name, as written in scenario files.
     pub label: &'static str,
     /// The bugs that a scenario has injected.
-    pub planted: Vec<DhcpClientMistake>,
+    pub planted: Vec<DhcpClientInjectedBug>,
     /// The timeout after each transmission of a DHCPDISCOVER or DHCPREQUEST. The attempt fails when
     /// the last one expires.
     pub waits: &'static [SimDuration],

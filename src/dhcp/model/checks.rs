@@ -6,37 +6,39 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_registry::services::dhcp;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::{Build, HostRef, IdleService, NeedsFixedAddress, Plan, Setup, WorldPlan};
+use winstorm_scenario::{
+    HostRef, IdleService, NeedsFixedAddress, Plan, PlanBuilder, Setup, WorldPlan,
+};
 use winstorm_sim::net::SubnetId;
 
 /// The fact that a host obtains its address by DHCP, with the location of that setting.
-pub(super) struct Asks(pub Span);
+pub(super) struct ClientFact(pub Span);
 
 /// The fact that a host is a relay agent, with the servers that it forwards to.
-pub(super) struct Relays {
+pub(super) struct RelayFact {
     pub span: Span,
     pub servers: Vec<Ipv4Addr>,
 }
 
 /// The fact that a host is a DHCP server, with its scopes and the location of each range.
-pub(super) struct Serves {
+pub(super) struct ServerFact {
     pub span: Span,
     /// The location of the `clustered` setting, if the server is a cluster resource.
     pub clustered: Option<Span>,
     pub scopes: Vec<(Span, ScopeConfig)>,
 }
 
-impl Serves {
+impl ServerFact {
     /// Returns the DHCP servers in `plan`, each with its hosts.
-    pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &Serves)> {
+    pub(super) fn of(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &ServerFact)> {
         facts(plan)
     }
 
     /// Returns the DHCP server on `host`, if any.
-    pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&Serves> {
-        Serves::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, serves)| serves)
+    pub(super) fn on(plan: &Plan, host: HostRef) -> Option<&ServerFact> {
+        ServerFact::of(plan).find(|(hosts, _)| hosts.contains(&host)).map(|(_, serves)| serves)
     }
 }
 
@@ -46,7 +48,7 @@ fn facts<T: Any>(plan: &Plan) -> impl Iterator<Item = (&[HostRef], &T)> {
 }
 
 /// Returns the location of `error` within a scope's table, and a hint for fixing it.
-pub(super) fn place_of(
+pub(super) fn locate_error(
     error: &ConfigError,
     scope: Span,
     table: &Table,
@@ -75,35 +77,35 @@ pub(super) fn place_of(
 }
 
 /// Validates the finished plan, emitting errors and warnings.
-pub(super) fn check(build: &mut Build<'_>) {
-    let mut mistakes = addresses_of_their_own(build);
-    mistakes.extend(relays_to_nobody(&build.plan));
-    mistakes.extend(unlike_their_cluster(&build.plan));
+pub(super) fn check(build: &mut PlanBuilder<'_>) {
+    let mut mistakes = static_address_conflicts(build);
+    mistakes.extend(relays_to_non_servers(&build.plan));
+    mistakes.extend(cluster_mismatches(&build.plan));
     mistakes.into_iter().for_each(|mistake| build.out.add(mistake));
-    let mut remarks = ranges_of_two(&build.plan);
-    remarks.extend(reserved_for_nobody(&build.plan));
-    remarks.extend(served_by_nobody(&build.plan));
-    remarks.extend(one_port_for_two(&build.plan));
-    remarks.extend(without_effect(&build.plan));
-    remarks.into_iter().for_each(|remark| build.out.remark(remark));
+    let mut remarks = overlapping_ranges(&build.plan);
+    remarks.extend(unused_reservations(&build.plan));
+    remarks.extend(unserved_subnets(&build.plan));
+    remarks.extend(relay_port_conflicts(&build.plan));
+    remarks.extend(ineffective_settings(&build.plan));
+    remarks.into_iter().for_each(|remark| build.out.warn(remark));
 }
 
 /// Reports DHCP clients that also have a static address, or that are servers and so need one.
-fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
+fn static_address_conflicts(build: &PlanBuilder<'_>) -> Vec<Diagnostic> {
     let mut found = Vec::new();
     for (host, table) in build.first_hosts() {
-        let asks = facts::<Asks>(&build.plan).find(|(hosts, _)| hosts.contains(&host));
-        let Some((_, Asks(span))) = asks else { continue };
+        let asks = facts::<ClientFact>(&build.plan).find(|(hosts, _)| hosts.contains(&host));
+        let Some((_, ClientFact(span))) = asks else { continue };
         if let Some(node) = table.get("address") {
             let mistake =
-                Mistake::new(node.span, "an address beside `dhcp`, which brings another one");
+                Diagnostic::new(node.span, "an address beside `dhcp`, which brings another one");
             found.push(mistake.hint("remove one of them, or reserve the address at the server"));
         }
         let serves = build.plan.part_of_group::<NeedsFixedAddress>(host).is_some()
-            || Serves::on(&build.plan, host).is_some()
+            || ServerFact::on(&build.plan, host).is_some()
             || build.plan.failover_set_of(host).is_some();
         if serves {
-            let mistake = Mistake::new(*span, "a server whose address comes by DHCP");
+            let mistake = Diagnostic::new(*span, "a server whose address comes by DHCP");
             found.push(mistake.hint("others know it by its address: give it one of its own"));
         }
     }
@@ -112,38 +114,39 @@ fn addresses_of_their_own(build: &Build<'_>) -> Vec<Mistake> {
 
 /// Reports servers whose `clustered` setting does not match whether their cluster has a DHCP
 /// resource.
-fn unlike_their_cluster(plan: &Plan) -> Vec<Mistake> {
+fn cluster_mismatches(plan: &Plan) -> Vec<Diagnostic> {
     let has_resource =
         |host| plan.failover_set_of(host).is_some_and(|set| set.services.contains(&dhcp::SERVICE));
-    let mistake = |(hosts, serves): (&[HostRef], &Serves)| {
+    let mistake = |(hosts, serves): (&[HostRef], &ServerFact)| {
         let odd = hosts.iter().find(|&&host| has_resource(host) != serves.clustered.is_some())?;
         let name = plan.name_of(*odd);
         Some(match serves.clustered {
             Some(span) => {
-                Mistake::new(span, format!("`{name}` is in no cluster with a DHCP resource"))
+                Diagnostic::new(span, format!("`{name}` is in no cluster with a DHCP resource"))
                     .hint("add one with `type = \"dhcp\"`, or remove `clustered`")
             }
             None => {
-                Mistake::new(serves.span, format!("the cluster of `{name}` has a DHCP resource"))
+                Diagnostic::new(serves.span, format!("the cluster of `{name}` has a DHCP resource"))
                     .hint("add `clustered = true`: else it serves wherever that is")
             }
         })
     };
-    Serves::of(plan).filter_map(mistake).collect()
+    ServerFact::of(plan).filter_map(mistake).collect()
 }
 
 /// Reports fully excluded scopes, and relay agents that forward to an address that no host has.
-fn without_effect(plan: &Plan) -> Vec<Mistake> {
+fn ineffective_settings(plan: &Plan) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    for (span, scope) in Serves::of(plan).flat_map(|(_, serves)| &serves.scopes) {
+    for (span, scope) in ServerFact::of(plan).flat_map(|(_, serves)| &serves.scopes) {
         if scope.is_active && shared_address(scope, scope).is_none() {
-            found.push(Mistake::new(*span, "all of this range is excluded").hint("exclude less"));
+            found
+                .push(Diagnostic::new(*span, "all of this range is excluded").hint("exclude less"));
         }
     }
     let is_a_clusters = |at| plan.failover_sets().iter().any(|set| set.addresses.contains(&at));
-    for (_, Relays { span, servers }) in facts(plan) {
+    for (_, RelayFact { span, servers }) in facts(plan) {
         for at in servers.iter().filter(|&&at| host_at(plan, at).is_none() && !is_a_clusters(at)) {
-            let remark = Mistake::new(*span, format!("nobody has the address {at}"));
+            let remark = Diagnostic::new(*span, format!("nobody has the address {at}"));
             found.push(remark.hint("name a host with `dhcp_server`"));
         }
     }
@@ -152,26 +155,29 @@ fn without_effect(plan: &Plan) -> Vec<Mistake> {
 
 /// Reports relay agents on DHCP servers. The agent takes the port, so the server receives nothing
 /// (Q180557).
-fn one_port_for_two(plan: &Plan) -> Vec<Mistake> {
-    let agents = facts::<Relays>(plan)
-        .filter(|(agents, _)| Serves::of(plan).any(|(servers, _)| servers[0] == agents[0]));
-    let remark = |(_, relays): (_, &Relays)| {
-        Mistake::new(relays.span, "the DHCP server beside this relay agent hears nothing (Q180557)")
-            .hint("the agent belongs on another machine, or on none")
+fn relay_port_conflicts(plan: &Plan) -> Vec<Diagnostic> {
+    let agents = facts::<RelayFact>(plan)
+        .filter(|(agents, _)| ServerFact::of(plan).any(|(servers, _)| servers[0] == agents[0]));
+    let remark = |(_, relays): (_, &RelayFact)| {
+        Diagnostic::new(
+            relays.span,
+            "the DHCP server beside this relay agent hears nothing (Q180557)",
+        )
+        .hint("the agent belongs on another machine, or on none")
     };
     agents.map(remark).collect()
 }
 
 /// Reports relay agents that forward to a host without a DHCP server. Unknown addresses are
 /// skipped, since they may belong to a cluster.
-fn relays_to_nobody(plan: &Plan) -> Vec<Mistake> {
+fn relays_to_non_servers(plan: &Plan) -> Vec<Diagnostic> {
     let mut found = Vec::new();
-    for (_, relays) in facts::<Relays>(plan) {
+    for (_, relays) in facts::<RelayFact>(plan) {
         for &server in &relays.servers {
             let Some(host) = host_at(plan, server) else { continue };
-            if Serves::on(plan, host).is_none() {
+            if ServerFact::on(plan, host).is_none() {
                 let name = plan.name_of(host);
-                let mistake = Mistake::new(relays.span, format!("`{name}` is no DHCP server"));
+                let mistake = Diagnostic::new(relays.span, format!("`{name}` is no DHCP server"));
                 found.push(mistake.hint("give it `dhcp_server`, or name another host"));
             }
         }
@@ -191,9 +197,9 @@ fn host_at(plan: &Plan, address: Ipv4Addr) -> Option<HostRef> {
 }
 
 /// Reports pairs of servers that lease the same addresses, since neither knows the other's leases.
-fn ranges_of_two(plan: &Plan) -> Vec<Mistake> {
+fn overlapping_ranges(plan: &Plan) -> Vec<Diagnostic> {
     // Two hosts from each entry suffice to detect an overlap within the entry.
-    let each = Serves::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
+    let each = ServerFact::of(plan).flat_map(|(all, it)| all.iter().take(2).map(move |&h| (h, it)));
     let mut servers: Vec<_> = each.collect();
     // The nodes of a cluster are one server.
     let mut seen = BTreeSet::new();
@@ -211,7 +217,7 @@ fn ranges_of_two(plan: &Plan) -> Vec<Mistake> {
                 let Some(address) = shared_address(scope, other) else { continue };
                 let [one, two] = [other_host, *host].map(|h| &plan.hosts[h.index()].name);
                 let message = format!("`{one}` and `{two}` both give out {address}");
-                let remark = Mistake::new(*span, message).hint("split the range with `exclude`");
+                let remark = Diagnostic::new(*span, message).hint("split the range with `exclude`");
                 found.push(remark.note(
                     "neither knows the other's leases: a client finds its new address in use, and asks again",
                 ));
@@ -238,19 +244,19 @@ fn shared_address(one: &ScopeConfig, two: &ScopeConfig) -> Option<Ipv4Addr> {
 }
 
 /// Reports reservations for hosts that do not use DHCP.
-fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
-    let asking: BTreeSet<_> = facts::<Asks>(plan)
+fn unused_reservations(plan: &Plan) -> Vec<Diagnostic> {
+    let asking: BTreeSet<_> = facts::<ClientFact>(plan)
         .flat_map(|(hosts, _)| hosts)
         .map(|host| super::client_of(host.0))
         .collect();
     let mut found = Vec::new();
-    for (_, serves) in Serves::of(plan) {
+    for (_, serves) in ServerFact::of(plan) {
         for (span, scope) in &serves.scopes {
             let idle = scope.reservations.iter().filter(|r| !asking.contains(&r.client));
             found.extend(idle.map(|reservation| {
                 let message =
                     format!("the host for which {} is reserved never asks", reservation.address);
-                Mistake::new(*span, message).hint("give it `dhcp = true`")
+                Diagnostic::new(*span, message).hint("give it `dhcp = true`")
             }));
         }
     }
@@ -258,26 +264,27 @@ fn reserved_for_nobody(plan: &Plan) -> Vec<Mistake> {
 }
 
 /// Reports subnets with clients whose broadcasts no server answers.
-fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
+fn unserved_subnets(plan: &Plan) -> Vec<Diagnostic> {
     let stands_on = |hosts: &[HostRef], subnet: SubnetId| {
         hosts.iter().any(|host| plan.hosts[host.index()].address_on(subnet).is_some())
     };
     let mut seen = BTreeSet::new();
     let mut found = Vec::new();
-    for (hosts, Asks(span)) in facts::<Asks>(plan) {
+    for (hosts, ClientFact(span)) in facts::<ClientFact>(plan) {
         let subnet = plan.hosts[hosts[0].index()].subnet;
         if !seen.insert(subnet) {
             continue;
         }
         let own = &plan.subnets[subnet.index()];
-        let has_scope = |serves: &Serves| {
+        let has_scope = |serves: &ServerFact| {
             serves
                 .scopes
                 .iter()
                 .any(|(_, scope)| scope.is_active && own.prefix.contains(scope.range.first))
         };
-        let serving: Vec<_> = Serves::of(plan).filter(|(_, serves)| has_scope(serves)).collect();
-        let relays: Vec<Ipv4Addr> = facts::<Relays>(plan)
+        let serving: Vec<_> =
+            ServerFact::of(plan).filter(|(_, serves)| has_scope(serves)).collect();
+        let relays: Vec<Ipv4Addr> = facts::<RelayFact>(plan)
             .filter(|(hosts, _)| stands_on(hosts, subnet))
             .flat_map(|(_, relays)| relays.servers.iter().copied())
             .collect();
@@ -298,7 +305,7 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
         } else {
             continue;
         };
-        found.push(Mistake::new(*span, message).hint(hint));
+        found.push(Diagnostic::new(*span, message).hint(hint));
     }
     found
 }
@@ -307,8 +314,8 @@ fn served_by_nobody(plan: &Plan) -> Vec<Mistake> {
 pub(super) struct DhcpSetup;
 
 impl Setup for DhcpSetup {
-    fn is_in(&self, plan: &Plan) -> bool {
-        facts::<Asks>(plan).next().is_some() || Serves::of(plan).next().is_some()
+    fn is_used_by(&self, plan: &Plan) -> bool {
+        facts::<ClientFact>(plan).next().is_some() || ServerFact::of(plan).next().is_some()
     }
 
     fn idle_services(&self, plan: &WorldPlan, host: HostRef) -> Vec<IdleService> {

@@ -2,29 +2,32 @@
 
 use super::{adapter_of, events, open_ports, topic_of};
 use crate::{
-    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientMistake, Lease,
-    Lost, Obtained, SERVER_PORT, SharedOptions,
+    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientInjectedBug,
+    Lease, LeaseOrigin, LossReason, SERVER_PORT, SharedOptions,
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Outbox, RestingStream, SimTime, SpareOutbox};
-use winstorm_scenario::{HostProfile, HostRef, Installed, WorldPlan};
+use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox, SuspendedRngStream};
+use winstorm_scenario::{HostProfile, HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::{PacketHeader, SubnetId};
-use winstorm_sim::{Death, Desk, Ear, Heard, Host, HostNotice, Life, Service, What, World};
+use winstorm_sim::{
+    Host, HostContext, HostEventKind, HostNotice, HostState, Received, Service, StopKind,
+    Subscription, World,
+};
 
 /// An event that a DHCP client emits to collectors.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ClientNews {
+pub(super) enum ClientProtocolEvent {
     /// The client has started and has no address yet.
     Starts,
     /// The client has a lease: its address, the server's address, and how it was obtained.
-    Has(Ipv4Addr, Ipv4Addr, Obtained),
+    Has(Ipv4Addr, Ipv4Addr, LeaseOrigin),
     /// The client has assigned itself an automatic private address, which is not routable.
     Private(Ipv4Addr),
     /// The client has lost this address, for the given reason.
-    Lost(Ipv4Addr, Lost),
+    Lost(Ipv4Addr, LossReason),
     /// The host was moved to another subnet; `true` if its lease is valid there.
     Carried(bool),
     /// No server responded.
@@ -33,7 +36,10 @@ pub(super) enum ClientNews {
 
 /// Returns the installation of a DHCP client ("obtain an IP address automatically"), with the
 /// injected bugs `planted`.
-pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMistake>) -> Installed {
+pub(super) fn install_client(
+    releases_at_shutdown: bool,
+    planted: Vec<DhcpClientInjectedBug>,
+) -> InstalledService {
     let says = "gets its address and WINS servers by DHCP".to_string();
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
         open_ports(world);
@@ -43,17 +49,17 @@ pub(super) fn automatic(releases_at_shutdown: bool, planted: Vec<DhcpClientMista
             world,
         );
         let name = &plan.hosts[host.index()].name;
-        let chance = RestingStream::new(&format!("host/{name}/dhcp"));
+        let chance = SuspendedRngStream::new(&format!("host/{name}/dhcp"));
         let computer = plan.hosts[host.index()].computer.as_bytes();
         let machine =
             |streams| DhcpClient::new(profile, adapter_of(host.0), computer, streams, chance);
-        let client = machine(world.streams());
+        let client = machine(world.rng_factory());
         world.add_service(
             host.id(),
-            Box::new(Automatic { client, remembered: None, carried: false }),
+            Box::new(ClientService { client, remembered: None, was_moved: false }),
         );
     };
-    Installed { is_first: true, ..Installed::new(says, install) }
+    InstalledService { is_first: true, ..InstalledService::new(says, install) }
 }
 
 /// Interns `profile`, so that all clients with an equal profile share one copy.
@@ -83,22 +89,22 @@ fn profile_of(version: HostProfile) -> ClientProfile {
 }
 
 #[derive(Debug)]
-struct Automatic {
+struct ClientService {
     client: DhcpClient,
     remembered: Option<Lease>,
     /// Whether the host was moved to another subnet and has not run since.
-    carried: bool,
+    was_moved: bool,
 }
 
-impl Automatic {
-    fn tell(&mut self, input: ClientInput<'_>, desk: &mut Desk<'_>) {
+impl ClientService {
+    fn handle_input(&mut self, input: ClientInput<'_>, desk: &mut HostContext<'_>) {
         let now = desk.now();
         let mut out = desk.shared::<SpareOutbox<_>>().take();
         self.client.handle(input, now, &mut out);
         self.outputs(out, desk);
     }
 
-    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, desk: &mut Desk<'_>) {
+    fn outputs(&mut self, out: Box<Outbox<ClientOutput>>, desk: &mut HostContext<'_>) {
         let mut found = Vec::new();
         for item in &out.items {
             match item {
@@ -107,7 +113,7 @@ impl Automatic {
                     let header = PacketHeader::udp(source, SocketAddrV4::new(*to, SERVER_PORT));
                     desk.send(desk.adapter().0, &header, out.bytes(*bytes));
                 }
-                ClientOutput::Configured { lease, how } => {
+                ClientOutput::Configured { lease, origin: how } => {
                     self.client.share(desk.shared::<SharedOptions>());
                     let options = &self.client.lease().unwrap_or(lease).options;
                     desk.notify(HostNotice::Network {
@@ -119,7 +125,11 @@ impl Automatic {
                         domain: options.domain.clone(),
                     });
                     if desk.set_address(Some(lease.address)) {
-                        desk.tell_news(ClientNews::Has(lease.address, lease.server, *how));
+                        desk.emit_event(ClientProtocolEvent::Has(
+                            lease.address,
+                            lease.server,
+                            *how,
+                        ));
                         self.remembered = self.client.lease().cloned();
                     } else {
                         found.push(ClientInput::AddressInUse { address: lease.address });
@@ -127,58 +137,60 @@ impl Automatic {
                 }
                 ClientOutput::Private { address } => {
                     desk.set_address(None);
-                    desk.tell_news(ClientNews::Private(*address));
+                    desk.emit_event(ClientProtocolEvent::Private(*address));
                 }
-                ClientOutput::Lost { address, why } => {
+                ClientOutput::Lost { address, reason: why } => {
                     desk.set_address(None);
-                    if *why != Lost::Moved {
+                    if *why != LossReason::Moved {
                         self.remembered = None;
                     }
-                    desk.tell_news(ClientNews::Lost(*address, *why));
+                    desk.emit_event(ClientProtocolEvent::Lost(*address, *why));
                     match why {
-                        Lost::Refused => desk.tell(What::Logged(events::WAS_REFUSED)),
-                        Lost::InUse => desk.tell(What::Logged(events::IN_USE)),
-                        Lost::Expired | Lost::Released | Lost::Moved => {}
+                        LossReason::Refused => {
+                            desk.emit(HostEventKind::Logged(events::WAS_REFUSED))
+                        }
+                        LossReason::InUse => desk.emit(HostEventKind::Logged(events::IN_USE)),
+                        LossReason::Expired | LossReason::Released | LossReason::Moved => {}
                     }
                 }
                 ClientOutput::ProbeAddress { address } => {
-                    if desk.is_answered(*address) {
+                    if desk.is_arp_answered(*address) {
                         found.push(ClientInput::AddressInUse { address: *address });
                     }
                 }
                 ClientOutput::PingRouter { router } => {
-                    if desk.is_answered(*router) || desk.has_router(*router) {
+                    if desk.is_arp_answered(*router) || desk.has_router(*router) {
                         found.push(ClientInput::RouterAnswered);
                     }
                 }
                 ClientOutput::NoServer => {
-                    desk.tell_news(ClientNews::NoServer);
-                    desk.tell(What::Logged(events::NO_SERVER));
+                    desk.emit_event(ClientProtocolEvent::NoServer);
+                    desk.emit(HostEventKind::Logged(events::NO_SERVER));
                 }
             }
         }
         desk.shared::<SpareOutbox<_>>().put_back(out);
-        found.into_iter().for_each(|input| self.tell(input, desk));
+        found.into_iter().for_each(|input| self.handle_input(input, desk));
     }
 
-    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
         let topic = topic_of(adapter_of(desk.host().0));
         desk.listen(desk.adapter().1, CLIENT_PORT, topic, how);
     }
 }
 
-impl Service for Automatic {
-    fn hears(&self, port: u16) -> bool {
+impl Service for ClientService {
+    fn listens_on(&self, port: u16) -> bool {
         port == CLIENT_PORT
     }
 
-    fn brings_address(&self) -> bool {
+    fn supplies_address(&self) -> bool {
         true
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         if !heard.broadcast || desk.reaches_host(heard) {
-            self.tell(ClientInput::Datagram { bytes: heard.bytes }, desk);
+            self.handle_input(ClientInput::Datagram { bytes: heard.bytes }, desk);
         }
         None
     }
@@ -187,62 +199,67 @@ impl Service for Automatic {
         self.client.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         let now = desk.now();
         let mut out = desk.shared::<SpareOutbox<_>>().take();
         self.client.on_deadline(now, &mut out);
         self.outputs(out, desk);
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
-        self.listen(Ear::Alone, desk);
-        desk.tell_news(ClientNews::Starts);
-        self.tell(ClientInput::Start { remembered: self.remembered.clone() }, desk);
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
+        self.listen(Subscription::Exclusive, desk);
+        desk.emit_event(ClientProtocolEvent::Starts);
+        self.handle_input(ClientInput::Start { remembered: self.remembered.clone() }, desk);
     }
 
-    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
-        self.tell(ClientInput::ShutDown, desk);
+    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
+        self.handle_input(ClientInput::ShutDown, desk);
         true
     }
 
-    fn gone(&mut self, how: Death, desk: &mut Desk<'_>) {
-        self.carried = false;
-        self.listen(Ear::Deaf, desk);
+    fn on_host_down(&mut self, how: StopKind, desk: &mut HostContext<'_>) {
+        self.was_moved = false;
+        self.listen(Subscription::Unsubscribed, desk);
         desk.set_address(None);
-        if how == Death::Wipe {
+        if how == StopKind::Wipe {
             self.remembered = None;
         }
     }
 
-    fn moved(&mut self, from: SubnetId, desk: &mut Desk<'_>) {
-        if matches!(desk.life(), Life::Off | Life::Booting) {
+    fn moved(&mut self, from: SubnetId, desk: &mut HostContext<'_>) {
+        if matches!(desk.host_state(), HostState::Off | HostState::Booting) {
             return;
         }
-        desk.listen(from, CLIENT_PORT, topic_of(adapter_of(desk.host().0)), Ear::Deaf);
-        self.listen(Ear::Alone, desk);
-        self.carried = true;
-        if desk.life() != Life::Paused {
+        desk.listen(
+            from,
+            CLIENT_PORT,
+            topic_of(adapter_of(desk.host().0)),
+            Subscription::Unsubscribed,
+        );
+        self.listen(Subscription::Exclusive, desk);
+        self.was_moved = true;
+        if desk.host_state() != HostState::Paused {
             self.resumed(desk);
         }
     }
 
-    fn resumed(&mut self, desk: &mut Desk<'_>) {
-        if !std::mem::take(&mut self.carried) {
+    fn resumed(&mut self, desk: &mut HostContext<'_>) {
+        if !std::mem::take(&mut self.was_moved) {
             return;
         }
         // An address belongs to a subnet, so the host has none here until a server assigns one.
         desk.set_address(None);
-        desk.tell_news(ClientNews::Carried(false));
-        self.tell(ClientInput::LinkUp, desk);
+        desk.emit_event(ClientProtocolEvent::Carried(false));
+        self.handle_input(ClientInput::LinkUp, desk);
         // The exception is a host that is back on its old subnet and never noticed that it was
         // away.
         if self.client.address().is_some_and(|own| desk.set_address(Some(own))) {
-            desk.tell_news(ClientNews::Carried(true));
+            desk.emit_event(ClientProtocolEvent::Carried(true));
         }
     }
 }
 
 /// Returns the lease that `host` is using, if any.
 pub(super) fn lease_of(host: &Host) -> Option<&Lease> {
-    host.service::<Automatic>()?.client.lease()
+    host.service::<ClientService>()?.client.lease()
 }

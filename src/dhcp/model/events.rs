@@ -18,5 +18,5 @@ pub(super) fn all() -> Vec<LogEntry> {
 }
 
 const fn entry(id: u16, words: &'static str) -> LogEntry {
-    LogEntry { is_told: true, ..LogEntry::new(id, words) }
+    LogEntry { is_reported: true, ..LogEntry::new(id, words) }
 }

@@ -15,44 +15,44 @@ mod words;
 
 use super::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Plan, Protocol, Watching};
+use winstorm_scenario::{Instrumentation, Plan, Plugin};
 use winstorm_sim::{Addressees, Topic, World};
 
 /// The DHCP plugin.
-pub static DHCP: Protocol = Protocol {
+pub static DHCP: Plugin = Plugin {
     hosts: words::HOSTS,
     routers: words::ROUTERS,
-    brings_address: words::is_client,
-    gives_out: words::ranges,
+    obtains_address: words::is_client,
+    address_pools: words::ranges,
     setup: Some(&checks::DhcpSetup),
     steps: words::STEPS,
     checks: &[checks::check],
-    watching: Watching {
-        watcher: watch::begin,
-        measures: &[(Heading::Names, watch::MEASURES)],
+    instrumentation: Instrumentation {
+        collector: watch::collector,
+        metrics: &[(Heading::Names, watch::MEASURES)],
         events: events::all,
         ranks: &[("dhcp.", Rank::First(25))],
-        narrator: narrator::narrator,
+        formatter: narrator::formatter,
         packet: packets::packet,
         state: state::state,
-        rule_books: rules::BOOKS,
+        invariant_sets: rules::INVARIANT_SETS,
         lane: state::lane,
-        ..Watching::NOTHING
+        ..Instrumentation::EMPTY
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };
 
 /// The broadcast topic to which servers and relay agents subscribe.
 const SERVERS: Topic = [0; 16];
 /// The offset of the client's hardware address in a message (RFC 2131 section 2).
-const ADAPTER_AT: usize = 28;
+const CHADDR_OFFSET: usize = 28;
 
 /// Registers the DHCP ports with `world`, so that a reply is delivered only to the client it names.
 fn open_ports(world: &mut World) {
     world.open_port(SERVER_PORT, |_| Addressees::All(SERVERS));
     world.open_port(CLIENT_PORT, |bytes| {
-        let adapter = bytes.get(ADAPTER_AT..).and_then(<[u8]>::first_chunk);
-        adapter.map_or(Addressees::Nobody, |adapter| Addressees::All(topic_of(*adapter)))
+        let adapter = bytes.get(CHADDR_OFFSET..).and_then(<[u8]>::first_chunk);
+        adapter.map_or(Addressees::NoHosts, |adapter| Addressees::All(topic_of(*adapter)))
     });
 }
 

@@ -1,30 +1,30 @@
 //! Formats the events of DHCP servers and clients as trace text.
 
-use super::client::ClientNews;
+use super::client::ClientProtocolEvent;
 use super::server::server_of;
-use crate::{HardwareAddress, Obtained, ServerEvent};
+use crate::{HardwareAddress, LeaseOrigin, ServerEvent};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
-use winstorm_scenario::{Narrator, Plan, Saying, machine_at};
-use winstorm_sim::{Happening, HostId, What, World};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
 
-struct DhcpNarrator {
+struct DhcpFormatter {
     plan: Arc<Plan>,
     /// The client to which each server last leased each address, until the address is freed.
     leased: BTreeMap<(HostId, Ipv4Addr), HardwareAddress>,
 }
 
-pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
-    Some(Box::new(DhcpNarrator { plan: plan.clone(), leased: BTreeMap::new() }))
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    Some(Box::new(DhcpFormatter { plan: plan.clone(), leased: BTreeMap::new() }))
 }
 
-impl Narrator for DhcpNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
+impl EventFormatter for DhcpFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, world: &World) -> Option<Annotation> {
         let host = happening.host;
-        if let What::Up = happening.what {
+        if let HostEventKind::Up = happening.kind {
             let kept = BTreeMap::from_iter(server_of(world.host(host))?.leases());
             let lost = self
                 .leased
@@ -32,25 +32,27 @@ impl Narrator for DhcpNarrator {
             let lost = Vec::from_iter(lost.map(|((_, address), _)| address.to_string()));
             let says = format!(
                 "starts DHCP; the leases of {} are not among those saved on its disk",
-                some_of(&lost)
+                abbreviate_list(&lost)
             );
             return (!lost.is_empty()).then_some((Decision, says, lost));
         }
-        if let Some(&ClientNews::Has(address, server, how)) = happening.what.news() {
-            let server = machine_at(&self.plan, world, server);
+        if let Some(&ClientProtocolEvent::Has(address, server, how)) =
+            happening.kind.protocol_event()
+        {
+            let server = host_name_at(&self.plan, world, server);
             let (kind, says) = match how {
-                Obtained::New => (Change, format!("has a lease of {address} from {server}")),
-                Obtained::Renewed => {
+                LeaseOrigin::New => (Change, format!("has a lease of {address} from {server}")),
+                LeaseOrigin::Renewed => {
                     (Change, format!("has its lease of {address} renewed by {server}"))
                 }
-                Obtained::Kept => return None,
+                LeaseOrigin::Kept => return None,
             };
             return Some((kind, says, vec![address.to_string()]));
         }
         let who = |client: HardwareAddress| {
             super::owner_of(client.as_bytes(), &self.plan).unwrap_or(client.to_string())
         };
-        let (kind, says, address) = match *happening.what.news()? {
+        let (kind, says, address) = match *happening.kind.protocol_event()? {
             ServerEvent::Offered { address, client } => {
                 (Routine, format!("offers {address} to {}", who(client)), address)
             }

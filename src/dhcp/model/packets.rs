@@ -3,10 +3,14 @@
 use crate::{DhcpMessage, OptionCode, SERVER_PORT};
 use dhcproto::v4::MessageType;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
-pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(
+    plan: &Plan,
+    header: &PacketHeader,
+    payload: &[u8],
+) -> Option<PacketDescription> {
     let message = header.has_port(SERVER_PORT).then(|| DhcpMessage::decode(payload).ok())??;
     let label = format!("DHCP{:?}", message.kind).to_uppercase();
     let address = [message.yours, message.client].into_iter().find(|it| !it.is_unspecified());
@@ -28,9 +32,9 @@ pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Opti
         says += if header.destination.ip().is_broadcast() { " (rebinding)" } else { " (renewing)" };
     }
     let transaction = Some(message.xid.into());
-    Some(PacketWords {
+    Some(PacketDescription {
         about: address.into_iter().collect(),
         transaction,
-        ..PacketWords::new(label, says)
+        ..PacketDescription::new(label, says)
     })
 }

@@ -8,25 +8,28 @@ use crate::{
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Outbox, SimTime};
-use winstorm_scenario::{HostRef, Installed, WorldPlan};
+use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{Death, Desk, Ear, Heard, HostId, Service, World};
+use winstorm_sim::{HostContext, HostId, Received, Service, StopKind, Subscription, World};
 
 /// Returns the installation of a relay agent that forwards to `servers`.
-pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> Installed {
-    Installed::new(says, move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
-        open_ports(world);
-        let (servers, agent) = (servers.clone(), None);
-        world.add_service(host.id(), Box::new(Relay { servers, agent }));
-    })
+pub(super) fn relay(says: String, servers: Vec<Ipv4Addr>) -> InstalledService {
+    InstalledService::new(
+        says,
+        move |_: &WorldPlan, host: HostRef, world: &mut World, _: &mut Kernel| {
+            open_ports(world);
+            let (servers, agent) = (servers.clone(), None);
+            world.add_service(host.id(), Box::new(Relay { servers, agent }));
+        },
+    )
 }
 
 /// The hosts on which a relay agent holds the server port. A DHCP server on such a host receives
 /// nothing (Q180557).
 #[derive(Default)]
-pub(super) struct Occupied(pub BTreeSet<HostId>);
+pub(super) struct RelayHosts(pub BTreeSet<HostId>);
 
 #[derive(Debug)]
 struct Relay {
@@ -35,21 +38,21 @@ struct Relay {
 }
 
 impl Relay {
-    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
         let all: Vec<_> = desk.adapters().map(|(_, on, _)| on).collect();
         all.into_iter().for_each(|on| desk.listen(on, SERVER_PORT, SERVERS, how));
     }
 }
 
 impl Service for Relay {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == SERVER_PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         let interface = match heard.broadcast {
             false => *heard.to.ip(),
-            true => desk.heard_at(heard)?.2,
+            true => desk.receiving_adapter(heard)?.2,
         };
         let now = desk.now();
         let agent = self.agent.as_mut()?;
@@ -66,20 +69,20 @@ impl Service for Relay {
         None
     }
 
-    fn on_deadline(&mut self, _: &mut Desk<'_>) {}
+    fn on_deadline(&mut self, _: &mut HostContext<'_>) {}
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         let own = desk.adapters().map(|(.., address)| address).collect();
         self.agent = Some(RelayAgent::new(RelayConfig::new(self.servers.clone()), own));
-        self.listen(Ear::Alone, desk);
+        self.listen(Subscription::Exclusive, desk);
         let host = desk.host();
-        desk.shared::<Occupied>().0.insert(host);
+        desk.shared::<RelayHosts>().0.insert(host);
     }
 
-    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
-        self.listen(Ear::Deaf, desk);
+    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
+        self.listen(Subscription::Unsubscribed, desk);
         let host = desk.host();
-        desk.shared::<Occupied>().0.remove(&host);
+        desk.shared::<RelayHosts>().0.remove(&host);
         self.agent = None;
     }
 }
@@ -88,7 +91,7 @@ impl Service for Relay {
 ///
 /// Simulated subnets have no hardware addressing, so a client without an address is reached by a
 /// broadcast that only it receives.
-pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], desk: &mut Desk<'_>) {
+pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], desk: &mut HostContext<'_>) {
     let to = match to {
         Destination::Host(to) => to,
         Destination::Adapter { .. } | Destination::Subnet => {

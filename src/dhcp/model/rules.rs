@@ -2,55 +2,59 @@
 //! `rules_hold`.
 
 use super::checks::DhcpSetup;
-use super::client::{ClientNews, lease_of};
+use super::client::{ClientProtocolEvent, lease_of};
 use super::owner_of;
 use super::server::{LeasesRead, ServerService, server_of};
 use crate::{ClientId, DhcpServer, HardwareAddress, Lease, ServerEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, WallTime};
-use winstorm_scenario::{HostRef, NamedRule, Referee, Refereed, RuleBook, Setup};
-use winstorm_sim::{DiskWiped, Happening, HostId, What};
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Setup,
+};
+use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId};
 
 /// Source: RFC 2131 section 3.1.
-const LEASE_KEPT: NamedRule = NamedRule {
+const LEASE_KEPT: Invariant = Invariant {
     name: "lease-kept",
-    says: "a DHCP server starts with every lease that it has given",
+    description: "a DHCP server starts with every lease that it has given",
 };
 /// Source: RFC 2131 sections 1.6 and 4.3.2.
-const ONE_LEASE: NamedRule = NamedRule {
+const ONE_LEASE: Invariant = Invariant {
     name: "one-lease",
-    says: "a DHCP server leases an address to one client at a time",
+    description: "a DHCP server leases an address to one client at a time",
 };
 /// Source: RFC 2131 section 4.3.3.
-const BAD_ADDRESS_RESTS: NamedRule = NamedRule {
+const BAD_ADDRESS_RESTS: Invariant = Invariant {
     name: "bad-address-rests",
-    says: "a DHCP server offers no address that it has just found in use",
+    description: "a DHCP server offers no address that it has just found in use",
 };
 /// Source: RFC 2131 section 4.4.5.
-const LEASED_ONLY: NamedRule =
-    NamedRule { name: "leased-only", says: "no host uses an address beyond the end of its lease" };
+const LEASED_ONLY: Invariant = Invariant {
+    name: "leased-only",
+    description: "no host uses an address beyond the end of its lease",
+};
 
 /// The tolerance for time comparisons, since leases are counted in whole seconds and clocks drift.
 const SLACK: SimDuration = SimDuration::from_secs(5);
 
-pub(super) static BOOKS: &[RuleBook] = &[
-    RuleBook {
-        rules: &[LEASE_KEPT, ONE_LEASE, BAD_ADDRESS_RESTS],
-        apply_to: |plan| DhcpSetup.is_in(plan),
-        referee: || Box::<LeaseReferee>::default(),
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
+    InvariantSet {
+        invariants: &[LEASE_KEPT, ONE_LEASE, BAD_ADDRESS_RESTS],
+        apply_to: |plan| DhcpSetup.is_used_by(plan),
+        new_checker: || Box::<LeaseChecker>::default(),
     },
-    RuleBook {
-        rules: &[LEASED_ONLY],
-        apply_to: |plan| DhcpSetup.is_in(plan),
-        referee: || Box::<ExpiryReferee>::default(),
+    InvariantSet {
+        invariants: &[LEASED_ONLY],
+        apply_to: |plan| DhcpSetup.is_used_by(plan),
+        new_checker: || Box::<ExpiryChecker>::default(),
     },
 ];
 
 /// A checker of the server invariants. It keeps a ledger per server host, or per first node for a
 /// clustered server.
 #[derive(Default)]
-struct LeaseReferee(BTreeMap<HostRef, LeaseLedger>);
+struct LeaseChecker(BTreeMap<HostRef, LeaseLedger>);
 
 /// The leases and bad addresses that a server has reported and not withdrawn.
 #[derive(Default)]
@@ -64,39 +68,39 @@ struct LeaseLedger {
     bad: BTreeMap<Ipv4Addr, (SimTime, WallTime)>,
 }
 
-impl Referee for LeaseReferee {
-    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
-        let &Happening { at, host, what } = happening;
+impl InvariantChecker for LeaseChecker {
+    fn on_event(&mut self, happening: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = happening;
         let Some(service) = run.world.host(host).service::<ServerService>() else { return };
         let cluster = run.plan.failover_set_of(HostRef(host.0)).filter(|_| service.is_clustered);
         let ledger = self.0.entry(cluster.map_or(HostRef(host.0), |of| of.hosts[0])).or_default();
-        if what.news::<DiskWiped>().is_some() && cluster.is_none() {
+        if what.protocol_event::<DiskWiped>().is_some() && cluster.is_none() {
             *ledger = LeaseLedger::default();
         }
         let Some(server) = server_of(run.world.host(host)) else { return };
         let (name, wall) = (run.name_of(host), run.world.host(host).wall(at));
-        if let Some(LeasesRead) = what.news() {
+        if let Some(LeasesRead) = what.protocol_event() {
             // Bad addresses may be lost in a restart, because the server does not wait for them to
             // become durable.
             ledger.bad.clear();
             for (address, (to, then)) in
-                ledger.leased.extract_if(.., |&of, to| !has(server, of, to.0))
+                ledger.leased.extract_if(.., |&of, to| !is_leased_to(server, of, to.0))
             {
                 let to = client_name(to, run);
-                (run.broken)(
+                (run.report_violation)(
                     LEASE_KEPT,
                     at,
                     format!("{name} has lost {address}, which it gave to {to} at {then}"),
                 );
             }
         }
-        match what.news().copied() {
+        match what.protocol_event().copied() {
             Some(ServerEvent::Leased { address, client, .. }) => {
                 if let Some((first, then)) = ledger.lease(server, address, client, at) {
                     let [first, second] = [first, client].map(|one| client_name(one, run));
                     let what =
                         format!("{name} has given {address} to {second}, and at {then} to {first}");
-                    (run.broken)(ONE_LEASE, at, what);
+                    (run.report_violation)(ONE_LEASE, at, what);
                 }
             }
             Some(ServerEvent::Offered { address, client }) => {
@@ -106,7 +110,7 @@ impl Referee for LeaseReferee {
                     let to = client_name(client, run);
                     let what =
                         format!("{name} offers {to} {address}, known to be bad since {then}");
-                    (run.broken)(BAD_ADDRESS_RESTS, at, what);
+                    (run.report_violation)(BAD_ADDRESS_RESTS, at, what);
                 }
             }
             Some(ServerEvent::InUse { address, .. }) => {
@@ -139,30 +143,30 @@ impl LeaseLedger {
             self.may_have_ended(server, former);
         }
         // The lease may have ended while its reply was waiting for the disk.
-        if !has(server, address, client) {
+        if !is_leased_to(server, address, client) {
             return None;
         }
         self.leased.insert(address, (client, at)).filter(|before| before.0 != client)
     }
 
     fn may_have_ended(&mut self, server: &DhcpServer, address: Ipv4Addr) {
-        if self.leased.get(&address).is_some_and(|to| !has(server, address, to.0)) {
+        if self.leased.get(&address).is_some_and(|to| !is_leased_to(server, address, to.0)) {
             self.leased.remove(&address);
         }
     }
 }
 
-fn has(server: &DhcpServer, address: Ipv4Addr, client: HardwareAddress) -> bool {
+fn is_leased_to(server: &DhcpServer, address: Ipv4Addr, client: HardwareAddress) -> bool {
     let holder = server.lease_at(address).and_then(|lease| lease.holder.as_ref());
     holder.is_some_and(|holder| holder.client == ClientId::from_hardware(client))
 }
 
-fn client_name(client: HardwareAddress, run: &Refereed<'_>) -> String {
+fn client_name(client: HardwareAddress, run: &InvariantContext<'_>) -> String {
     owner_of(client.as_bytes(), run.plan).unwrap_or_else(|| "a client".into())
 }
 
 #[derive(Default)]
-struct ExpiryReferee {
+struct ExpiryChecker {
     /// For each running host with a lease: the address, and its expiry in simulated time and by the
     /// host's clock.
     leases: BTreeMap<HostId, (Ipv4Addr, SimTime, WallTime)>,
@@ -170,12 +174,16 @@ struct ExpiryReferee {
     ends: BTreeSet<(SimTime, HostId)>,
 }
 
-impl Referee for ExpiryReferee {
-    fn happened(&mut self, &Happening { at, host, what }: &Happening<'_>, run: &mut Refereed<'_>) {
-        let goes_on = match (what, what.news()) {
-            (What::Paused(false), _)
-            | (_, Some(ClientNews::Has(..) | ClientNews::Carried(true))) => true,
-            (What::Paused(true) | What::Down(_), _) | (_, Some(_)) => false,
+impl InvariantChecker for ExpiryChecker {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: what }: &HostEvent<'_>,
+        run: &mut InvariantContext<'_>,
+    ) {
+        let goes_on = match (what, what.protocol_event()) {
+            (HostEventKind::Paused(false), _)
+            | (_, Some(ClientProtocolEvent::Has(..) | ClientProtocolEvent::Carried(true))) => true,
+            (HostEventKind::Paused(true) | HostEventKind::Down(_), _) | (_, Some(_)) => false,
             _ => return,
         };
         if let Some((_, end, _)) = self.leases.remove(&host) {
@@ -183,16 +191,16 @@ impl Referee for ExpiryReferee {
         }
         let machine = run.world.host(host);
         if let Some(lease) =
-            lease_of(machine).filter(|lease| goes_on && lease.lasts != Lease::FOR_EVER)
+            lease_of(machine).filter(|lease| goes_on && lease.duration_secs != Lease::INFINITE)
         {
-            let by_clock = lease.obtained + SimDuration::from_secs(lease.lasts.into());
+            let by_clock = lease.obtained + SimDuration::from_secs(lease.duration_secs.into());
             let end = at + SimDuration(by_clock.0.saturating_sub(machine.wall(at).0));
             self.leases.insert(host, (lease.address, end, by_clock));
             self.ends.insert((end, host));
         }
     }
 
-    fn time_passed(&mut self, now: SimTime, run: &mut Refereed<'_>) {
+    fn time_passed(&mut self, now: SimTime, run: &mut InvariantContext<'_>) {
         while let Some(&(end, host)) = self.ends.first().filter(|first| first.0 + SLACK < now) {
             self.ends.pop_first();
             // Setting the host's clock back legitimately extends its lease.
@@ -203,7 +211,7 @@ impl Referee for ExpiryReferee {
                     "{} still uses {address}, which was its own until {end}",
                     run.name_of(host)
                 );
-                (run.broken)(LEASED_ONLY, end + SLACK, what);
+                (run.report_violation)(LEASED_ONLY, end + SLACK, what);
             }
         }
     }

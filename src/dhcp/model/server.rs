@@ -4,7 +4,7 @@
 //! As a cluster resource, the server runs on the node that owns its group and keeps the file on the
 //! shared disk. Changed options follow it in its checkpointed registry key (KB 816913).
 
-use super::relay::{Occupied, send};
+use super::relay::{RelayHosts, send};
 use super::{SERVERS, events, open_ports};
 use crate::{
     DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ScopeSubnet, ServerEvent, ServerInput,
@@ -16,13 +16,13 @@ use std::io;
 use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
 use winstorm_registry::services::dhcp::{CONFIGURATION_W2K, PARAMETERS, SERVICE};
 use winstorm_registry::{KeyPath, Value};
-use winstorm_scenario::{HostRef, Installed, WorldPlan};
+use winstorm_scenario::{HostRef, InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::disk::Drive;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{
-    Adapter, Death, Desk, Ear, HardwareSpec, Heard, Host, HostNotice, News, Service, ServicePlace,
-    What, World,
+    Adapter, HardwareSpec, Host, HostContext, HostEventKind, HostNotice, ProtocolEvent, Received,
+    Service, ServicePlacement, StopKind, Subscription, World,
 };
 
 /// The path of the lease file on the host's local disk.
@@ -36,7 +36,7 @@ fn options_key() -> KeyPath {
 
 /// Sets `options` for all scopes, replacing any scope-level values. An empty value removes the
 /// option.
-pub(super) fn change(config: &mut DhcpConfig, options: &Options) {
+pub(super) fn change_server_options(config: &mut DhcpConfig, options: &Options) {
     for (code, value) in options.iter() {
         config.scopes.iter_mut().for_each(|scope| scope.options.remove(code));
         match value {
@@ -64,7 +64,11 @@ fn change_scope(config: &mut DhcpConfig, options: &Options, subnet: ScopeSubnet)
 }
 
 /// Returns the installation of a DHCP server with the given configuration.
-pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> Installed {
+pub(super) fn install_server(
+    says: String,
+    config: DhcpConfig,
+    is_clustered: bool,
+) -> InstalledService {
     let install = move |plan: &WorldPlan, host: HostRef, world: &mut World, sched: &mut Kernel| {
         open_ports(world);
         let name = format!("host/{}/dhcp-server", plan.hosts[host.index()].name);
@@ -83,24 +87,24 @@ pub(super) fn serves(says: String, config: DhcpConfig, is_clustered: bool) -> In
             }),
         );
     };
-    Installed { is_server: true, ..Installed::new(says, install) }
+    InstalledService { is_server: true, ..InstalledService::new(says, install) }
 }
 
 /// The event that a server cannot start, because its lease file is unreadable.
 #[derive(Clone, Debug)]
-pub(super) struct DoesNotStart;
+pub(super) struct ServerStartFailed;
 
 /// The event that a server has read its lease file and is running.
 #[derive(Clone, Debug)]
 pub(super) struct LeasesRead;
 
-impl News for LeasesRead {}
+impl ProtocolEvent for LeasesRead {}
 
 #[derive(Debug)]
 pub(super) struct ServerService {
     pub(super) config: DhcpConfig,
     pub(super) is_clustered: bool,
-    place: Option<ServicePlace>,
+    place: Option<ServicePlacement>,
     server: Option<DhcpServer>,
     /// The writes in progress, each with its completion time and ticket.
     writes: VecDeque<(SimTime, u64)>,
@@ -116,7 +120,7 @@ impl ServerService {
         &mut self,
         options: &Options,
         scope: Option<ScopeSubnet>,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) -> bool {
         if self.is_clustered {
             let Some(registry) = self.server.as_ref().and(desk.registry_mut()) else {
@@ -131,14 +135,14 @@ impl ServerService {
         } else if let Some(scope) = scope {
             change_scope(&mut self.config, options, scope);
         } else {
-            change(&mut self.config, options);
+            change_server_options(&mut self.config, options);
         }
-        let config = self.current(desk);
+        let config = self.current_config(desk);
         self.server.as_mut().is_none_or(|server| server.configure(config).is_ok())
     }
 
     /// Returns the configuration, including options that were changed on any cluster node.
-    fn current(&self, desk: &Desk<'_>) -> DhcpConfig {
+    fn current_config(&self, desk: &HostContext<'_>) -> DhcpConfig {
         let (mut config, mut changed) = (self.config.clone(), Options::default());
         let key = desk.registry().filter(|_| self.is_clustered).and_then(|r| r.key(&options_key()));
         for (name, value) in key.iter().flat_map(|key| key.values()) {
@@ -146,55 +150,56 @@ impl ServerService {
                 changed.set(code.into(), &value.data());
             }
         }
-        change(&mut config, &changed);
+        change_server_options(&mut config, &changed);
         config
     }
 
     /// Returns the drive that holds the lease file.
-    fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> io::Result<Drive<'a>> {
+    fn drive<'a>(&'a self, desk: &'a HostContext<'_>) -> io::Result<Drive<'a>> {
         desk.drive(self.place.as_ref(), FILE).ok_or(io::ErrorKind::NotFound.into())
     }
 
-    fn submit(&self, desk: &Desk<'_>) -> SimTime {
+    fn submit(&self, desk: &HostContext<'_>) -> SimTime {
         let now = desk.time();
         self.drive(desk).ok().and_then(|drive| drive.submit(now)).unwrap_or(now)
     }
 
-    fn read(&self, desk: &Desk<'_>) -> io::Result<Vec<u8>> {
+    fn read(&self, desk: &HostContext<'_>) -> io::Result<Vec<u8>> {
         let file = self.drive(desk)?.open();
         let mut bytes = vec![0; file.len()? as usize];
         file.read(0, &mut bytes)?;
         Ok(bytes)
     }
 
-    fn start(&mut self, desk: &mut Desk<'_>) {
+    fn start(&mut self, desk: &mut HostContext<'_>) {
         if self.server.is_some() || self.is_clustered && self.place.is_none() {
             return;
         }
-        let Ok(bytes) = self.read(desk) else { return desk.tell_news(DoesNotStart) };
-        let server = DhcpServer::new(self.current(desk), LeaseFile::open(&bytes), desk.now());
+        let Ok(bytes) = self.read(desk) else { return desk.emit_event(ServerStartFailed) };
+        let server =
+            DhcpServer::new(self.current_config(desk), LeaseFile::open(&bytes), desk.now());
         self.server = server.ok();
         (self.broken, self.writes) = (false, VecDeque::new());
-        self.listen(Ear::Alone, desk);
-        desk.tell_news(LeasesRead);
+        self.listen(Subscription::Exclusive, desk);
+        desk.emit_event(LeasesRead);
     }
 
     /// Returns the adapters on which the server listens: its virtual address if clustered, or else
     /// all of the host's.
-    fn adapters(&self, desk: &Desk<'_>) -> Vec<Adapter> {
+    fn adapters(&self, desk: &HostContext<'_>) -> Vec<Adapter> {
         match &self.place {
-            Some(place) => vec![desk.place_of(place.interface)],
+            Some(place) => vec![desk.adapter_of(place.interface)],
             None => desk.adapters().collect(),
         }
     }
 
-    fn listen(&self, how: Ear, desk: &mut Desk<'_>) {
+    fn listen(&self, how: Subscription, desk: &mut HostContext<'_>) {
         for (_, on, _) in self.adapters(desk) {
             desk.listen(on, SERVER_PORT, SERVERS, how);
         }
     }
 
-    fn tell(&mut self, input: ServerInput<'_>, desk: &mut Desk<'_>) {
+    fn handle_input(&mut self, input: ServerInput<'_>, desk: &mut HostContext<'_>) {
         let now = desk.now();
         let Some(server) = &mut self.server else { return };
         let mut out = desk.shared::<SpareOutbox<_>>().take();
@@ -202,7 +207,7 @@ impl ServerService {
         self.outputs(out, desk);
     }
 
-    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, desk: &mut Desk<'_>) {
+    fn outputs(&mut self, out: Box<Outbox<ServerOutput>>, desk: &mut HostContext<'_>) {
         let (mut answered, mut failed) = (Vec::new(), Vec::new());
         for item in &out.items {
             match *item {
@@ -210,7 +215,7 @@ impl ServerService {
                     send(interface, to, out.bytes(bytes), desk);
                 }
                 ServerOutput::Probe { address, .. } => {
-                    answered.extend(desk.is_answered(address).then_some(address));
+                    answered.extend(desk.is_arp_answered(address).then_some(address));
                 }
                 ServerOutput::Write { bytes, ticket } => {
                     match !self.broken && self.append(out.bytes(bytes), desk).is_ok() {
@@ -227,8 +232,8 @@ impl ServerService {
                     }
                 }
                 ServerOutput::Observe(event) => {
-                    desk.tell_news(event);
-                    desk.tell(What::Logged(match event {
+                    desk.emit_event(event);
+                    desk.emit(HostEventKind::Logged(match event {
                         ServerEvent::Refused { .. } => events::HAS_REFUSED,
                         ServerEvent::NearlyFull { .. } => events::NEARLY_FULL,
                         _ => continue,
@@ -238,15 +243,15 @@ impl ServerService {
         }
         desk.shared::<SpareOutbox<_>>().put_back(out);
         for address in answered {
-            self.tell(ServerInput::ProbeAnswered { address }, desk);
+            self.handle_input(ServerInput::ProbeAnswered { address }, desk);
         }
         for ticket in failed {
             self.broken = true;
-            self.tell(ServerInput::WriteFailed { ticket }, desk);
+            self.handle_input(ServerInput::WriteFailed { ticket }, desk);
         }
     }
 
-    fn append(&self, bytes: &[u8], desk: &Desk<'_>) -> io::Result<()> {
+    fn append(&self, bytes: &[u8], desk: &HostContext<'_>) -> io::Result<()> {
         let file = self.drive(desk)?.open();
         let end = file.len()?;
         file.set_len(end + bytes.len() as u64)?;
@@ -254,47 +259,47 @@ impl ServerService {
         file.sync_data()
     }
 
-    fn end(&mut self, desk: &mut Desk<'_>) {
+    fn end(&mut self, desk: &mut HostContext<'_>) {
         if self.server.take().is_some() {
-            self.listen(Ear::Deaf, desk);
+            self.listen(Subscription::Unsubscribed, desk);
         }
         self.writes.clear();
     }
 }
 
 impl Service for ServerService {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == SERVER_PORT
     }
 
-    fn is_called(&self, name: &str) -> bool {
+    fn has_service_name(&self, name: &str) -> bool {
         self.is_clustered && name == SERVICE
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         let host = desk.host();
-        if desk.shared::<Occupied>().0.contains(&host) {
+        if desk.shared::<RelayHosts>().0.contains(&host) {
             return None;
         }
         // Unicast messages, such as those from relay agents, queue for the processor like name
         // queries.
         let waits = !heard.broadcast && self.server.is_some();
         if !waits {
-            self.served(heard, desk);
+            self.on_served(heard, desk);
         }
         waits.then_some(CpuWork::Query)
     }
 
-    fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
+    fn on_served(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
         let all = self.adapters(desk);
         let asked = match heard.broadcast {
-            true if all.len() > 1 => desk.heard_at(heard),
+            true if all.len() > 1 => desk.receiving_adapter(heard),
             true => desk.reaches_host(heard).then_some(all[0]),
             false => all.iter().find(|at| at.2 == *heard.to.ip()).or(all.first()).copied(),
         };
         let Some((.., interface)) = asked else { return };
         let (broadcast, bytes) = (heard.broadcast, heard.bytes);
-        self.tell(ServerInput::Datagram { interface, broadcast, bytes }, desk);
+        self.handle_input(ServerInput::Datagram { interface, broadcast, bytes }, desk);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
@@ -302,9 +307,9 @@ impl Service for ServerService {
         machine.into_iter().chain(self.writes.front().map(|(at, _)| *at)).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         while let Some((_, ticket)) = self.writes.pop_front_if(|(at, _)| *at <= desk.time()) {
-            self.tell(ServerInput::Durable { ticket }, desk);
+            self.handle_input(ServerInput::Durable { ticket }, desk);
         }
         let now = desk.now();
         let Some(server) = &mut self.server else { return };
@@ -313,7 +318,7 @@ impl Service for ServerService {
         self.outputs(out, desk);
     }
 
-    fn set_up(&mut self, desk: &mut Desk<'_>) {
+    fn set_up(&mut self, desk: &mut HostContext<'_>) {
         if self.is_clustered {
             // A key must exist to be monitored for checkpointing.
             for key in KeyPath::parse(PARAMETERS).into_iter().chain([options_key()]) {
@@ -322,31 +327,31 @@ impl Service for ServerService {
         }
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         self.start(desk);
     }
 
-    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
         self.end(desk);
         self.place = None;
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         match notice {
-            HostNotice::Run(name, Some(place)) if self.is_called(name) => {
+            HostNotice::Run(name, Some(place)) if self.has_service_name(name) => {
                 self.place = Some(place.clone());
                 self.start(desk);
                 let runs = self.server.is_some();
-                let news = if runs { HostNotice::Runs } else { HostNotice::Fell };
+                let news = if runs { HostNotice::Running } else { HostNotice::NotRunning };
                 desk.notify(news(name.clone()));
             }
-            HostNotice::Halt(name, how) if self.is_called(name) => {
+            HostNotice::Halt(name, how) if self.has_service_name(name) => {
                 self.end(desk);
                 if let Some(place) = self.place.take() {
-                    place.lease.give_up();
+                    place.lease.release();
                 }
-                if *how == Death::ShutDown {
-                    desk.notify(HostNotice::Fell(name.clone()));
+                if *how == StopKind::ShutDown {
+                    desk.notify(HostNotice::NotRunning(name.clone()));
                 }
             }
             _ => {}

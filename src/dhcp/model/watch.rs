@@ -1,17 +1,17 @@
 //! DHCP metrics: how long hosts go without an address, and counts of server events.
 
 use super::checks::DhcpSetup;
-use super::client::ClientNews;
-use super::server::DoesNotStart;
-use crate::{Lost, Obtained, Refusal, ServerEvent};
+use super::client::ClientProtocolEvent;
+use super::server::ServerStartFailed;
+use crate::{LeaseOrigin, LossReason, Refusal, ServerEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::measures;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Heading, Readings, Watcher};
+use winstorm_scenario::metrics::{Collector, Heading, Readings};
 use winstorm_scenario::{Plan, Setup};
-use winstorm_sim::{Happening, HostId, News, What};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, ProtocolEvent};
 
 measures! {
     ADDRESS_TIME = each "dhcp.address_time", "s", Less, Nothing,
@@ -33,42 +33,42 @@ measures! {
         "Addresses that somebody was found to use whom no server had given them.";
 }
 
-impl News for ClientNews {}
-impl News for ServerEvent {}
-impl News for DoesNotStart {}
+impl ProtocolEvent for ClientProtocolEvent {}
+impl ProtocolEvent for ServerEvent {}
+impl ProtocolEvent for ServerStartFailed {}
 
 /// Creates the DHCP collector, or returns `None` if the plan does not use DHCP.
-pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
-    DhcpSetup.is_in(plan).then(|| Box::<DhcpMeasures>::default() as _)
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
+    DhcpSetup.is_used_by(plan).then(|| Box::<DhcpCollector>::default() as _)
 }
 
 #[derive(Default)]
-struct DhcpMeasures {
+struct DhcpCollector {
     /// The running hosts without an address, and when each began to wait.
     waiting: BTreeMap<HostId, SimTime>,
     times: Distribution,
     counts: BTreeMap<&'static str, u64>,
     /// The waiting hosts that have already been reported as finding no server.
-    alone: BTreeSet<HostId>,
+    reported_no_server: BTreeSet<HostId>,
     /// The hosts that have a leased address.
     served: BTreeSet<HostId>,
     line: Vec<(f64, f64)>,
     /// The kinds of event that have already been reported for each server.
-    told: BTreeSet<(HostId, &'static str)>,
+    reported: BTreeSet<(HostId, &'static str)>,
     /// Whether any DHCP event has occurred in this run.
     seen: bool,
 }
 
-impl DhcpMeasures {
-    fn has(&mut self, host: HostId, at: SimTime) {
-        self.alone.remove(&host);
+impl DhcpCollector {
+    fn address_acquired(&mut self, host: HostId, at: SimTime) {
+        self.reported_no_server.remove(&host);
         self.times.record_since(self.waiting.remove(&host), at);
         if self.served.insert(host) {
             self.draw(at);
         }
     }
 
-    fn has_not(&mut self, host: HostId, at: SimTime) {
+    fn address_lost(&mut self, host: HostId, at: SimTime) {
         if self.served.remove(&host) {
             self.draw(at);
         }
@@ -79,66 +79,70 @@ impl DhcpMeasures {
     }
 }
 
-fn words_of(why: Lost) -> &'static str {
+fn describe_loss(why: LossReason) -> &'static str {
     match why {
-        Lost::Expired => "the lease is over",
-        Lost::Refused => "a server refuses it",
-        Lost::InUse => "somebody else uses it",
-        Lost::Released => "it is given back",
-        Lost::Moved => "the host has moved",
+        LossReason::Expired => "the lease is over",
+        LossReason::Refused => "a server refuses it",
+        LossReason::InUse => "somebody else uses it",
+        LossReason::Released => "it is given back",
+        LossReason::Moved => "the host has moved",
     }
 }
 
-impl Watcher for DhcpMeasures {
-    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
-        if let What::Down(_) = what {
-            self.has_not(host, at);
-            self.alone.remove(&host);
+impl Collector for DhcpCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        if let HostEventKind::Down(_) = what {
+            self.address_lost(host, at);
+            self.reported_no_server.remove(&host);
             self.times.record_since(self.waiting.remove(&host), at);
         }
-        if let Some(news) = what.news::<ClientNews>() {
+        if let Some(news) = what.protocol_event::<ClientProtocolEvent>() {
             self.seen = true;
             return match *news {
-                ClientNews::Carried(true) => {
-                    self.has(host, at);
+                ClientProtocolEvent::Carried(true) => {
+                    self.address_acquired(host, at);
                     None
                 }
-                ClientNews::Starts | ClientNews::Carried(false) => {
-                    self.has_not(host, at);
+                ClientProtocolEvent::Starts | ClientProtocolEvent::Carried(false) => {
+                    self.address_lost(host, at);
                     self.waiting.entry(host).or_insert(at);
                     None
                 }
-                ClientNews::Has(address, server, how) => {
-                    self.has(host, at);
-                    *self.counts.entry(LEASES.name).or_default() += u64::from(how == Obtained::New);
-                    (how == Obtained::Kept)
+                ClientProtocolEvent::Has(address, server, how) => {
+                    self.address_acquired(host, at);
+                    *self.counts.entry(LEASES.name).or_default() +=
+                        u64::from(how == LeaseOrigin::New);
+                    (how == LeaseOrigin::Kept)
                         .then(|| format!("keeps {address} of {server}, which does not answer"))
                 }
-                ClientNews::Private(address) => Some(format!("gives itself {address}")),
-                ClientNews::Lost(address, Lost::Released) => {
-                    self.has_not(host, at);
+                ClientProtocolEvent::Private(address) => Some(format!("gives itself {address}")),
+                ClientProtocolEvent::Lost(address, LossReason::Released) => {
+                    self.address_lost(host, at);
                     Some(format!("gives {address} back"))
                 }
-                ClientNews::Lost(address, why) => {
-                    self.has_not(host, at);
+                ClientProtocolEvent::Lost(address, why) => {
+                    self.address_lost(host, at);
                     self.waiting.entry(host).or_insert(at);
                     *self.counts.entry(LOST.name).or_default() += 1;
-                    Some(format!("loses {address}: {}", words_of(why)))
+                    Some(format!("loses {address}: {}", describe_loss(why)))
                 }
                 // Report this only once, since the client retries every few minutes.
-                ClientNews::NoServer => {
-                    self.alone.insert(host).then(|| "finds no DHCP server".to_string())
+                ClientProtocolEvent::NoServer => {
+                    self.reported_no_server.insert(host).then(|| "finds no DHCP server".to_string())
                 }
             };
         }
-        if what.news::<DoesNotStart>().is_some() {
+        if what.protocol_event::<ServerStartFailed>().is_some() {
             return Some("does not start DHCP: its lease file cannot be read".into());
         }
-        let event = what.news::<ServerEvent>()?;
+        let event = what.protocol_event::<ServerEvent>()?;
         self.seen = true;
         let (kind, text) = match event {
             ServerEvent::Leased { renewed: true, .. } => (RENEWALS.name, None),
-            ServerEvent::Refused { address, why, .. } => {
+            ServerEvent::Refused { address, reason: why, .. } => {
                 let why = match why {
                     Refusal::WrongSubnet => "it is of another subnet",
                     Refusal::Taken => "it is somebody else's",
@@ -176,7 +180,7 @@ impl Watcher for DhcpMeasures {
         };
         *self.counts.entry(kind).or_default() += 1;
         // Report each kind of event once per server, since it recurs for every client.
-        text.filter(|_| self.told.insert((host, kind)))
+        text.filter(|_| self.reported.insert((host, kind)))
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
@@ -189,7 +193,7 @@ impl Watcher for DhcpMeasures {
         for since in std::mem::take(&mut self.waiting).into_values() {
             self.times.record_duration(end.since(since));
         }
-        out.extend(ADDRESS_TIME.of(&[], &self.times));
+        out.extend(ADDRESS_TIME.summarize(&[], &self.times));
         out.push(WITHOUT.count(&[], without as f64));
         for measure in [&LEASES, &RENEWALS, &LOST, &REFUSED, &EXHAUSTED, &CONFLICTS] {
             let counted = self.counts.get(measure.name).copied().unwrap_or(0);

@@ -1,38 +1,40 @@
 //! The DHCP keywords of scenario files.
 
-use super::checks::{Asks, Relays, Serves, place_of};
-use super::client::automatic;
+use super::checks::{ClientFact, RelayFact, ServerFact, locate_error};
+use super::client::install_client;
 use super::relay::relay;
-use super::server::{ServerService, change, serves};
+use super::server::{ServerService, change_server_options, install_server};
 use crate::{
-    AddressRange, DhcpClientMistake, DhcpConfig, DhcpProfile, DhcpServerMistake, OptionCode,
-    Options, Reservation, ScopeConfig, ScopeSubnet,
+    AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, DhcpServerInjectedBug,
+    OptionCode, Options, Reservation, ScopeConfig, ScopeSubnet,
 };
 use std::net::Ipv4Addr;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Entry, Item, Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, words};
-use winstorm_scenario::{Build, HostProfile, Installed, Step, TakesUpTo, Word, values, word};
-use winstorm_sim::Desk;
+use winstorm_scenario::{
+    HostProfile, InstalledService, Keyword, PlanBuilder, PropagationDelay, Step, keyword, values,
+};
+use winstorm_sim::HostContext;
 use winstorm_wire::name_service::NodeType;
 
-words! { DhcpServerMistake {
+words! { DhcpServerInjectedBug {
     "lease-not-written" => LeaseNotWritten,
     "acks-before-write" => AcksBeforeWrite,
     "acks-taken-address" => AcksTakenAddress,
     "forgets-decline" => ForgetsDecline,
 } }
-words! { DhcpClientMistake {
+words! { DhcpClientInjectedBug {
     "keeps-expired-address" => KeepsExpiredAddress,
 } }
 
-const PLANTED: &str = "Mistakes no version made, for `rules_hold` to find.";
+const INJECTED_BUGS_HELP: &str = "Mistakes no version made, for `rules_hold` to find.";
 
 /// The DHCP keywords of a host entry.
-pub(super) static HOSTS: &[Word<Installed>] = &[
-    word(
+pub(super) static HOSTS: &[Keyword<InstalledService>] = &[
+    keyword(
         key(
             "dhcp",
             Either(&[Switch, Table(&CLIENT)]),
@@ -44,12 +46,12 @@ pub(super) static HOSTS: &[Word<Installed>] = &[
             let releases = table.and_then(|table| table.switch("release_at_shutdown"));
             let planted = table.and_then(|table| table.value("planted")).unwrap_or_default();
             let mut installed =
-                is_on(&entry.node).then(|| automatic(releases.unwrap_or(false), planted))?;
-            installed.facts.add(Asks(entry.key_span));
+                is_on(&entry.node).then(|| install_client(releases.unwrap_or(false), planted))?;
+            installed.facts.add(ClientFact(entry.key_span));
             Some(installed)
         },
     ),
-    word(
+    keyword(
         key("dhcp_server", Table(&SERVER), "The DHCP service, with its scopes."),
         "The machine that gives all others their addresses, and tells them where WINS is.",
         server,
@@ -75,9 +77,9 @@ pub(super) fn ranges(host: &Table) -> Vec<(Ipv4Addr, Ipv4Addr)> {
 }
 
 /// The DHCP keywords of a router entry.
-pub(super) static ROUTERS: &[Word<Installed>] = &[RELAY];
+pub(super) static ROUTERS: &[Keyword<InstalledService>] = &[RELAY];
 
-const RELAY: Word<Installed> = word(
+const RELAY: Keyword<InstalledService> = keyword(
     key(
         "dhcp_relay",
         List(&HostOrAddress),
@@ -88,18 +90,18 @@ const RELAY: Word<Installed> = word(
     |build, entry| {
         let servers = build.addresses_of(entry.node.items());
         if servers.is_empty() {
-            build.mistake(entry.node.span, "a relay agent needs a server");
+            build.report_error(entry.node.span, "a relay agent needs a server");
             return None;
         }
         let texts: Vec<String> = servers.iter().map(Ipv4Addr::to_string).collect();
         let mut installed = relay(format!("relays DHCP to {}", texts.join(", ")), servers.clone());
-        installed.facts.add(Relays { span: entry.node.span, servers });
+        installed.facts.add(RelayFact { span: entry.node.span, servers });
         Some(installed)
     },
 );
 
 /// The steps for administrator actions on DHCP servers.
-pub(super) static STEPS: &[Word<Step>] = &[word(
+pub(super) static STEPS: &[Keyword<Step>] = &[keyword(
     key("set_dhcp_options", Table(&CHANGE), "Changes what a DHCP server tells its clients."),
     "An administrator opens DHCP Manager and changes option 44 or 46; clients learn of it when they renew.",
     |build, entry| {
@@ -107,9 +109,9 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
         let host = build.host(table.get("server")?)?;
         let options = options(build, table);
         let name = build.plan.hosts[host.index()].name.clone();
-        let Some(serves) = Serves::on(&build.plan, host) else {
+        let Some(serves) = ServerFact::on(&build.plan, host) else {
             let mistake =
-                Mistake::new(table.get("server")?.span, format!("`{name}` is no DHCP server"));
+                Diagnostic::new(table.get("server")?.span, format!("`{name}` is no DHCP server"));
             build.out.add(mistake.hint("give it `dhcp_server`, or name another host"));
             return None;
         };
@@ -125,9 +127,12 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
         let changed = scopes.iter().filter(|(own, _)| scope.is_none_or(|scope| scope == *own));
         let renewal = changed.clone().filter_map(|(_, lease)| *lease).max().unwrap_or_default() / 2;
         if scope.is_some() && changed.count() == 0 {
-            build.mistake(table.span("subnet"), format!("`{name}` has no scope for this subnet"));
+            build.report_error(
+                table.span("subnet"),
+                format!("`{name}` has no scope for this subnet"),
+            );
         } else if scope.is_some() && is_clustered {
-            build.mistake(
+            build.report_error(
                 table.span("subnet"),
                 "the options of a clustered server change for all scopes at once",
             );
@@ -142,22 +147,27 @@ pub(super) static STEPS: &[Word<Step>] = &[word(
             scopes: Vec::new(),
             profile: DhcpProfile::w2k(),
         };
-        change(&mut alone, &options);
+        change_server_options(&mut alone, &options);
         if let Some(error) = alone.check().first() {
-            build.mistake(entry.key_span, error.to_string());
+            build.report_error(entry.key_span, error.to_string());
             return None;
         }
         Some(
-            Step::new(format!("{name}: DHCP says{there} {}", in_words(table)), move |stage| {
-                let set = |server: &mut ServerService, desk: &mut Desk<'_>| {
-                    server.set_options(&options, scope, desk)
-                };
-                if !hosts.iter().any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true))
-                {
-                    stage.remark("no server takes it");
-                }
-            })
-            .tells(TakesUpTo(renewal)),
+            Step::new(
+                format!("{name}: DHCP says{there} {}", describe_options(table)),
+                move |stage| {
+                    let set = |server: &mut ServerService, desk: &mut HostContext<'_>| {
+                        server.set_options(&options, scope, desk)
+                    };
+                    if !hosts
+                        .iter()
+                        .any(|on| stage.world.with(on.id(), stage.sched, set) == Some(true))
+                    {
+                        stage.note("no server takes it");
+                    }
+                },
+            )
+            .with_fact(PropagationDelay(renewal)),
         )
     },
 )];
@@ -170,7 +180,7 @@ static CLIENT: Spec = spec(
             Switch,
             "Whether it gives its address back when it is shut down (Q271455). Default false.",
         ),
-        key("planted", List(&DhcpClientMistake::KIND), PLANTED),
+        key("planted", List(&DhcpClientInjectedBug::KIND), INJECTED_BUGS_HELP),
     ],
 );
 
@@ -192,7 +202,7 @@ static CHANGE: Spec = Spec {
     ..spec(
         "a change of options",
         &[
-            must("server", Ref("host"), "Which server; of a clustered one, any node."),
+            required_key("server", Ref("host"), "Which server; of a clustered one, any node."),
             key("subnet", Ref("subnet"), "Only in the scope of this subnet. Default: in all."),
         ],
     )
@@ -203,7 +213,7 @@ static SERVER: Spec = Spec {
     ..spec(
         "a DHCP server",
         &[
-            must("scopes", List(&Table(&SCOPE)), "The ranges of addresses it gives out."),
+            required_key("scopes", List(&Table(&SCOPE)), "The ranges of addresses it gives out."),
             key(
                 "lease",
                 Interval,
@@ -219,7 +229,7 @@ static SERVER: Spec = Spec {
                 Switch,
                 "Whether it runs as a resource of its cluster. Default false.",
             ),
-            key("planted", List(&DhcpServerMistake::KIND), PLANTED),
+            key("planted", List(&DhcpServerInjectedBug::KIND), INJECTED_BUGS_HELP),
         ],
     )
 };
@@ -229,8 +239,8 @@ static SCOPE: Spec = Spec {
     ..spec(
         "a scope",
         &[
-            must("subnet", Ref("subnet"), "For whom."),
-            must("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
+            required_key("subnet", Ref("subnet"), "For whom."),
+            required_key("range", Text, "The first and the last address: 10.1.0.100..10.1.0.200."),
             key("exclude", List(&Text), "Addresses or ranges in it that are not given out."),
             key(
                 "reserve",
@@ -244,7 +254,7 @@ static SCOPE: Spec = Spec {
     )
 };
 
-fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
+fn server(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<InstalledService> {
     let table = entry.node.table()?;
     let host = *build.installing.first()?;
     let mut profile = match build.plan.group_of(host).profile {
@@ -254,7 +264,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         HostProfile::W2k3 => DhcpProfile::w2k3(),
         HostProfile::Later(later) if later.is_server() => DhcpProfile::w2k3(),
         other => {
-            build.mistake(entry.key_span, other.lacks("DHCP server")?);
+            build.report_error(entry.key_span, other.why_unsupported("DHCP server")?);
             return None;
         }
     };
@@ -262,7 +272,7 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
     profile.planted = table.value("planted").unwrap_or_default();
     profile.probes = table.count("conflict_detection").map_or(profile.probes, |n| n as u8);
     let mut config = DhcpConfig { options: Options::default(), scopes: Vec::new(), profile };
-    change(&mut config, &options(build, table));
+    change_server_options(&mut config, &options(build, table));
     let (mut says, mut spans) = (Vec::new(), Vec::new());
     for node in table.items("scopes") {
         let Some(table) = node.table() else { continue };
@@ -273,8 +283,8 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
         // Earlier scopes were valid, so any error comes from the new one.
         let errors = config.check();
         for error in &errors {
-            let (span, hint) = place_of(error, node.span, table);
-            let mistake = Mistake::new(span, error.to_string());
+            let (span, hint) = locate_error(error, node.span, table);
+            let mistake = Diagnostic::new(span, error.to_string());
             build.out.add(hint.iter().fold(mistake, |mistake, hint| mistake.hint(*hint)));
         }
         match errors.is_empty() {
@@ -285,14 +295,17 @@ fn server(build: &mut Build<'_>, entry: &Entry) -> Option<Installed> {
     let clustered = table.is_on("clustered").then(|| table.span_or("clustered", entry.key_span));
     let scopes = spans.into_iter().zip(config.scopes.clone()).collect();
     let says = format!("gives out {} by DHCP", says.join(" and "));
-    let says =
-        if config.options.is_empty() { says } else { format!("{says}, with {}", in_words(table)) };
-    let mut installed = serves(says, config, clustered.is_some());
-    installed.facts.add(Serves { span: entry.key_span, clustered, scopes });
+    let says = if config.options.is_empty() {
+        says
+    } else {
+        format!("{says}, with {}", describe_options(table))
+    };
+    let mut installed = install_server(says, config, clustered.is_some());
+    installed.facts.add(ServerFact { span: entry.key_span, clustered, scopes });
     Some(installed)
 }
 
-fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
+fn scope(build: &mut PlanBuilder<'_>, table: &Table, config: &DhcpConfig) -> Option<ScopeConfig> {
     let subnet = build.subnet(table.get("subnet")?)?;
     let own = scope_subnet(build, subnet);
     let range = range(build, table.get("range")?)?;
@@ -318,7 +331,8 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     }
     for entry in &table.inner("reserve").entries {
         let Some(hosts) = build.select(&entry.key, entry.key_span) else { continue };
-        for (host, address) in hosts.iter().zip(build.address_each(&entry.node, hosts.len(), false))
+        for (host, address) in
+            hosts.iter().zip(build.addresses_for_hosts(&entry.node, hosts.len(), false))
         {
             if own.contains(address) && !range.contains(address) {
                 let message = format!("the reserved address {address} is not in the range {range}");
@@ -332,12 +346,12 @@ fn scope(build: &mut Build<'_>, table: &Table, config: &DhcpConfig) -> Option<Sc
     Some(scope)
 }
 
-fn scope_subnet(build: &Build<'_>, subnet: winstorm_sim::net::SubnetId) -> ScopeSubnet {
+fn scope_subnet(build: &PlanBuilder<'_>, subnet: winstorm_sim::net::SubnetId) -> ScopeSubnet {
     let prefix = build.plan.subnets[subnet.index()].prefix;
     ScopeSubnet::new(prefix.network(), prefix.bits())
 }
 
-fn range(build: &mut Build<'_>, node: &Item) -> Option<AddressRange> {
+fn range(build: &mut PlanBuilder<'_>, node: &Item) -> Option<AddressRange> {
     let text = node.text()?;
     let range = range_of(text);
     if range.is_none() {
@@ -351,7 +365,7 @@ fn range_of(text: &str) -> Option<AddressRange> {
     values::address_range(text).map(|(first, last)| AddressRange::new(first, last))
 }
 
-fn options(build: &mut Build<'_>, table: &Table) -> Options {
+fn options(build: &mut PlanBuilder<'_>, table: &Table) -> Options {
     let mut options = Options::default();
     for (key, code) in
         [("wins", OptionCode::NetBiosNameServers), ("dns", OptionCode::DomainNameServer)]
@@ -383,7 +397,7 @@ fn options(build: &mut Build<'_>, table: &Table) -> Options {
 }
 
 /// Describes the options in `table`, as in `wins = a and b, node_type = H`.
-fn in_words(table: &Table) -> String {
+fn describe_options(table: &Table) -> String {
     let one = |key: &Key| {
         let values: Vec<&str> =
             table.get(key.name)?.items().iter().filter_map(Item::text).collect();

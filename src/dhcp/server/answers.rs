@@ -2,7 +2,7 @@
 
 use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
-use super::{DhcpServer, InHand};
+use super::{DhcpServer, RequestContext};
 use crate::Destination;
 use crate::message::DhcpMessage;
 use crate::options::Options;
@@ -42,7 +42,7 @@ impl DhcpServer {
 
     pub(super) fn offer(
         &mut self,
-        asked: InHand<'_>,
+        asked: RequestContext<'_>,
         address: Ipv4Addr,
         now: Now,
         out: &mut ServerOut,
@@ -57,13 +57,13 @@ impl DhcpServer {
     }
 
     /// Builds the DHCPACK for a granted request.
-    pub(super) fn ack(&self, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
+    pub(super) fn ack(&self, asked: RequestContext<'_>, address: Ipv4Addr) -> DhcpMessage {
         self.with_lease(MessageType::Ack, asked, address)
     }
 
     pub(super) fn refuse(
         &mut self,
-        asked: InHand<'_>,
+        asked: RequestContext<'_>,
         address: Ipv4Addr,
         why: Refusal,
         out: &mut ServerOut,
@@ -76,12 +76,12 @@ impl DhcpServer {
         echo_relay_information(asked.request, &mut reply);
         self.send(asked.interface, &reply, out);
         let client = asked.request.hardware;
-        out.push(ServerOutput::Observe(ServerEvent::Refused { address, client, why }));
+        out.push(ServerOutput::Observe(ServerEvent::Refused { address, client, reason: why }));
     }
 
     /// Answers a DHCPINFORM with options but no lease, for a host that already has an address (RFC
     /// 2131 4.3.5).
-    pub(super) fn inform(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
+    pub(super) fn inform(&mut self, asked: RequestContext<'_>, out: &mut ServerOut) {
         if !self.config.profile.answers_inform || asked.request.client.is_unspecified() {
             return;
         }
@@ -100,7 +100,12 @@ impl DhcpServer {
     ///
     /// As in Windows, the mask comes first, then the times and the server identifier, then the
     /// options that the client requested.
-    fn with_lease(&self, kind: MessageType, asked: InHand<'_>, address: Ipv4Addr) -> DhcpMessage {
+    fn with_lease(
+        &self,
+        kind: MessageType,
+        asked: RequestContext<'_>,
+        address: Ipv4Addr,
+    ) -> DhcpMessage {
         let mut reply = asked.request.reply(kind);
         reply.client = asked.request.client;
         reply.yours = address;
@@ -128,7 +133,7 @@ impl DhcpServer {
 
     /// Returns the options of the reservation, the scope and the server, in order of precedence
     /// (Q187742).
-    fn layers(&self, asked: InHand<'_>) -> [&Options; 3] {
+    fn layers(&self, asked: RequestContext<'_>) -> [&Options; 3] {
         let scope = &self.config.scopes[asked.scope];
         let reserved = self.pools[asked.scope].is_reserved_for(asked.client);
         let mut reservations = scope.reservations.iter().filter(|_| reserved);
@@ -139,7 +144,7 @@ impl DhcpServer {
 
     /// Adds the configured options that the client lists in option 55, in its order, or all of them
     /// if it sent no list.
-    fn add_configured(&self, asked: InHand<'_>, options: &mut Options) {
+    fn add_configured(&self, asked: RequestContext<'_>, options: &mut Options) {
         let layers = self.layers(asked);
         let mut add = |code: OptionCode, value: &[u8]| {
             if options.get(code).is_none() {

@@ -119,7 +119,7 @@ pub enum ConfigError {
     #[error("{place}: node type {value} does not exist: 1, 2, 4 or 8")]
     NodeType {
         /// Where the option is set.
-        place: OptionPlace,
+        place: OptionLevel,
         /// The invalid node type.
         value: u8,
     },
@@ -127,7 +127,7 @@ pub enum ConfigError {
     #[error("{place}: option {code} cannot have {length} bytes")]
     OptionLength {
         /// Where the option is set.
-        place: OptionPlace,
+        place: OptionLevel,
         /// The option code.
         code: u8,
         /// The length of the value, in bytes.
@@ -137,7 +137,7 @@ pub enum ConfigError {
     #[error("{place}: option {code} is not set by hand")]
     OwnOption {
         /// Where the option is set.
-        place: OptionPlace,
+        place: OptionLevel,
         /// The option code.
         code: u8,
     },
@@ -145,7 +145,7 @@ pub enum ConfigError {
 
 /// The level of the configuration at which an option is set.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum OptionPlace {
+pub enum OptionLevel {
     /// For the whole server.
     Server,
     /// For a scope.
@@ -155,7 +155,7 @@ pub enum OptionPlace {
 }
 
 /// The options that the server generates itself and that cannot be configured.
-const OWN: [OptionCode; 9] = [
+const GENERATED_OPTIONS: [OptionCode; 9] = [
     OptionCode::SubnetMask,
     OptionCode::RequestedIpAddress,
     OptionCode::AddressLeaseTime,
@@ -171,7 +171,7 @@ impl DhcpConfig {
     /// Returns all errors, in the order in which they occur in the configuration.
     pub fn check(&self) -> Vec<ConfigError> {
         let mut errors = Vec::new();
-        check_options(OptionPlace::Server, &self.options, &mut errors);
+        check_options(OptionLevel::Server, &self.options, &mut errors);
         for (n, scope) in self.scopes.iter().enumerate() {
             scope.check(&mut errors);
             let before = self.scopes[..n].iter().map(|scope| scope.subnet);
@@ -216,7 +216,7 @@ impl ScopeConfig {
         } else if !scope.contains(range.first) || !scope.contains(range.last) {
             errors.push(ConfigError::RangeOutside { scope, range });
         } else {
-            let no_hosts = scope.no_hosts().into_iter().flatten();
+            let no_hosts = scope.non_host_addresses().into_iter().flatten();
             errors.extend(
                 no_hosts
                     .filter(|&address| range.contains(address))
@@ -239,7 +239,8 @@ impl ScopeConfig {
             let address = reservation.address;
             if !scope.contains(address) {
                 errors.push(ConfigError::ReservationOutside { scope, address });
-            } else if scope.no_hosts().into_iter().flatten().any(|other| other == address) {
+            } else if scope.non_host_addresses().into_iter().flatten().any(|other| other == address)
+            {
                 errors.push(ConfigError::NoHost { scope, address });
             }
             if self.exclusions.iter().any(|exclusion| exclusion.contains(address)) {
@@ -251,16 +252,16 @@ impl ScopeConfig {
             if self.reservations[..n].iter().any(same) {
                 errors.push(ConfigError::ReservedTwice { scope, address });
             }
-            check_options(OptionPlace::Reservation(address), &reservation.options, errors);
+            check_options(OptionLevel::Reservation(address), &reservation.options, errors);
         }
-        check_options(OptionPlace::Scope(scope), &self.options, errors);
+        check_options(OptionLevel::Scope(scope), &self.options, errors);
     }
 }
 
-fn check_options(place: OptionPlace, options: &Options, errors: &mut Vec<ConfigError>) {
+fn check_options(place: OptionLevel, options: &Options, errors: &mut Vec<ConfigError>) {
     for (option, value) in options.iter() {
         let code = option.into();
-        if OWN.contains(&option) {
+        if GENERATED_OPTIONS.contains(&option) {
             errors.push(ConfigError::OwnOption { place, code });
         } else if !length_fits(option, value.len()) {
             errors.push(ConfigError::OptionLength { place, code, length: value.len() });
@@ -298,7 +299,7 @@ impl ScopeSubnet {
 
     /// Returns the network and broadcast addresses, or `None` for /31 and /32 subnets, which have
     /// neither (RFC 3021).
-    fn no_hosts(self) -> Option<[Ipv4Addr; 2]> {
+    fn non_host_addresses(self) -> Option<[Ipv4Addr; 2]> {
         let hosts = !u32::from(self.mask);
         (hosts > 1).then(|| [self.address, self.broadcast()])
     }
@@ -353,12 +354,12 @@ impl fmt::Display for AddressRange {
     }
 }
 
-impl fmt::Display for OptionPlace {
+impl fmt::Display for OptionLevel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            OptionPlace::Server => write!(f, "server options"),
-            OptionPlace::Scope(subnet) => write!(f, "scope {subnet}"),
-            OptionPlace::Reservation(address) => write!(f, "reservation {address}"),
+            OptionLevel::Server => write!(f, "server options"),
+            OptionLevel::Scope(subnet) => write!(f, "scope {subnet}"),
+            OptionLevel::Reservation(address) => write!(f, "reservation {address}"),
         }
     }
 }

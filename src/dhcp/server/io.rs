@@ -1,7 +1,7 @@
 //! The inputs, outputs and events of the DHCP server.
 
 use super::config::ScopeSubnet;
-use crate::message::DamagedMessage;
+use crate::message::MessageError;
 use crate::{Destination, HardwareAddress};
 use std::net::Ipv4Addr;
 use winstorm_base::ByteRange;
@@ -107,7 +107,7 @@ pub enum ServerEvent {
         /// The requested address.
         address: Ipv4Addr,
         client: HardwareAddress,
-        why: Refusal,
+        reason: Refusal,
     },
     /// A request for an address that the server has no record of was left unanswered.
     NotKnown {
@@ -147,7 +147,7 @@ pub enum ServerEvent {
         at: Ipv4Addr,
     },
     /// A datagram was not a valid DHCP message.
-    Damaged(DamagedMessage),
+    Damaged(MessageError),
     /// The lease file ended in a torn record, as a power cut can cause.
     TornFile {
         /// The number of trailing bytes that do not form a complete record.

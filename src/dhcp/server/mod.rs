@@ -14,7 +14,7 @@ mod profile;
 mod requests;
 
 pub use config::{
-    AddressRange, ConfigError, DhcpConfig, OptionPlace, Reservation, ScopeConfig, ScopeSubnet,
+    AddressRange, ConfigError, DhcpConfig, OptionLevel, Reservation, ScopeConfig, ScopeSubnet,
 };
 pub use io::{Refusal, ServerEvent, ServerInput, ServerOutput};
 pub use lease_file::{Holder, LeaseFile, StoredLease};
@@ -49,7 +49,7 @@ pub struct DhcpServer {
     config: DhcpConfig,
     /// The address pool of each scope.
     pools: Vec<Pool>,
-    probing: Vec<Probing>,
+    probing: Vec<PendingProbe>,
     held: VecDeque<HeldReply>,
     /// The number of records in the lease file, or `None` if the file must be rewritten before
     /// anything is appended.
@@ -63,7 +63,7 @@ pub struct DhcpServer {
 
 /// A pending offer whose address is being pinged.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Probing {
+struct PendingProbe {
     address: Ipv4Addr,
     client: ClientId,
     until: SimTime,
@@ -83,7 +83,7 @@ struct HeldReply {
 
 /// A request being handled, with the context derived from it.
 #[derive(Copy, Clone)]
-struct InHand<'a> {
+struct RequestContext<'a> {
     client: &'a ClientId,
     /// The index of the scope for the client's subnet.
     scope: usize,
@@ -170,7 +170,7 @@ impl DhcpServer {
     }
 
     /// Returns `scope`, followed by the other active scopes of its superscope.
-    fn scopes_of_wire(&self, scope: usize) -> impl Iterator<Item = usize> + use<> {
+    fn scopes_on_segment(&self, scope: usize) -> impl Iterator<Item = usize> + use<> {
         let scopes = &self.config.scopes;
         let superscope = scopes[scope].superscope;
         let is_sibling = |n: &usize| {
@@ -181,7 +181,7 @@ impl DhcpServer {
         std::iter::once(scope).chain(siblings)
     }
 
-    fn datagram(
+    fn on_datagram(
         &mut self,
         (interface, broadcast, bytes): (Ipv4Addr, bool, &[u8]),
         now: Now,
@@ -207,9 +207,9 @@ impl DhcpServer {
         let Some(scope) = self.scope_of(at) else {
             return out.push(ServerOutput::Observe(ServerEvent::NoScope { at }));
         };
-        let asked = InHand { client: &client, scope, interface, request: &request };
+        let asked = RequestContext { client: &client, scope, interface, request: &request };
         if !self.config.scopes[scope].is_active {
-            return self.is_off(asked, out);
+            return self.on_inactive_scope(asked, out);
         }
         match request.kind {
             MessageType::Discover => self.discover(asked, now, out),
@@ -292,7 +292,7 @@ impl Machine for DhcpServer {
     fn handle(&mut self, input: ServerInput<'_>, now: Now, out: &mut Outbox<ServerOutput>) {
         match input {
             ServerInput::Datagram { interface, broadcast, bytes } => {
-                self.datagram((interface, broadcast, bytes), now, out);
+                self.on_datagram((interface, broadcast, bytes), now, out);
             }
             ServerInput::ProbeAnswered { address } => self.probe_answered(address, now, out),
             ServerInput::Durable { ticket } => self.durable(ticket, out),
@@ -311,7 +311,7 @@ impl Machine for DhcpServer {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ServerOutput>) {
-        self.probes_over(now, out);
+        self.finish_expired_probes(now, out);
         if self.cleanup_at <= now.time {
             self.clean_up(now, out);
         }

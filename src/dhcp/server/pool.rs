@@ -113,7 +113,7 @@ impl Pool {
     }
 
     /// Returns the availability of `address` to `client`.
-    pub(super) fn standing(
+    pub(super) fn availability(
         &self,
         scope: &ScopeConfig,
         address: Ipv4Addr,
@@ -127,7 +127,7 @@ impl Pool {
             _ if for_others => Availability::Taken,
             Some(binding) if binding.client() == Some(client) => Availability::Own,
             Some(_) => Availability::Taken,
-            None if is_given_out(scope, address) => Availability::Free,
+            None if is_leasable(scope, address) => Availability::Free,
             None => Availability::Outside,
         }
     }
@@ -135,7 +135,7 @@ impl Pool {
     /// Returns the lowest free address, or `None` if the scope is exhausted.
     pub(super) fn lowest_free(&mut self, scope: &ScopeConfig) -> Option<Ipv4Addr> {
         while let Some(&address) = self.freed.first() {
-            if is_given_out(scope, address) {
+            if is_leasable(scope, address) {
                 return Some(address);
             }
             // The address was leased before the scope was reconfigured.
@@ -233,7 +233,7 @@ impl Pool {
 }
 
 /// Returns `true` if `address` is in the scope's range and not excluded.
-fn is_given_out(scope: &ScopeConfig, address: Ipv4Addr) -> bool {
+fn is_leasable(scope: &ScopeConfig, address: Ipv4Addr) -> bool {
     scope.range.contains(address) && !scope.exclusions.iter().any(|e| e.contains(address))
 }
 
@@ -296,7 +296,7 @@ mod tests {
                     1 => Some(address(10 + n % 10)),
                     _ => None,
                 };
-                let is_free = |&a: &Ipv4Addr| pool.standing(&scope, a, &client(n)) == Availability::Free;
+                let is_free = |&a: &Ipv4Addr| pool.availability(&scope, a, &client(n)) == Availability::Free;
                 if let Some(chosen) = chosen.filter(is_free) {
                     taken.retain(|_, holder| *holder != client(n));
                     taken.insert(chosen, client(n));
@@ -307,7 +307,7 @@ mod tests {
                     pool.free(address(10 + n % 10));
                 }
                 for (&a, holder) in &taken {
-                    prop_assert_eq!(pool.standing(&scope, a, holder), Availability::Own);
+                    prop_assert_eq!(pool.availability(&scope, a, holder), Availability::Own);
                     prop_assert_eq!(pool.address_of(holder), Some(a));
                 }
             }

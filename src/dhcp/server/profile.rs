@@ -3,7 +3,7 @@
 //! Each field can be set individually; the constructors supply the documented defaults. Where no
 //! documentation was found, the field's comment notes that its value was chosen.
 
-use crate::planted::DhcpServerMistake;
+use crate::planted::DhcpServerInjectedBug;
 use winstorm_base::SimDuration;
 
 /// The behaviour of one version of the Windows DHCP server.
@@ -12,7 +12,7 @@ pub struct DhcpProfile {
     /// The version name, as written in scenario files.
     pub label: &'static str,
     /// The bugs that a scenario has injected.
-    pub planted: Vec<DhcpServerMistake>,
+    pub planted: Vec<DhcpServerInjectedBug>,
     /// The default lease duration: 3 days in NT 4.0 and 8 days in Windows 2000 (Q236339, Q158016).
     pub lease: SimDuration,
     /// The time for which an unaccepted offer holds its address: 15 minutes in 3.5 and 3.51

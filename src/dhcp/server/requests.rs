@@ -4,8 +4,8 @@ use super::answers::ServerOut;
 use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::lease_file::StoredLease;
 use super::pool::Availability;
-use super::{DhcpServer, HELD_MAX, HeldReply, InHand, PROBING_MAX, Probing};
-use crate::planted::DhcpServerMistake;
+use super::{DhcpServer, HELD_MAX, HeldReply, PROBING_MAX, PendingProbe, RequestContext};
+use crate::planted::DhcpServerInjectedBug;
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, WallTime};
@@ -13,20 +13,20 @@ use winstorm_base::{Now, SimDuration, WallTime};
 impl DhcpServer {
     /// Handles a DHCPDISCOVER by offering the client's existing address, else the requested one,
     /// else the lowest free one (RFC 2131 4.3.1).
-    pub(super) fn discover(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
+    pub(super) fn discover(&mut self, asked: RequestContext<'_>, now: Now, out: &mut ServerOut) {
         // The offer answers the message that started the pings, so a client that uses a new
         // transaction id for each retry never accepts it (Q147872).
         if self.probing.iter().any(|probing| probing.client == *asked.client) {
             return;
         }
-        let wire: Vec<usize> = self.scopes_of_wire(asked.scope).collect();
+        let wire: Vec<usize> = self.scopes_on_segment(asked.scope).collect();
         for &scope in &wire {
             self.reclaim(scope, now, out);
         }
         let own = wire.iter().find_map(|&scope| Some((scope, self.own_address(scope, &asked)?)));
         let wished = asked.request.requested().and_then(|address| {
             let scope = *wire.iter().find(|&&scope| self.subnet(scope).contains(address))?;
-            let standing = self.standing(scope, address, &asked);
+            let standing = self.availability(scope, address, &asked);
             (standing == Availability::Free).then_some((scope, address))
         });
         let (scope, address) = match own.or(wished).or_else(|| self.next_free(&wire)) {
@@ -41,14 +41,14 @@ impl DhcpServer {
         let until = now.time + profile.probe_wait * probes.into();
         // An address that is already leased is not pinged (Q161430).
         if probes == 0 || self.pools[scope].lease(address).is_some() {
-            return self.offer(InHand { scope, ..asked }, address, now, out);
+            return self.offer(RequestContext { scope, ..asked }, address, now, out);
         }
         if self.probing.len() >= PROBING_MAX {
             return;
         }
         // Hold the address, so that it is not offered to another client during the pings.
         self.pools[scope].offer(address, asked.client, until + self.config.profile.offer_hold);
-        self.probing.push(Probing {
+        self.probing.push(PendingProbe {
             address,
             client: asked.client.clone(),
             until,
@@ -59,9 +59,9 @@ impl DhcpServer {
     }
 
     /// Returns the client's existing or reserved address in `scope`, unless another host uses it.
-    fn own_address(&self, scope: usize, asked: &InHand<'_>) -> Option<Ipv4Addr> {
+    fn own_address(&self, scope: usize, asked: &RequestContext<'_>) -> Option<Ipv4Addr> {
         let address = self.pools[scope].address_of(asked.client)?;
-        (self.standing(scope, address, asked) == Availability::Own).then_some(address)
+        (self.availability(scope, address, asked) == Availability::Own).then_some(address)
     }
 
     fn next_free(&mut self, wire: &[usize]) -> Option<(usize, Ipv4Addr)> {
@@ -69,8 +69,13 @@ impl DhcpServer {
         wire.iter().find_map(|&scope| Some((scope, pools[scope].lowest_free(&scopes[scope])?)))
     }
 
-    fn standing(&self, scope: usize, address: Ipv4Addr, asked: &InHand<'_>) -> Availability {
-        self.pools[scope].standing(&self.config.scopes[scope], address, asked.client)
+    fn availability(
+        &self,
+        scope: usize,
+        address: Ipv4Addr,
+        asked: &RequestContext<'_>,
+    ) -> Availability {
+        self.pools[scope].availability(&self.config.scopes[scope], address, asked.client)
     }
 
     /// Handles a reply to a ping: marks the address as bad and picks another one for the client.
@@ -83,7 +88,7 @@ impl DhcpServer {
         let (client, request) = (&probing.client, &probing.request);
         if let Some(scope) = self.scope_of(address) {
             self.discover(
-                InHand { client, scope, interface: probing.interface, request },
+                RequestContext { client, scope, interface: probing.interface, request },
                 now,
                 out,
             );
@@ -91,11 +96,11 @@ impl DhcpServer {
     }
 
     /// Offers the addresses whose pings have timed out.
-    pub(super) fn probes_over(&mut self, now: Now, out: &mut ServerOut) {
+    pub(super) fn finish_expired_probes(&mut self, now: Now, out: &mut ServerOut) {
         while let Some(n) = self.probing.iter().position(|probing| probing.until <= now.time) {
-            let Probing { address, client, interface, request, .. } = self.probing.remove(n);
+            let PendingProbe { address, client, interface, request, .. } = self.probing.remove(n);
             if let Some(scope) = self.scope_of(address) {
-                let asked = InHand { client: &client, scope, interface, request: &request };
+                let asked = RequestContext { client: &client, scope, interface, request: &request };
                 self.offer(asked, address, now, out);
             }
         }
@@ -103,23 +108,23 @@ impl DhcpServer {
 
     fn mark_bad(&mut self, address: Ipv4Addr, declined: bool, now: Now, out: &mut ServerOut) {
         let Some(scope) = self.scope_of(address) else { return };
-        let forgets = self.makes(DhcpServerMistake::ForgetsDecline);
+        let forgets = self.has_injected_bug(DhcpServerInjectedBug::ForgetsDecline);
         let bad_for = if forgets { SimDuration::ZERO } else { self.config.profile.bad_for };
-        let lease = StoredLease { holder: None, until: self.end(now, bad_for) };
+        let lease = StoredLease { holder: None, until: self.expiry_time(now, bad_for) };
         self.pools[scope].store(address, lease.clone(), SimDuration::ZERO);
         self.write(address, Some(&lease), out);
         out.push(ServerOutput::Observe(ServerEvent::InUse { address, declined }));
     }
 
     /// Returns the time `after` from now, rounded down to whole seconds as in the lease file.
-    fn end(&self, now: Now, after: SimDuration) -> WallTime {
+    fn expiry_time(&self, now: Now, after: SimDuration) -> WallTime {
         let end = now.wall + after;
         if end == WallTime::NEVER { end } else { WallTime(end.secs() * 1_000_000_000) }
     }
 
     /// Handles a DHCPREQUEST. The fields that are set show which of the four states the client is
     /// in (RFC 2131 4.3.2).
-    pub(super) fn request(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
+    pub(super) fn request(&mut self, asked: RequestContext<'_>, now: Now, out: &mut ServerOut) {
         let (request, chosen) = (asked.request, asked.request.server());
         if let Some(server) = chosen.filter(|&server| server != asked.interface) {
             return self.other_chosen(asked, server, out);
@@ -135,22 +140,24 @@ impl DhcpServer {
         let wire: Vec<usize> = if self.config.profile.refuses_other_subnets {
             vec![asked.scope]
         } else {
-            self.scopes_of_wire(asked.scope).collect()
+            self.scopes_on_segment(asked.scope).collect()
         };
         let Some(&scope) = wire.iter().find(|&&scope| self.subnet(scope).contains(address)) else {
-            return self.refuse_or_not(asked, address, Refusal::WrongSubnet, out);
+            return self.refuse_if_authoritative(asked, address, Refusal::WrongSubnet, out);
         };
         self.reclaim(scope, now, out);
-        let asked = InHand { scope, ..asked };
-        match self.standing(scope, address, &asked) {
+        let asked = RequestContext { scope, ..asked };
+        match self.availability(scope, address, &asked) {
             Availability::Own => self.lease(asked, address, now, out),
-            Availability::Taken if self.makes(DhcpServerMistake::AcksTakenAddress) => {
+            Availability::Taken
+                if self.has_injected_bug(DhcpServerInjectedBug::AcksTakenAddress) =>
+            {
                 self.lease(asked, address, now, out);
             }
             Availability::Taken => {
                 // If a reservation has superseded the client's lease, the client must move and its
                 // address is freed.
-                self.give_up(asked, address, out);
+                self.free_if_holder(asked, address, out);
                 self.refuse(asked, address, Refusal::Taken, out);
             }
             // The offer has expired, or the client's lease was never recorded.
@@ -160,13 +167,15 @@ impl DhcpServer {
             Availability::Free => {
                 out.push(ServerOutput::Observe(ServerEvent::NotKnown { address, client }))
             }
-            Availability::Outside => self.refuse_or_not(asked, address, Refusal::NotGivenOut, out),
+            Availability::Outside => {
+                self.refuse_if_authoritative(asked, address, Refusal::NotGivenOut, out)
+            }
         }
     }
 
     /// Handles a message for an inactive scope. Normally it is ignored, but some versions refuse
     /// requests (Q228597).
-    pub(super) fn is_off(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
+    pub(super) fn on_inactive_scope(&mut self, asked: RequestContext<'_>, out: &mut ServerOut) {
         let request = asked.request;
         let is_for_others = request.server().is_some_and(|server| server != asked.interface);
         if request.kind != MessageType::Request
@@ -182,10 +191,10 @@ impl DhcpServer {
     }
 
     /// Withdraws the offer to a client that has accepted another server's offer (RFC 2131 3.1.4).
-    fn other_chosen(&mut self, asked: InHand<'_>, server: Ipv4Addr, out: &mut ServerOut) {
+    fn other_chosen(&mut self, asked: RequestContext<'_>, server: Ipv4Addr, out: &mut ServerOut) {
         self.probing.retain(|probing| probing.client != *asked.client);
         let keeps = self.config.profile.keeps_unchosen;
-        for scope in self.scopes_of_wire(asked.scope).filter(|_| !keeps) {
+        for scope in self.scopes_on_segment(asked.scope).filter(|_| !keeps) {
             let pool = &mut self.pools[scope];
             if let Some(address) = pool.address_of(asked.client)
                 && pool.lease(address).is_none()
@@ -199,9 +208,9 @@ impl DhcpServer {
 
     /// Sends a DHCPNAK if the server is authoritative. Otherwise stays silent, because another
     /// server may have leased the address.
-    fn refuse_or_not(
+    fn refuse_if_authoritative(
         &mut self,
-        asked: InHand<'_>,
+        asked: RequestContext<'_>,
         address: Ipv4Addr,
         why: Refusal,
         out: &mut ServerOut,
@@ -214,12 +223,18 @@ impl DhcpServer {
     }
 
     /// Writes the lease to disk and queues the DHCPACK until the write is durable.
-    fn lease(&mut self, asked: InHand<'_>, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
+    fn lease(
+        &mut self,
+        asked: RequestContext<'_>,
+        address: Ipv4Addr,
+        now: Now,
+        out: &mut ServerOut,
+    ) {
         if self.held.len() >= HELD_MAX {
             return;
         }
         let scope = &self.config.scopes[asked.scope];
-        let until = scope.lease.map_or(WallTime::NEVER, |lease| self.end(now, lease));
+        let until = scope.lease.map_or(WallTime::NEVER, |lease| self.expiry_time(now, lease));
         let name = asked.request.options.text(OptionCode::Hostname).unwrap_or_default();
         let lease = StoredLease::held(asked.client.clone(), name, until);
         let pool = &mut self.pools[asked.scope];
@@ -227,11 +242,13 @@ impl DhcpServer {
         // 4.3.2).
         let renewed = pool.lease(address).is_some() && asked.request.server().is_none();
         pool.store(address, lease.clone(), self.config.profile.grace);
-        let writes = renewed || !self.makes(DhcpServerMistake::LeaseNotWritten);
+        let writes = renewed || !self.has_injected_bug(DhcpServerInjectedBug::LeaseNotWritten);
         let ticket = writes.then(|| self.write(address, Some(&lease), out));
         let event = ServerEvent::Leased { address, client: asked.request.hardware, renewed };
         let reply = self.ack(asked, address);
-        if let Some(ticket) = ticket.filter(|_| !self.makes(DhcpServerMistake::AcksBeforeWrite)) {
+        if let Some(ticket) =
+            ticket.filter(|_| !self.has_injected_bug(DhcpServerInjectedBug::AcksBeforeWrite))
+        {
             self.held.push_back(HeldReply { ticket, interface: asked.interface, reply, event });
         } else {
             self.send(asked.interface, &reply, out);
@@ -239,31 +256,36 @@ impl DhcpServer {
         }
     }
 
-    fn makes(&self, mistake: DhcpServerMistake) -> bool {
+    fn has_injected_bug(&self, mistake: DhcpServerInjectedBug) -> bool {
         self.config.profile.planted.contains(&mistake)
     }
 
     /// Handles a DHCPDECLINE (RFC 2131 4.3.3). Under RFC 1541 the address was in `ciaddr`.
-    pub(super) fn decline(&mut self, asked: InHand<'_>, now: Now, out: &mut ServerOut) {
+    pub(super) fn decline(&mut self, asked: RequestContext<'_>, now: Now, out: &mut ServerOut) {
         let old = (!self.config.profile.ignores_old_decline).then_some(asked.request.client);
         let Some(address) = asked.request.requested().or(old) else { return };
         let Some(scope) = self.scope_of(address) else { return };
         // Only the holder may decline an address. Otherwise any host could exhaust a scope.
-        if self.standing(scope, address, &asked) == Availability::Own {
+        if self.availability(scope, address, &asked) == Availability::Own {
             self.mark_bad(address, true, now, out);
         }
     }
 
     /// Handles a DHCPRELEASE (RFC 2131 4.3.4).
-    pub(super) fn release(&mut self, asked: InHand<'_>, out: &mut ServerOut) {
+    pub(super) fn release(&mut self, asked: RequestContext<'_>, out: &mut ServerOut) {
         let address = asked.request.client;
-        if self.give_up(asked, address, out) {
+        if self.free_if_holder(asked, address, out) {
             out.push(ServerOutput::Observe(ServerEvent::Released { address }));
         }
     }
 
     /// Frees `address` if it is leased to the requesting client. Returns `true` if it was.
-    fn give_up(&mut self, asked: InHand<'_>, address: Ipv4Addr, out: &mut ServerOut) -> bool {
+    fn free_if_holder(
+        &mut self,
+        asked: RequestContext<'_>,
+        address: Ipv4Addr,
+        out: &mut ServerOut,
+    ) -> bool {
         let Some(scope) = self.scope_of(address) else { return false };
         let pool = &mut self.pools[scope];
         let holder = pool.lease(address).and_then(|lease| lease.holder.as_ref());

@@ -7,7 +7,9 @@ use crate::*;
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SuspendedRngStream, WallTime,
+};
 
 pub const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 pub const RELAY: Ipv4Addr = Ipv4Addr::new(10, 0, 1, 1);
@@ -97,9 +99,9 @@ impl Bench {
     /// Adds and starts a client with `profile`. Returns its index.
     pub fn boot(&mut self, profile: ClientProfile, is_far: bool) -> usize {
         let n = self.hosts.len();
-        let chance = RestingStream::new(&format!("host/{n}/dhcp"));
+        let chance = SuspendedRngStream::new(&format!("host/{n}/dhcp"));
         let name = format!("DESK-{n}");
-        let (adapter, streams) = (mac(n as u8), Streams::new(1));
+        let (adapter, streams) = (mac(n as u8), RngFactory::new(1));
         let client = DhcpClient::new(Arc::new(profile), adapter, name.as_bytes(), streams, chance);
         self.hosts.push(Host { client, is_far, disk: None, said: Vec::new() });
         self.restart(n);
@@ -109,22 +111,22 @@ impl Bench {
     /// Restarts host `n` with the lease stored on its disk.
     pub fn restart(&mut self, n: usize) {
         let remembered = self.hosts[n].disk.clone();
-        self.tell(n, ClientInput::Start { remembered });
+        self.client_input(n, ClientInput::Start { remembered });
     }
 
-    pub fn tell(&mut self, n: usize, input: ClientInput<'_>) {
+    pub fn client_input(&mut self, n: usize, input: ClientInput<'_>) {
         let mut out = Outbox::default();
         self.hosts[n].client.handle(input, self.now, &mut out);
-        self.client_said(n, out);
+        self.handle_client_outputs(n, out);
         self.settle();
     }
 
-    pub fn ask_server(&mut self, input: ServerInput<'_>) {
+    pub fn server_input(&mut self, input: ServerInput<'_>) {
         let mut out = Outbox::default();
         if let Some(server) = &mut self.server {
             server.handle(input, self.now, &mut out);
         }
-        self.server_said(out);
+        self.handle_server_outputs(out);
         self.settle();
     }
 
@@ -164,11 +166,11 @@ impl Bench {
             if let Some(server) = &mut self.server {
                 server.on_deadline(self.now, &mut out);
             }
-            self.server_said(out);
+            self.handle_server_outputs(out);
             for n in 0..self.hosts.len() {
                 let mut out = Outbox::default();
                 self.hosts[n].client.on_deadline(self.now, &mut out);
-                self.client_said(n, out);
+                self.handle_client_outputs(n, out);
             }
             self.settle();
         }
@@ -188,7 +190,7 @@ impl Bench {
                     let input =
                         ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes };
                     server.handle(input, self.now, &mut out);
-                    self.server_said(out);
+                    self.handle_server_outputs(out);
                 }
                 Frame::Relay(interface, bytes) => {
                     let mut out = Outbox::default();
@@ -208,7 +210,7 @@ impl Bench {
                             let mut out = Outbox::default();
                             let input = ClientInput::Datagram { bytes: &bytes };
                             self.hosts[n].client.handle(input, self.now, &mut out);
-                            self.client_said(n, out);
+                            self.handle_client_outputs(n, out);
                         }
                     }
                 }
@@ -221,7 +223,7 @@ impl Bench {
         self.messages.push((self.now.time, message));
     }
 
-    fn client_said(&mut self, n: usize, out: Outbox<ClientOutput>) {
+    fn handle_client_outputs(&mut self, n: usize, out: Outbox<ClientOutput>) {
         for said in &out.items {
             match said {
                 ClientOutput::Send { to, bytes, .. } => {
@@ -240,11 +242,11 @@ impl Bench {
                     let mut used = others.map(|(_, host)| host.client.address());
                     if self.squatters.contains(address) || used.any(|other| other == Some(*address))
                     {
-                        self.tell(n, ClientInput::AddressInUse { address: *address });
+                        self.client_input(n, ClientInput::AddressInUse { address: *address });
                     }
                 }
                 ClientOutput::PingRouter { .. } if self.router_answers => {
-                    self.tell(n, ClientInput::RouterAnswered);
+                    self.client_input(n, ClientInput::RouterAnswered);
                 }
                 _ => {}
             }
@@ -252,7 +254,7 @@ impl Bench {
         }
     }
 
-    fn server_said(&mut self, out: Outbox<ServerOutput>) {
+    fn handle_server_outputs(&mut self, out: Outbox<ServerOutput>) {
         for said in out.items.iter().copied() {
             match said {
                 ServerOutput::Send { to, bytes, .. } => {
@@ -269,7 +271,7 @@ impl Bench {
                 }
                 ServerOutput::Probe { address, .. } => {
                     if self.squatters.contains(&address) {
-                        self.ask_server(ServerInput::ProbeAnswered { address });
+                        self.server_input(ServerInput::ProbeAnswered { address });
                     }
                 }
                 ServerOutput::Write { bytes, ticket } => {
@@ -288,7 +290,7 @@ impl Bench {
     fn written(&mut self, ticket: u64) {
         match self.disk_hangs {
             true => self.waiting.push(ticket),
-            false => self.ask_server(ServerInput::Durable { ticket }),
+            false => self.server_input(ServerInput::Durable { ticket }),
         }
     }
 }

@@ -30,7 +30,7 @@ fn a_client_gets_its_settings_and_shares_them() {
     clients.iter().for_each(|&n| bench.hosts[n].client.share(&mut shared));
     let [first, second] = clients.map(|n| bench.hosts[n].client.lease().expect("a lease"));
     assert_eq!([first.address, second.address], [near(100), near(101)]);
-    assert_eq!((first.server, first.lasts, first.renews), (SERVER, 28_800, 14_400));
+    assert_eq!((first.server, first.duration_secs, first.renewal_secs), (SERVER, 28_800, 14_400));
     let options = &first.options;
     assert_eq!(*options.wins_servers, [near(5), near(6)]);
     assert_eq!((options.node_type, &*options.routers), (Some(NodeType::H), &[near(1)][..]));
@@ -46,7 +46,7 @@ fn a_lease_is_renewed_at_half_its_time_and_lost_at_its_end() {
     assert_eq!(bench.times(MessageType::Request), [0, 4 * 3600]);
     assert_eq!(bench.last(MessageType::Request).client, near(100));
     let renewed = |said: &ClientOutput| {
-        matches!(said, ClientOutput::Configured { how: Obtained::Renewed, .. })
+        matches!(said, ClientOutput::Configured { origin: LeaseOrigin::Renewed, .. })
     };
     assert!(bench.hosts[n].said.iter().any(renewed));
     bench.server = None;
@@ -60,7 +60,7 @@ fn a_lease_is_renewed_at_half_its_time_and_lost_at_its_end() {
     assert!(asked.windows(2).all(|pair| pair[1] - pair[0] >= 59 || pair[1] == t2), "{asked:?}");
     assert!(asked.contains(&t2) && asked.windows(2).any(|pair| pair[1] - pair[0] == 60));
     assert_eq!(bench.hosts[n].client.lease(), None);
-    let lost = ClientOutput::Lost { address: near(100), why: Lost::Expired };
+    let lost = ClientOutput::Lost { address: near(100), reason: LossReason::Expired };
     assert!(bench.hosts[n].said.contains(&lost));
     assert_eq!(bench.times(MessageType::Discover)[0], 12 * 3600);
     assert_eq!(bench.last(MessageType::Discover).requested(), Some(near(100)));
@@ -114,7 +114,7 @@ fn a_reboot_asks_for_the_old_address() {
     let request = bench.last(MessageType::Request);
     assert_eq!((request.requested(), request.server()), (Some(near(101)), None));
     // If the lease expired while the host was off, its address is only a preference.
-    bench.tell(n, ClientInput::ShutDown);
+    bench.client_input(n, ClientInput::ShutDown);
     bench.run(HOUR * 9);
     bench.restart(n);
     assert_eq!(bench.last(MessageType::Discover).requested(), Some(near(101)));
@@ -156,13 +156,13 @@ fn a_lease_kept_without_a_server_is_confirmed_when_it_comes_back() {
     bench.restart(n);
     bench.run(secs(90));
     let how = |bench: &Bench| match bench.hosts[n].said.last() {
-        Some(ClientOutput::Configured { how, .. }) => Some(*how),
+        Some(ClientOutput::Configured { origin: how, .. }) => Some(*how),
         _ => None,
     };
-    assert_eq!(how(&bench), Some(Obtained::Kept));
+    assert_eq!(how(&bench), Some(LeaseOrigin::Kept));
     bench.server = server;
     bench.run(secs(300));
-    assert_eq!(how(&bench), Some(Obtained::Renewed));
+    assert_eq!(how(&bench), Some(LeaseOrigin::Renewed));
 }
 
 #[test]
@@ -215,20 +215,20 @@ fn only_the_chosen_server_can_refuse() {
         no.options.set_address(OptionCode::ServerIdentifier, server);
         let mut bytes = Vec::new();
         no.encode(308, &mut bytes);
-        bench.tell(n, ClientInput::Datagram { bytes: &bytes });
-        let refused = ClientOutput::Lost { address: near(100), why: Lost::Refused };
+        bench.client_input(n, ClientInput::Datagram { bytes: &bytes });
+        let refused = ClientOutput::Lost { address: near(100), reason: LossReason::Refused };
         assert_eq!(bench.hosts[n].said.contains(&refused), lost, "{server}");
     }
 }
 
 #[test]
-fn shutting_down_gives_a_lease_back_only_if_told_to() {
+fn shutting_down_releases_the_lease_only_if_configured() {
     for releases_at_shutdown in [false, true] {
         let mut bench = bench();
         let profile = ClientProfile { releases_at_shutdown, ..ClientProfile::w95() };
         let n = bench.boot(profile, false);
         bench.run(secs(5));
-        bench.tell(n, ClientInput::ShutDown);
+        bench.client_input(n, ClientInput::ShutDown);
         let released = ServerEvent::Released { address: near(100) };
         assert_eq!(bench.events.contains(&released), releases_at_shutdown);
         assert_eq!((bench.address(n), bench.hosts[n].client.next_deadline()), (None, None));
@@ -236,16 +236,16 @@ fn shutting_down_gives_a_lease_back_only_if_told_to() {
 }
 
 #[test]
-fn a_machine_that_moves_gets_an_address_there() {
+fn a_host_that_moves_gets_an_address_on_the_new_subnet() {
     let mut bench = bench();
     let n = bench.boot(ClientProfile::xp(), false);
     bench.run(secs(30));
     bench.hosts[n].is_far = true;
-    bench.tell(n, ClientInput::LinkUp);
+    bench.client_input(n, ClientInput::LinkUp);
     bench.run(secs(30));
     assert_eq!(bench.address(n), Some(super::bench::far(100)));
     let refused = |event: &ServerEvent| {
-        matches!(event, ServerEvent::Refused { why: Refusal::WrongSubnet, .. })
+        matches!(event, ServerEvent::Refused { reason: Refusal::WrongSubnet, .. })
     };
     assert!(bench.events.iter().any(refused));
 }

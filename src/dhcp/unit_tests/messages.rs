@@ -127,26 +127,26 @@ fn options_go_on_in_other_fields() {
     assert_eq!(message.options.text(OptionCode::Hostname), Some(&b"ABCD"[..]));
     assert_eq!(message.options.byte(OptionCode::NetBiosNodeType), Some(8));
     bytes[51] = 12;
-    let no_end = DamagedMessage::Option(DamagedOption::NoEnd);
+    let no_end = MessageError::Option(OptionError::NoEnd);
     assert_eq!(DhcpMessage::decode(&bytes), Err(no_end));
 }
 
 #[test]
-fn damage_is_told() {
+fn damage_is_reported() {
     let header = "0101060019666075000000000000000000000000000000000000000002005e1000420000";
     let damage = |options: &str| DhcpMessage::decode(&frame(header, options)).expect_err("damaged");
-    let option = DamagedMessage::Option;
-    assert_eq!(damage("63825363 350101 0c"), option(DamagedOption::NoEnd), "zeros are padding");
-    assert_eq!(damage("63825363 350101 0cff"), option(DamagedOption::CutOff(12)));
-    let length = DamagedOption::Length { code: 44, length: 3 };
+    let option = MessageError::Option;
+    assert_eq!(damage("63825363 350101 0c"), option(OptionError::NoEnd), "zeros are padding");
+    assert_eq!(damage("63825363 350101 0cff"), option(OptionError::CutOff(12)));
+    let length = OptionError::Length { code: 44, length: 3 };
     assert_eq!(damage("63825363 350101 2c03010203 ff"), option(length));
-    assert_eq!(damage("63825363 ff"), DamagedMessage::NoType);
-    assert_eq!(damage("00000000 ff"), DamagedMessage::Magic);
-    assert_eq!(damage("63825363 350101 340104 ff"), option(DamagedOption::Value(52)));
-    assert_eq!(DhcpMessage::decode(&[1; 239]), Err(DamagedMessage::Short(239)));
+    assert_eq!(damage("63825363 ff"), MessageError::NoType);
+    assert_eq!(damage("00000000 ff"), MessageError::Magic);
+    assert_eq!(damage("63825363 350101 340104 ff"), option(OptionError::Value(52)));
+    assert_eq!(DhcpMessage::decode(&[1; 239]), Err(MessageError::Short(239)));
     let mut long = frame(header, "63825363 350101 ff");
     long[2] = 17;
-    assert_eq!(DhcpMessage::decode(&long), Err(DamagedMessage::HardwareLength(17)));
+    assert_eq!(DhcpMessage::decode(&long), Err(MessageError::HardwareLength(17)));
 }
 
 #[test]
@@ -203,7 +203,7 @@ proptest! {
 
     /// The state machines must accept any input, including random bytes and corrupted messages.
     #[test]
-    fn no_bytes_make_a_machine_panic(
+    fn no_bytes_make_a_state_machine_panic(
         message in any_message(),
         damage in proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..6),
         cut in any::<prop::sample::Index>(),
@@ -222,9 +222,9 @@ proptest! {
             let _ = DhcpMessage::decode(bytes);
             for broadcast in [false, true] {
                 let interface = near(1);
-                bench.ask_server(ServerInput::Datagram { interface, broadcast, bytes });
+                bench.server_input(ServerInput::Datagram { interface, broadcast, bytes });
             }
-            bench.tell(n, ClientInput::Datagram { bytes });
+            bench.client_input(n, ClientInput::Datagram { bytes });
             let (relay, now) = (&mut bench.relay, bench.now);
             let input = RelayInput { interface: near(2), bytes };
             winstorm_base::Machine::handle(relay, input, now, &mut winstorm_base::Outbox::default());

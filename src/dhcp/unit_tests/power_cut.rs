@@ -32,7 +32,7 @@ fn assert_kept(disk: &[u8], leases: &BTreeMap<Ipv4Addr, ClientId>, when: &str) {
 fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
     let mut bench = Bench::new(config(DhcpProfile::w2k()));
     bench.disk_hangs = true;
-    let mut draw = winstorm_base::Streams::new(5).stream("power-cut");
+    let mut draw = winstorm_base::RngFactory::new(5).stream("power-cut");
     let mut cuts = 0;
     for step in 0..60u64 {
         let durable = bench.disk.len();
@@ -42,8 +42,8 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
             }
             (1.., 2) => {
                 let n = draw.below(bench.hosts.len() as u64) as usize;
-                bench.tell(n, ClientInput::Release);
-                bench.tell(n, ClientInput::Renew);
+                bench.client_input(n, ClientInput::Release);
+                bench.client_input(n, ClientInput::Renew);
             }
             _ => bench.run(SimDuration::from_hours(draw.between(1, 5))),
         }
@@ -54,7 +54,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
             cuts += 1;
         }
         for ticket in std::mem::take(&mut bench.waiting) {
-            bench.ask_server(ServerInput::Durable { ticket });
+            bench.server_input(ServerInput::Durable { ticket });
         }
         bench.run(SimDuration::from_secs(2));
     }
@@ -62,7 +62,7 @@ fn what_was_acknowledged_is_on_the_disk_wherever_it_is_cut() {
 }
 
 #[test]
-fn no_client_hears_of_a_lease_before_the_disk_has_it() {
+fn no_lease_is_acknowledged_before_it_is_on_disk() {
     let mut bench = Bench::new(config(DhcpProfile::w2k()));
     bench.disk_hangs = true;
     let clients = [0, 1].map(|_| bench.boot(ClientProfile::nt40(), false));
@@ -70,7 +70,7 @@ fn no_client_hears_of_a_lease_before_the_disk_has_it() {
     let addresses = |bench: &Bench| clients.map(|n| bench.address(n).is_some());
     assert_eq!((addresses(&bench), bench.waiting.len()), ([false, false], 2));
     let ticket = bench.waiting[0];
-    bench.ask_server(ServerInput::Durable { ticket });
+    bench.server_input(ServerInput::Durable { ticket });
     bench.run(SimDuration::from_secs(1));
     assert_eq!(addresses(&bench), [true, false]);
 }
@@ -84,7 +84,7 @@ fn after_a_failed_write_the_file_is_written_anew() {
     let ticket = bench.waiting[0];
     // Half a record is on the disk.
     bench.disk.truncate(bench.disk.len() - 5);
-    bench.ask_server(ServerInput::WriteFailed { ticket });
+    bench.server_input(ServerInput::WriteFailed { ticket });
     assert_eq!(bench.events.last(), Some(&ServerEvent::WriteFailed));
     bench.disk_hangs = false;
     bench.run(SimDuration::from_secs(20));
@@ -97,7 +97,7 @@ fn after_a_failed_write_the_file_is_written_anew() {
 fn a_server_goes_on_with_the_leases_of_its_file() {
     for seed in seeds(80) {
         let mut bench = Bench::new(config(DhcpProfile::w2k()));
-        let mut draw = winstorm_base::Streams::new(seed).stream("restart");
+        let mut draw = winstorm_base::RngFactory::new(seed).stream("restart");
         (0..5).for_each(|_| {
             bench.boot(ClientProfile::nt40(), false);
         });

@@ -23,7 +23,7 @@ fn ask(
     let sent = bench.messages.len();
     // Only a client that already has an address sends by unicast.
     let broadcast = message.client.is_unspecified() || kind == MessageType::Decline;
-    bench.ask_server(ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes });
+    bench.server_input(ServerInput::Datagram { interface: SERVER, broadcast, bytes: &bytes });
     bench.messages.get(sent).map(|(_, message)| message.clone())
 }
 
@@ -245,12 +245,12 @@ fn a_reservation_waits_until_the_address_is_left() {
 }
 
 #[test]
-fn an_administrator_says_that_an_address_is_good_again() {
+fn an_administrator_clears_a_bad_address() {
     let mut bench = bench_with(|_| ());
     assert_eq!(lease(&mut bench, 1), near(100));
     ask(&mut bench, MessageType::Decline, 1, wish(near(100)));
     assert_eq!(lease(&mut bench, 2), near(101));
-    bench.ask_server(ServerInput::DeleteLease { address: near(100) });
+    bench.server_input(ServerInput::DeleteLease { address: near(100) });
     assert_eq!(lease(&mut bench, 3), near(100));
 }
 

@@ -3,7 +3,7 @@
 
 use super::bench::{Bench, config};
 use crate::*;
-use winstorm_base::{SimDuration, Streams, seeds};
+use winstorm_base::{RngFactory, SimDuration, seeds};
 
 /// The number of hosts, of all versions, on the two subnets. It exceeds the addresses available on
 /// one subnet.
@@ -23,7 +23,7 @@ fn profile(n: u64) -> ClientProfile {
 fn no_address_has_two_holders() {
     let mut leased = 0;
     for seed in seeds(80) {
-        let mut draw = Streams::new(seed).stream("story");
+        let mut draw = RngFactory::new(seed).stream("story");
         let server = DhcpProfile { probes: (seed % 3) as u8, ..DhcpProfile::w2k() };
         // Use short leases, so that many events fit into a short run.
         let config = || {
@@ -42,14 +42,14 @@ fn no_address_has_two_holders() {
                 _ if n >= bench.hosts.len() => {
                     bench.boot(profile(n as u64), draw.below(3) == 0);
                 }
-                0 => bench.tell(n, ClientInput::ShutDown),
+                0 => bench.client_input(n, ClientInput::ShutDown),
                 // A restart without a preceding shutdown is a power cut.
                 1 | 2 => bench.restart(n),
-                3 => bench.tell(n, ClientInput::Release),
-                4 => bench.tell(n, ClientInput::Renew),
+                3 => bench.client_input(n, ClientInput::Release),
+                4 => bench.client_input(n, ClientInput::Renew),
                 5 => {
                     bench.hosts[n].is_far ^= true;
-                    bench.tell(n, ClientInput::LinkUp);
+                    bench.client_input(n, ClientInput::LinkUp);
                 }
                 6 => bench.restart_server(config()),
                 7 => bench.server = None,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, SimTime};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::{AskingProgram, LookupPart, LookupWay};
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 
 /// The static resolver configuration of a host, which takes precedence over DHCP options.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -31,9 +31,9 @@ pub enum ResolverInput<'a> {
     /// A DHCP lease supplies these DNS servers and this domain.
     Lease(&'a [Ipv4Addr], Option<DnsName>),
     /// A program looks up a name. The request number is returned in [`ResolverOutput::Resolved`].
-    Resolve(u32, NetbiosName, AskingProgram),
+    Resolve(u32, NetbiosName, CallerKind),
     /// The result of the [`ResolverOutput::AskNetbios`] with this request number.
-    Netbios(u32, &'a [Ipv4Addr], LookupWay),
+    Netbios(u32, &'a [Ipv4Addr], LookupOutcome),
     /// A datagram arrived: its source, the local port and the payload.
     Datagram(SocketAddrV4, u16, &'a [u8]),
     /// `ipconfig /flushdns`.
@@ -50,7 +50,7 @@ pub enum ResolverOutput {
     Multicast(u16, ByteRange),
     /// Look up a name through NetBT. A [`ResolverInput::Netbios`] with the same request number must
     /// follow.
-    AskNetbios(u32, NetbiosName, LookupPart),
+    AskNetbios(u32, NetbiosName, LookupSources),
     /// A lookup has finished.
     Resolved {
         /// The request number from [`ResolverInput::Resolve`].
@@ -60,6 +60,6 @@ pub enum ResolverOutput {
         /// The addresses found. Empty if the lookup failed.
         addresses: Vec<Ipv4Addr>,
         /// The source that resolved the name, or the reason why DNS failed.
-        way: LookupWay,
+        way: LookupOutcome,
     },
 }

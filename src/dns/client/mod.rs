@@ -8,12 +8,12 @@ mod update;
 
 pub use io::{ResolverConfig, ResolverInput, ResolverOutput};
 pub use profile::{NameSource, ResolverProfile, RetrySchedule, SourceOrder};
-pub use winstorm_wire::name_calls::AskingProgram;
+pub use winstorm_wire::name_calls::CallerKind;
 
 use super::cache::AnswerCache;
 use super::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
-use search::{NameSearch, SearchTurn, on_link};
-use station::DnsStation;
+use search::{NameSearch, SearchContext, mdns_name};
+use station::ResolverState;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use update::DynamicUpdate;
@@ -28,7 +28,7 @@ const ON_LINK_TTL: u32 = 30;
 /// registers the host in DNS.
 #[derive(Debug)]
 pub struct Resolver {
-    station: DnsStation,
+    station: ResolverState,
     searches: Vec<NameSearch>,
     update: DynamicUpdate,
 }
@@ -37,7 +37,7 @@ impl Resolver {
     /// Creates the resolver of the host named `computer`, without any addresses. Transaction ids
     /// start after `last_id`.
     pub fn new(config: Arc<ResolverConfig>, computer: &str, last_id: u16) -> Resolver {
-        let station = DnsStation {
+        let station = ResolverState {
             config,
             name: computer.parse().ok(),
             addresses: Vec::new(),
@@ -71,10 +71,10 @@ impl Resolver {
         let llmnr = name.filter(|_| profile.llmnr).map(|name| (LLMNR_PORT, name.clone()));
         llmnr
             .into_iter()
-            .chain(name.filter(|_| profile.mdns).and_then(on_link).map(|name| (MDNS_PORT, name)))
+            .chain(name.filter(|_| profile.mdns).and_then(mdns_name).map(|name| (MDNS_PORT, name)))
     }
 
-    fn heard(
+    fn on_message(
         &mut self,
         from: SocketAddrV4,
         port: u16,
@@ -85,12 +85,12 @@ impl Resolver {
         let DnsMessage { id, name, body } = message;
         match (port, body) {
             (CLIENT_PORT, DnsBody::Answer(answer)) => {
-                let turn = &mut SearchTurn { station: &mut self.station, now, out };
+                let turn = &mut SearchContext { station: &mut self.station, now, out };
                 self.searches
                     .iter_mut()
-                    .for_each(|search| search.answered(from, (id, &name), &answer, turn));
+                    .for_each(|search| search.on_answer(from, (id, &name), &answer, turn));
             }
-            (CLIENT_PORT, DnsBody::Updated(status)) => self.update.answered(id, status, now),
+            (CLIENT_PORT, DnsBody::Updated(status)) => self.update.on_answer(id, status, now),
             (_, DnsBody::Query)
                 if self.names_on_link().any(|own| own.0 == port && own.1 == name) =>
             {
@@ -122,20 +122,24 @@ impl Machine for Resolver {
                 }
             }
             ResolverInput::Resolve(request, name, by) => {
-                let mut search =
-                    NameSearch::new(request, name, by, &SearchTurn { station, now: now.time, out });
+                let mut search = NameSearch::new(
+                    request,
+                    name,
+                    by,
+                    &SearchContext { station, now: now.time, out },
+                );
                 match self.searches.len() < SEARCHES_MAX {
                     true => self.searches.push(search),
-                    false => out.push(search.end()),
+                    false => out.push(search.finish()),
                 }
             }
             ResolverInput::Netbios(request, addresses, way) => {
                 let waiting = self.searches.iter_mut().filter(|search| search.request == request);
-                waiting.for_each(|search| search.netbios_said(addresses, way));
+                waiting.for_each(|search| search.on_netbios_result(addresses, way));
             }
             ResolverInput::Datagram(from, port, bytes) => {
                 if let Some(message) = DnsMessage::decode(bytes) {
-                    self.heard(from, port, message, now.time, out);
+                    self.on_message(from, port, message, now.time, out);
                 }
             }
             ResolverInput::Flush => station.cache = AnswerCache::default(),
@@ -144,9 +148,9 @@ impl Machine for Resolver {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<ResolverOutput>) {
-        self.update.go_on(&mut self.station, now.time, out);
-        let turn = &mut SearchTurn { station: &mut self.station, now: now.time, out };
-        self.searches.retain_mut(|search| search.goes_on(turn));
+        self.update.advance(&mut self.station, now.time, out);
+        let turn = &mut SearchContext { station: &mut self.station, now: now.time, out };
+        self.searches.retain_mut(|search| search.advance(turn));
     }
 
     fn next_deadline(&self) -> Option<SimTime> {

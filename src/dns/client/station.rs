@@ -9,7 +9,7 @@ use std::sync::Arc;
 use winstorm_base::Outbox;
 
 #[derive(Debug)]
-pub(super) struct DnsStation {
+pub(super) struct ResolverState {
     pub config: Arc<ResolverConfig>,
     /// The host's DNS name, or `None` if the computer name is not a valid DNS name.
     pub name: Option<DnsName>,
@@ -20,7 +20,7 @@ pub(super) struct DnsStation {
     pub last_id: u16,
 }
 
-impl DnsStation {
+impl ResolverState {
     pub fn new_id(&mut self) -> u16 {
         self.last_id = self.last_id.wrapping_add(1);
         self.last_id
@@ -54,7 +54,7 @@ impl DnsStation {
     /// Returns the names to query, in order, to resolve `name`.
     pub fn candidates(&self, name: &DnsName) -> Vec<DnsName> {
         let mut all =
-            Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.under(suffix)));
+            Vec::from_iter(self.suffixes().iter().filter_map(|suffix| name.with_suffix(suffix)));
         match name.is_short() {
             true => all.extend(self.config.profile.asks_bare_name.then(|| name.clone())),
             false => all.insert(0, name.clone()),

@@ -2,7 +2,7 @@
 //! (KB246804).
 
 use super::io::ResolverOutput;
-use super::station::{DnsStation, send_to};
+use super::station::{ResolverState, send_to};
 use crate::{DnsBody, DnsMessage, DnsStatus};
 use winstorm_base::{Outbox, SimDuration, SimTime};
 
@@ -24,16 +24,16 @@ impl DynamicUpdate {
         DynamicUpdate { due: Some(due), ..DynamicUpdate::default() }
     }
 
-    pub fn go_on(
+    pub fn advance(
         &mut self,
-        station: &mut DnsStation,
+        station: &mut ResolverState,
         now: SimTime,
         out: &mut Outbox<ResolverOutput>,
     ) {
         if self.due.take_if(|due| *due <= now).is_none() || !station.config.profile.register {
             return;
         }
-        let Some(name) = station.name.as_ref().and_then(|name| name.under(station.domain()?))
+        let Some(name) = station.name.as_ref().and_then(|name| name.with_suffix(station.domain()?))
         else {
             return;
         };
@@ -49,7 +49,7 @@ impl DynamicUpdate {
         }
     }
 
-    pub fn answered(&mut self, id: u16, status: DnsStatus, now: SimTime) {
+    pub fn on_answer(&mut self, id: u16, status: DnsStatus, now: SimTime) {
         if self.sent > 0 && id == self.id && status != DnsStatus::Failed {
             *self = DynamicUpdate::at(now + REFRESH);
         }

@@ -7,11 +7,14 @@ use crate::{
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime, hash_bytes};
-use winstorm_netbios::nbt::model::NbtNews;
+use winstorm_netbios::nbt::model::NbtProtocolEvent;
 use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
-use winstorm_sim::{Addressees, Death, Desk, Ear, Heard, HostNotice, Life, Service, Topic, World};
+use winstorm_sim::{
+    Addressees, HostContext, HostNotice, HostState, Received, Service, StopKind, Subscription,
+    Topic, World,
+};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 
 #[derive(Debug)]
@@ -23,7 +26,7 @@ pub struct ResolverService {
     pub(super) machine: Resolver,
     /// The subnets on which the resolver answers LLMNR and mDNS queries.
     listens_on: Vec<SubnetId>,
-    is_carried: bool,
+    has_moved: bool,
 }
 
 /// Opens the LLMNR and mDNS ports so that a query is delivered only to the hosts that have the
@@ -32,7 +35,7 @@ pub(super) fn open_ports(world: &mut World) {
     for port in [LLMNR_PORT, MDNS_PORT] {
         world.open_port(port, |bytes| {
             DnsMessage::decode(bytes)
-                .map_or(Addressees::Nobody, |it| Addressees::All(topic_of(&it.name)))
+                .map_or(Addressees::NoHosts, |it| Addressees::All(topic_of(&it.name)))
         });
     }
 }
@@ -49,7 +52,7 @@ impl ResolverService {
             computer: computer.into(),
             machine,
             listens_on: Vec::new(),
-            is_carried: false,
+            has_moved: false,
         }
     }
 
@@ -58,13 +61,13 @@ impl ResolverService {
         self.machine.domain()
     }
 
-    pub fn tell(&mut self, input: ResolverInput<'_>, desk: &mut Desk<'_>) {
-        self.act(desk, |machine, now, out| machine.handle(input, now, out));
+    pub fn handle_input(&mut self, input: ResolverInput<'_>, desk: &mut HostContext<'_>) {
+        self.drive(desk, |machine, now, out| machine.handle(input, now, out));
     }
 
-    fn act(
+    fn drive(
         &mut self,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
         input: impl FnOnce(&mut Resolver, Now, &mut Outbox<ResolverOutput>),
     ) {
         let mut out = Outbox::default();
@@ -72,7 +75,7 @@ impl ResolverService {
         for output in &out.items {
             match *output {
                 ResolverOutput::Send(port, to, bytes) => {
-                    let (interface, _, own) = desk.way_to(*to.ip());
+                    let (interface, _, own) = desk.adapter_toward(*to.ip());
                     desk.send(
                         interface,
                         &PacketHeader::udp(SocketAddrV4::new(own, port), to),
@@ -93,33 +96,43 @@ impl ResolverService {
                     desk.notify(HostNotice::NameCall(NameCall::LookUp { request, name, part }));
                 }
                 ResolverOutput::Resolved { request, started, ref addresses, way } => {
-                    let addresses = desk.keep_addresses(addresses.iter().copied());
-                    desk.tell_news(NbtNews::Resolved { request, started, addresses, way });
+                    let addresses = desk.store_addresses(addresses.iter().copied());
+                    desk.emit_event(NbtProtocolEvent::Resolved {
+                        request,
+                        started,
+                        addresses,
+                        way,
+                    });
                 }
             }
         }
     }
 
     /// Makes the resolver answer LLMNR and mDNS queries on exactly these subnets.
-    fn listen(&mut self, subnets: Vec<SubnetId>, desk: &mut Desk<'_>) {
+    fn listen(&mut self, subnets: Vec<SubnetId>, desk: &mut HostContext<'_>) {
         let before = std::mem::replace(&mut self.listens_on, subnets);
         for (port, name) in self.machine.names_on_link() {
-            before.iter().for_each(|&on| desk.listen(on, port, topic_of(&name), Ear::Deaf));
+            before
+                .iter()
+                .for_each(|&on| desk.listen(on, port, topic_of(&name), Subscription::Unsubscribed));
             self.listens_on
                 .iter()
-                .for_each(|&on| desk.listen(on, port, topic_of(&name), Ear::Alone));
+                .for_each(|&on| desk.listen(on, port, topic_of(&name), Subscription::Exclusive));
         }
     }
 }
 
 impl Service for ResolverService {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         [CLIENT_PORT, LLMNR_PORT, MDNS_PORT].contains(&port)
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         if !heard.broadcast || desk.reaches_host(heard) {
-            self.tell(ResolverInput::Datagram(heard.from, heard.to.port(), heard.bytes), desk);
+            self.handle_input(
+                ResolverInput::Datagram(heard.from, heard.to.port(), heard.bytes),
+                desk,
+            );
         }
         None
     }
@@ -128,44 +141,44 @@ impl Service for ResolverService {
         self.machine.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
-        self.act(desk, Resolver::on_deadline);
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
+        self.drive(desk, Resolver::on_deadline);
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         let (subnets, addresses) = desk.adapters().map(|(_, on, address)| (on, address)).unzip();
         self.listen(subnets, desk);
-        self.tell(ResolverInput::Addresses(addresses), desk);
+        self.handle_input(ResolverInput::Addresses(addresses), desk);
     }
 
-    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
         self.listen(Vec::new(), desk);
         // A restarted host must not repeat the transaction IDs that it used before.
         let last_id = hash_bytes(&desk.time().0.to_le_bytes()) as u16;
         self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
     }
 
-    fn moved(&mut self, _: SubnetId, desk: &mut Desk<'_>) {
-        self.is_carried = true;
-        if desk.life() == Life::On {
+    fn moved(&mut self, _: SubnetId, desk: &mut HostContext<'_>) {
+        self.has_moved = true;
+        if desk.host_state() == HostState::On {
             self.resumed(desk);
         }
     }
 
-    fn resumed(&mut self, desk: &mut Desk<'_>) {
-        if std::mem::take(&mut self.is_carried) && !self.listens_on.is_empty() {
+    fn resumed(&mut self, desk: &mut HostContext<'_>) {
+        if std::mem::take(&mut self.has_moved) && !self.listens_on.is_empty() {
             self.boot(desk);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         match notice {
             HostNotice::NameReply(NameReply::LookedUp { request, addresses, way }) => {
-                self.tell(ResolverInput::Netbios(*request, addresses, *way), desk);
+                self.handle_input(ResolverInput::Netbios(*request, addresses, *way), desk);
             }
             HostNotice::Network { domain_servers, domain, .. } => {
                 let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
-                self.tell(ResolverInput::Lease(domain_servers, domain), desk);
+                self.handle_input(ResolverInput::Lease(domain_servers, domain), desk);
             }
             _ => {}
         }
@@ -177,13 +190,13 @@ pub(super) const HOOK: ResolverHook = ResolverHook {
     resolve: |host, LookupRequest { request, name, program, use_cache }, world, sched| {
         world.with(host, sched, |resolver: &mut ResolverService, desk| {
             if !use_cache {
-                resolver.tell(ResolverInput::Flush, desk);
+                resolver.handle_input(ResolverInput::Flush, desk);
             }
-            resolver.tell(ResolverInput::Resolve(request, name, program), desk);
+            resolver.handle_input(ResolverInput::Resolve(request, name, program), desk);
         });
     },
     is_in_domain: |host, name, world| {
         let domain = world.host(host).service().and_then(ResolverService::domain);
-        domain.is_some_and(|domain| domain.label().as_str().eq_ignore_ascii_case(name))
+        domain.is_some_and(|domain| domain.first_label().as_str().eq_ignore_ascii_case(name))
     },
 };

@@ -15,27 +15,27 @@ mod zones;
 pub use client::ResolverService;
 
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Protocol, Watching};
+use winstorm_scenario::{Instrumentation, Plugin};
 
 /// The DNS plugin.
-pub static DNS: Protocol = Protocol {
+pub static DNS: Plugin = Plugin {
     setup: Some(&setup::DnsSetup),
     steps: zones::STEPS,
-    other_words: &[
+    aliases: &[
         (&["suffix", "dns_suffix", "primary_suffix"], &["domain"]),
         (&["search_list", "suffix_list"], &["search"]),
         (&["globalnames", "gnz"], &["global_names"]),
         (&["resolver"], &["dns"]),
     ],
-    watching: Watching {
-        watcher: watch::watcher,
-        measures: &[(Heading::Servers, watch::MEASURES)],
+    instrumentation: Instrumentation {
+        collector: watch::collector,
+        metrics: &[(Heading::Servers, watch::MEASURES)],
         ranks: &[("dns.", Rank::Middle)],
-        narrator: narrator::narrator,
+        formatter: narrator::formatter,
         packet: packets::packet,
         state: state::state,
         lane: state::lane,
-        ..Watching::NOTHING
+        ..Instrumentation::EMPTY
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };

@@ -1,28 +1,28 @@
 //! Formats DNS server events as trace text.
 
-use super::server::DnsNews;
+use super::server::DnsProtocolEvent;
 use crate::{DnsServerEvent, DnsStatus};
 use std::sync::Arc;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
-use winstorm_scenario::{Narrator, Plan, Saying};
-use winstorm_sim::{Happening, World};
+use winstorm_scenario::{Annotation, EventFormatter, Plan};
+use winstorm_sim::{HostEvent, World};
 
-struct DnsNarrator;
+struct DnsFormatter;
 
-pub(super) fn narrator(_: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
-    Some(Box::new(DnsNarrator))
+pub(super) fn formatter(_: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    Some(Box::new(DnsFormatter))
 }
 
-impl Narrator for DnsNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, _: &World) -> Option<Saying> {
-        let DnsNews(name, event) = happening.what.news()?;
+impl EventFormatter for DnsFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, _: &World) -> Option<Annotation> {
+        let DnsProtocolEvent(name, event) = happening.kind.protocol_event()?;
         let (kind, says) = match event {
             DnsServerEvent::Answered(DnsStatus::Done) => return None,
             DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
-            DnsServerEvent::WinsSaid(Some(at)) => {
+            DnsServerEvent::WinsAnswered(Some(at)) => {
                 (Change, format!("learns from WINS that {name} is at {at}"))
             }
-            DnsServerEvent::WinsSaid(None) => {
+            DnsServerEvent::WinsAnswered(None) => {
                 (Routine, format!("learns that WINS does not know {name}"))
             }
             DnsServerEvent::WinsSilent => (Decision, format!("has asked WINS for {name} in vain")),

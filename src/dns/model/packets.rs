@@ -1,13 +1,13 @@
 //! Describes DNS, LLMNR and mDNS messages as text.
 
 use crate::{DnsBody, DnsMessage, DnsName, DnsStatus, LLMNR_PORT, MDNS_PORT, PORT};
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     let ports = [(PORT, "DNS"), (LLMNR_PORT, "LLMNR"), (MDNS_PORT, "mDNS")];
     let (_, by) = ports.into_iter().find(|(port, _)| header.has_port(*port))?;
     let DnsMessage { id, name, body } = DnsMessage::decode(payload)?;
@@ -16,7 +16,10 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
         DnsBody::Answer(answer) => match answer.status {
             DnsStatus::Done => (
                 "answer",
-                format!("the answer that {name} is at {}", some_of(answer.addresses.iter())),
+                format!(
+                    "the answer that {name} is at {}",
+                    abbreviate_list(answer.addresses.iter())
+                ),
             ),
             DnsStatus::NoSuchName => {
                 ("negative answer", format!("the answer that there is no {name}"))
@@ -26,7 +29,7 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
             }
         },
         DnsBody::Update(addresses, _) => {
-            ("update", format!("an update of {name} to {}", some_of(addresses.iter())))
+            ("update", format!("an update of {name} to {}", abbreviate_list(addresses.iter())))
         }
         DnsBody::Updated(DnsStatus::Done) => {
             ("confirmation", format!("a confirmation of an update in {name}"))
@@ -38,16 +41,16 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     } else {
         header.destination
     };
-    Some(PacketWords {
+    Some(PacketDescription {
         about: about(&name),
         transaction: Some(hash_bytes(format!("{asker} {id}").as_bytes())),
-        ..PacketWords::new(format!("{by} {label}"), format!("{says} ({by})"))
+        ..PacketDescription::new(format!("{by} {label}"), format!("{says} ({by})"))
     })
 }
 
 /// Returns the trace objects that `name` refers to. NetBIOS forms are included because lookups are
 /// identified by NetBIOS name.
 pub(super) fn about(name: &DnsName) -> Vec<String> {
-    let short = name.label().as_str().to_uppercase();
+    let short = name.first_label().as_str().to_uppercase();
     vec![name.to_string(), format!("{short}<20>"), format!("{short}<00>")]
 }

@@ -4,32 +4,36 @@ use super::words::PARAMETERS;
 use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::Setting;
-use winstorm_scenario::{Build, HostProfile, HostRef};
+use winstorm_scenario::{HostProfile, HostRef, PlanBuilder};
 
-pub fn dns_name(build: &mut Build<'_>, text: &str, span: Span) -> Option<DnsName> {
-    text.parse::<DnsName>().map_err(|why| build.mistake(span, why.to_string())).ok()
+pub fn dns_name(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Option<DnsName> {
+    text.parse::<DnsName>().map_err(|why| build.report_error(span, why.to_string())).ok()
 }
 
 /// Reads a list of DNS server addresses. A host that is not a DNS server is only a warning, because
 /// its silence may be intended.
-pub(super) fn dns_addresses(build: &mut Build<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
+pub(super) fn dns_addresses(build: &mut PlanBuilder<'_>, nodes: &[Item]) -> Vec<Ipv4Addr> {
     for node in nodes {
         let entry = node.text().and_then(|name| build.entry_of(*build.hosts_by_name.get(name)?));
         if let Some(entry) = entry.filter(|entry| entry.node.keys().get("dns_server").is_none()) {
             let message = format!("`{}` has no `dns_server`: it never answers", entry.key);
-            build.out.remark(Mistake::new(node.span, message));
+            build.out.warn(Diagnostic::new(node.span, message));
         }
     }
     build.addresses_of(nodes)
 }
 
-pub(super) fn read_resolver(build: &mut Build<'_>, host: HostRef, table: &Table) -> ResolverConfig {
+pub(super) fn read_resolver(
+    build: &mut PlanBuilder<'_>,
+    host: HostRef,
+    table: &Table,
+) -> ResolverConfig {
     let version = build.plan.group_of(host).profile;
     if version != HostProfile::Samba {
-        build.no_effect(table, "library", "only a Samba host has the choice");
+        build.warn_no_effect(table, "library", "only a Samba host has the choice");
     }
     let mut profile = PARAMETERS.read(Some(table), profile_of(version, table.text("library")));
     profile.order = table.get("order").map_or(profile.order, |node| read_order(build, node, false));
@@ -54,15 +58,15 @@ pub(super) fn read_resolver(build: &mut Build<'_>, host: HostRef, table: &Table)
         hosts_file: hosts_file(build, table.items("hosts_file")),
         profile,
     };
-    idle_at_resolver(build, host, &config, table);
+    warn_unused_resolver_keys(build, host, &config, table);
     config
 }
 
-fn read_order(build: &mut Build<'_>, node: &Item, is_smb: bool) -> SourceOrder {
+fn read_order(build: &mut PlanBuilder<'_>, node: &Item, is_smb: bool) -> SourceOrder {
     let stage = |node: &Item| {
         let sources = Vec::from_iter(node.items().iter().filter_map(NameSource::read));
         if sources.contains(&NameSource::Sockets) && (!is_smb || sources.len() > 1) {
-            build.mistake(
+            build.report_error(
                 node.span,
                 "`sockets` stands for all of `order`: it can only be a stage of `smb_order`",
             );
@@ -72,7 +76,7 @@ fn read_order(build: &mut Build<'_>, node: &Item, is_smb: bool) -> SourceOrder {
     node.items().iter().map(stage).collect()
 }
 
-fn hosts_file(build: &mut Build<'_>, lines: &[Item]) -> BTreeMap<DnsName, Ipv4Addr> {
+fn hosts_file(build: &mut PlanBuilder<'_>, lines: &[Item]) -> BTreeMap<DnsName, Ipv4Addr> {
     let mut names = BTreeMap::new();
     for line in lines {
         let text = line.text().and_then(|text| text.split('#').next()).unwrap_or_default();
@@ -94,7 +98,12 @@ fn hosts_file(build: &mut Build<'_>, lines: &[Item]) -> BTreeMap<DnsName, Ipv4Ad
     names
 }
 
-fn idle_at_resolver(build: &mut Build<'_>, host: HostRef, config: &ResolverConfig, table: &Table) {
+fn warn_unused_resolver_keys(
+    build: &mut PlanBuilder<'_>,
+    host: HostRef,
+    config: &ResolverConfig,
+    table: &Table,
+) {
     let (profile, has_lease) =
         (&config.profile, build.plan.hosts[host.index()].address.is_unspecified());
     let of_servers =
@@ -120,7 +129,7 @@ fn idle_at_resolver(build: &mut Build<'_>, host: HostRef, config: &ResolverConfi
         ),
     ];
     for (_, keys, why) in needs.into_iter().filter(|(has, ..)| !has) {
-        keys.iter().for_each(|key| build.no_effect(table, key, why));
+        keys.iter().for_each(|key| build.warn_no_effect(table, key, why));
     }
 }
 

@@ -5,13 +5,13 @@ use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{Death, Desk, Heard, News, Service};
+use winstorm_sim::{HostContext, ProtocolEvent, Received, Service, StopKind};
 
 /// A DNS server event for the collectors and the trace, with the name it concerns.
 #[derive(Clone, Debug)]
-pub(super) struct DnsNews(pub DnsName, pub DnsServerEvent);
+pub(super) struct DnsProtocolEvent(pub DnsName, pub DnsServerEvent);
 
-impl News for DnsNews {}
+impl ProtocolEvent for DnsProtocolEvent {}
 
 #[derive(Debug)]
 pub(super) struct DnsService {
@@ -27,32 +27,36 @@ impl DnsService {
 
 /// Carries out the server's outputs. A reply to the sender of `asked` is sent from the address that
 /// the request was sent to.
-fn act(out: &Outbox<DnsServerOutput>, asked: Option<&Heard<'_>>, desk: &mut Desk<'_>) {
+fn apply_outputs(
+    out: &Outbox<DnsServerOutput>,
+    asked: Option<&Received<'_>>,
+    desk: &mut HostContext<'_>,
+) {
     for output in &out.items {
         match *output {
             DnsServerOutput::Send(to, bytes) => {
-                let (interface, _, own) = desk.way_to(*to.ip());
+                let (interface, _, own) = desk.adapter_toward(*to.ip());
                 let from = asked
                     .filter(|it| it.from == to)
                     .map_or(SocketAddrV4::new(own, PORT), |it| it.to);
                 desk.send(interface, &PacketHeader::udp(from, to), out.bytes(bytes));
             }
             DnsServerOutput::Observe(ref name, event) => {
-                desk.tell_news(DnsNews(name.clone(), event))
+                desk.emit_event(DnsProtocolEvent(name.clone(), event))
             }
         }
     }
 }
 
 impl Service for DnsService {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         let mut out = Outbox::default();
         self.machine.handle((heard.from, heard.bytes), desk.now(), &mut out);
-        act(&out, Some(heard), desk);
+        apply_outputs(&out, Some(heard), desk);
         None
     }
 
@@ -60,20 +64,20 @@ impl Service for DnsService {
         self.machine.next_deadline()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         let mut out = Outbox::default();
         self.machine.on_deadline(desk.now(), &mut out);
-        act(&out, None, desk);
+        apply_outputs(&out, None, desk);
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         self.on_deadline(desk);
     }
 
-    fn gone(&mut self, how: Death, _: &mut Desk<'_>) {
+    fn on_host_down(&mut self, how: StopKind, _: &mut HostContext<'_>) {
         match how {
-            Death::Wipe => self.machine = DnsServer::new(self.installed.clone()),
-            Death::ShutDown | Death::Crash | Death::PowerCut => self.machine.restart(),
+            StopKind::Wipe => self.machine = DnsServer::new(self.installed.clone()),
+            StopKind::ShutDown | StopKind::Crash | StopKind::PowerCut => self.machine.restart(),
         }
     }
 }

@@ -5,27 +5,28 @@ use super::plan::DnsPlanExt;
 use super::reading::read_resolver;
 use super::server::DnsService;
 use super::words::KEYS;
-use super::zones::{dns_server, names_given, note_aliases, short_names};
+use super::zones::{dns_server, names_defined_by, note_aliases, short_names};
 use crate::{DnsName, DnsServerConfig, NameSource, ResolverConfig, Zone};
 use std::sync::Arc;
-use winstorm_base::figures::so_many;
-use winstorm_base::word_of;
+use winstorm_base::figures::pluralize;
+use winstorm_base::keyword_of;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_scenario::grammar::Brought;
-use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::grammar::ContributedKeys;
+use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
-    Build, Explained, FaultPlan, HostRef, Plan, RawWorld, ReadPass, Setup, Words, WorldPlan,
+    Describer, ExplainSections, FaultPlan, HostRef, Plan, PlanBuilder, ReadPass, Setup,
+    WorldBuilder, WorldPlan,
 };
 use winstorm_wire::NameError;
 
 pub(super) struct DnsSetup;
 
 impl Setup for DnsSetup {
-    fn keys(&self) -> &'static [Brought] {
+    fn keys(&self) -> &'static [ContributedKeys] {
         KEYS
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
         if pass != ReadPass::Settings {
             return;
         }
@@ -43,34 +44,39 @@ impl Setup for DnsSetup {
                 build.plan.set_part_of_group(host, config);
             }
         }
-        promise_names(&mut build.plan);
+        declare_dns_names(&mut build.plan);
     }
 
-    fn is_in(&self, plan: &Plan) -> bool {
+    fn is_used_by(&self, plan: &Plan) -> bool {
         plan.by_group()
             .any(|(host, _)| plan.resolver_of(host).is_some() || plan.dns_server_of(host).is_some())
     }
 
-    fn lacks(&self, plan: &Plan, needs: Needs, _: &[&FaultPlan]) -> Option<&'static str> {
-        (needs == Needs::Zones && plan.dns_servers().next().is_none())
+    fn missing_for_metric(
+        &self,
+        plan: &Plan,
+        needs: MetricRequirement,
+        _: &[&FaultPlan],
+    ) -> Option<&'static str> {
+        (needs == MetricRequirement::Zones && plan.dns_servers().next().is_none())
             .then_some("no host has a `dns_server`")
     }
 
-    fn explain(&self, plan: &Plan, said: &mut Explained) {
-        let (words, mut servers, mut resolvers) = (Words { plan }, Vec::new(), Vec::new());
+    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
+        let (words, mut servers, mut resolvers) = (Describer { plan }, Vec::new(), Vec::new());
         for (host, hosts) in plan.by_group() {
             let who = if let [one] = hosts { &one.name } else { &plan.group_of(host).template };
             servers.extend(
-                plan.dns_server_of(host).map(|it| vec![who.clone(), server_in_words(&words, it)]),
+                plan.dns_server_of(host).map(|it| vec![who.clone(), describe_server(&words, it)]),
             );
             resolvers.extend(
-                plan.resolver_of(host).map(|it| vec![who.clone(), resolver_in_words(&words, it)]),
+                plan.resolver_of(host).map(|it| vec![who.clone(), describe_resolver(&words, it)]),
             );
         }
-        said.behind_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
+        said.after_hosts.extend([("DNS servers", servers), ("resolvers", resolvers)]);
     }
 
-    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         for (host, own) in raw.plan.host_refs().zip(&raw.plan.hosts) {
             if let Some(config) = raw.plan.dns_server_of(host) {
                 raw.world.add_service(
@@ -104,12 +110,12 @@ fn with_replicas(plan: &WorldPlan, host: HostRef, config: &DnsServerConfig) -> D
 }
 
 /// Records the names that DNS provides and NetBIOS does not, for the oracles that evaluate lookups.
-fn promise_names(plan: &mut WorldPlan) {
+fn declare_dns_names(plan: &mut WorldPlan) {
     let mut given = Vec::new();
     for (first, hosts) in plan.by_group() {
         if let Some(config) = plan.dns_server_of(first) {
             let all = config.zones.iter().map(|zone| &zone.records).chain([&config.global_names]);
-            given.extend(all.flat_map(|records| names_given(plan, records)));
+            given.extend(all.flat_map(|records| names_defined_by(plan, records)));
         }
         let Some(config) = plan.resolver_of(first) else { continue };
         given.extend(
@@ -127,13 +133,13 @@ fn promise_names(plan: &mut WorldPlan) {
     plan.parts.of_mut().append(&mut given);
 }
 
-fn server_in_words(words: &Words<'_>, config: &DnsServerConfig) -> String {
+fn describe_server(words: &Describer<'_>, config: &DnsServerConfig) -> String {
     let asks = |what: &str, whom: &[_]| {
         (!whom.is_empty()).then(|| format!("asks {what}{}", words.addresses(whom)))
     };
     let zone = |zone: &Zone| {
         let own = [
-            Some(so_many(zone.records.len() as u64, "record")),
+            Some(pluralize(zone.records.len() as u64, "record")),
             zone.dynamic_update.then(|| "dynamic update".into()),
             asks("WINS at ", &zone.wins.servers),
         ];
@@ -141,7 +147,7 @@ fn server_in_words(words: &Words<'_>, config: &DnsServerConfig) -> String {
         format!("zone {}: {}", zone.name, asks("", &zone.forwarders).unwrap_or(own))
     };
     let global = Some(config.global_names.len() as u64).filter(|&count| count > 0);
-    let global = global.map(|count| format!("GlobalNames: {}", so_many(count, "record")));
+    let global = global.map(|count| format!("GlobalNames: {}", pluralize(count, "record")));
     Vec::from_iter(
         config
             .zones
@@ -153,8 +159,9 @@ fn server_in_words(words: &Words<'_>, config: &DnsServerConfig) -> String {
     .join("\n")
 }
 
-fn resolver_in_words(words: &Words<'_>, config: &ResolverConfig) -> String {
-    let stage = |stage: Vec<NameSource>| Vec::from_iter(stage.into_iter().map(word_of)).join(" + ");
+fn describe_resolver(words: &Describer<'_>, config: &ResolverConfig) -> String {
+    let stage =
+        |stage: Vec<NameSource>| Vec::from_iter(stage.into_iter().map(keyword_of)).join(" + ");
     let order =
         |is_smb| Vec::from_iter(config.profile.stages(is_smb).into_iter().map(stage)).join(", ");
     let list = |names: &[DnsName]| Vec::from_iter(names.iter().map(DnsName::as_str)).join(", ");

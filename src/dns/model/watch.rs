@@ -1,14 +1,14 @@
 //! Metrics for DNS servers.
 
 use super::plan::DnsPlanExt;
-use super::server::DnsNews;
+use super::server::DnsProtocolEvent;
 use crate::{DnsServerEvent, DnsStatus};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::definition::{Definition, measures};
-use winstorm_scenario::metrics::{Counts, Heading, Readings, Watcher};
-use winstorm_sim::Happening;
+use winstorm_scenario::metrics::definition::{MetricDefinition, measures};
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
+use winstorm_sim::HostEvent;
 
 measures! {
     YES = "dns.answered_yes", "1", Neither, Zones, "Queries that DNS servers answered with an address.";
@@ -20,19 +20,19 @@ measures! {
     REFUSED = "dns.updates_refused", "1", Less, Zones, "Those that they refused.";
 }
 
-struct DnsCounts(Counts);
+struct DnsCollector(Counts);
 
-pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     plan.dns_servers().next()?;
-    Some(Box::new(DnsCounts(Counts::of(MEASURES, Definition::is_counter))))
+    Some(Box::new(DnsCollector(Counts::of(MEASURES, MetricDefinition::is_counter))))
 }
 
-impl Watcher for DnsCounts {
-    fn happened(&mut self, happening: &Happening<'_>) -> Option<String> {
-        let counted = match happening.what.news::<DnsNews>()?.1 {
+impl Collector for DnsCollector {
+    fn on_event(&mut self, happening: &HostEvent<'_>) -> Option<String> {
+        let counted = match happening.kind.protocol_event::<DnsProtocolEvent>()?.1 {
             DnsServerEvent::Answered(DnsStatus::Done) => &YES,
             DnsServerEvent::Answered(_) => &NO,
-            DnsServerEvent::WinsSaid(address) => address.map(|_| &FROM_WINS)?,
+            DnsServerEvent::WinsAnswered(address) => address.map(|_| &FROM_WINS)?,
             DnsServerEvent::WinsSilent => &WINS_SILENT,
             DnsServerEvent::Updated => &UPDATES,
             DnsServerEvent::UpdateRefused(_) => &REFUSED,
@@ -42,6 +42,6 @@ impl Watcher for DnsCounts {
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
-        out.under(Heading::Servers).extend(self.0.measures(&[]));
+        out.under(Heading::Servers).extend(self.0.metrics(&[]));
     }
 }

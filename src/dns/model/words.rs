@@ -2,7 +2,7 @@
 
 use crate::{NameSource, ResolverProfile};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Brought, Key, Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{ContributedKeys, Key, Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, parameters, words};
 
 words! { NameSource {
@@ -10,9 +10,9 @@ words! { NameSource {
     "broadcast" => Broadcast, "sockets" => Sockets,
 } }
 
-pub(super) static KEYS: &[Brought] = &[Brought {
+pub(super) static KEYS: &[ContributedKeys] = &[ContributedKeys {
     to: "a host",
-    behind: "",
+    after: "",
     keys: &[
         key(
             "dns",
@@ -54,7 +54,7 @@ static CLIENT: Spec = Spec {
             ),
             key(
                 "library",
-                Word(&["glibc", "musl", "resolved"]),
+                Keyword(&["glibc", "musl", "resolved"]),
                 "Of a Samba host: what resolves there. Default glibc.",
             ),
         ],
@@ -134,7 +134,7 @@ static ZONE: Spec = Spec {
     ..spec(
         "a zone",
         &[
-            must("name", Text, "Its name: corp.example."),
+            required_key("name", Text, "Its name: corp.example."),
             key("dynamic_update", Switch, "Whether hosts may register. Default true."),
             key(
                 "ttl",
@@ -157,8 +157,8 @@ pub(super) static CHANGE: Spec = Spec {
     ..spec(
         "a change of a zone",
         &[
-            must("server", Hosts, "At which DNS servers."),
-            must("zone", Text, "Its name, or GlobalNames."),
+            required_key("server", Hosts, "At which DNS servers."),
+            required_key("zone", Text, "Its name, or GlobalNames."),
         ],
     )
 };

@@ -7,15 +7,17 @@ use super::words::CHANGE;
 use crate::{DnsName, DnsServerConfig, Zone, ZoneData};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::some_of;
-use winstorm_netbios::nbt::model::promised::{AliasOf, Given};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_netbios::nbt::model::promised::{NameAssignment, NetbiosAlias};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::{Kind, key};
-use winstorm_scenario::{Build, HostProfile, HostRef, Step, Word, WorldPlan, away, table_word};
+use winstorm_scenario::{
+    HostProfile, HostRef, Keyword, PlanBuilder, Step, WorldPlan, table_keyword, unavailable_reason,
+};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The steps that model administration of a DNS server.
-pub(super) static STEPS: &[Word<Step>] = &[table_word(
+pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     key("set_zone", Kind::Table(&CHANGE), "Changes records of a DNS zone, or its WINS record."),
     "An administrator opens DNS Manager and adds a host, an alias in GlobalNames, or clears \"Use WINS forward lookup\".",
     set_zone,
@@ -23,13 +25,19 @@ pub(super) static STEPS: &[Word<Step>] = &[table_word(
 
 type ZoneRecords = BTreeMap<DnsName, ZoneData>;
 
-pub(super) fn dns_server(build: &mut Build<'_>, host: HostRef, node: &Item) -> DnsServerConfig {
+pub(super) fn dns_server(
+    build: &mut PlanBuilder<'_>,
+    host: HostRef,
+    node: &Item,
+) -> DnsServerConfig {
     let (table, version) = (node.keys(), build.plan.group_of(host).profile);
-    if let Some(why) = version.lacks("DNS server").filter(|_| version != HostProfile::Samba) {
-        build.mistake(node.span, why);
+    if let Some(why) =
+        version.why_unsupported("DNS server").filter(|_| version != HostProfile::Samba)
+    {
+        build.report_error(node.span, why);
     }
     if build.plan.hosts[host.index()].address.is_unspecified() && !build.plan.subnets.is_empty() {
-        build.mistake(node.span, "a DNS server needs an address of its own");
+        build.report_error(node.span, "a DNS server needs an address of its own");
     }
     table
         .key_span("global_names")
@@ -39,13 +47,13 @@ pub(super) fn dns_server(build: &mut Build<'_>, host: HostRef, node: &Item) -> D
     for node in table.items("zones") {
         match read_zone(build, host, node.keys()) {
             Some(zone) if zones.iter().any(|other| other.name == zone.name) => {
-                build.mistake(node.span, format!("the zone `{}` is listed twice", zone.name));
+                build.report_error(node.span, format!("the zone `{}` is listed twice", zone.name));
             }
             zone => zones.extend(zone),
         }
     }
     if table.items("zones").is_empty() {
-        build.no_effect(
+        build.warn_no_effect(
             table,
             "global_names",
             "it is asked only for names in the server's own zones",
@@ -63,7 +71,7 @@ pub(super) fn dns_server(build: &mut Build<'_>, host: HostRef, node: &Item) -> D
     }
 }
 
-fn needs_global_names(build: &mut Build<'_>, host: HostRef, span: Span) {
+fn needs_global_names(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     let version = build.plan.group_of(host).profile;
     if !matches!(version, HostProfile::Later(_)) {
         build.out.refuse(
@@ -74,7 +82,7 @@ fn needs_global_names(build: &mut Build<'_>, host: HostRef, span: Span) {
     }
 }
 
-fn read_zone(build: &mut Build<'_>, host: HostRef, table: &Table) -> Option<Zone> {
+fn read_zone(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) -> Option<Zone> {
     let mut zone = Zone::new(dns_name(build, table.text("name")?, table.span("name"))?);
     if is_global(&zone.name) {
         build.out.refuse(
@@ -85,7 +93,7 @@ fn read_zone(build: &mut Build<'_>, host: HostRef, table: &Table) -> Option<Zone
     }
     let takes_updates = build.plan.group_of(host).profile >= HostProfile::W2k;
     if table.is_on("dynamic_update") && !takes_updates {
-        build.mistake(table.span("dynamic_update"), "dynamic update came with Windows 2000");
+        build.report_error(table.span("dynamic_update"), "dynamic update came with Windows 2000");
     }
     zone.dynamic_update = table.switch("dynamic_update").unwrap_or(takes_updates);
     zone.records =
@@ -96,28 +104,30 @@ fn read_zone(build: &mut Build<'_>, host: HostRef, table: &Table) -> Option<Zone
     zone.wins.timeout = table.value("wins_timeout").unwrap_or(zone.wins.timeout);
     zone.wins.cache = table.value("wins_cache").unwrap_or(zone.wins.cache);
     for key in ["wins_timeout", "wins_cache"].into_iter().filter(|_| table.get("wins").is_none()) {
-        build.no_effect(table, key, "the zone has no `wins`");
+        build.warn_no_effect(table, key, "the zone has no `wins`");
     }
     for key in ["records", "wins", "ttl", "dynamic_update"]
         .into_iter()
         .filter(|_| !zone.forwarders.is_empty())
     {
-        build.no_effect(table, key, "the zone is at its `forwarders`");
+        build.warn_no_effect(table, key, "the zone is at its `forwarders`");
     }
     Some(zone)
 }
 
 /// Reads the records of `zone`, or of GlobalNames if `zone` is `None`. An alias target without a
 /// dot is relative to the zone.
-fn read_records(build: &mut Build<'_>, table: &Table, zone: Option<&DnsName>) -> ZoneRecords {
+fn read_records(build: &mut PlanBuilder<'_>, table: &Table, zone: Option<&DnsName>) -> ZoneRecords {
     let whole = |name: DnsName| {
-        zone.filter(|zone| !name.is_in(zone)).and_then(|zone| name.under(zone)).unwrap_or(name)
+        zone.filter(|zone| !name.is_in(zone))
+            .and_then(|zone| name.with_suffix(zone))
+            .unwrap_or(name)
     };
     let mut records = ZoneRecords::new();
     for entry in &table.entries {
         let Some(name) = dns_name(build, &entry.key, entry.key_span) else { continue };
         if zone.is_none() && !name.is_short() {
-            build.mistake(entry.key_span, "GlobalNames has single labels only");
+            build.report_error(entry.key_span, "GlobalNames has single labels only");
         }
         let node = &entry.node;
         let data = match node.text().filter(|text| text.parse::<Ipv4Addr>().is_err()) {
@@ -127,7 +137,7 @@ fn read_records(build: &mut Build<'_>, table: &Table, zone: Option<&DnsName>) ->
             Some(text) => {
                 let Some(to) = dns_name(build, text, node.span) else { continue };
                 if !text.contains(char::is_alphabetic) || zone.is_none() && to.is_short() {
-                    build.mistake(
+                    build.report_error(
                         node.span,
                         format!("`{text}` is neither an address nor a whole name"),
                     );
@@ -136,7 +146,7 @@ fn read_records(build: &mut Build<'_>, table: &Table, zone: Option<&DnsName>) ->
             }
         };
         if records.insert(whole(name), data).is_some() {
-            build.mistake(entry.key_span, "this name has a record already");
+            build.report_error(entry.key_span, "this name has a record already");
         }
     }
     records
@@ -153,7 +163,7 @@ fn merged(mut records: ZoneRecords, changes: ZoneRecords) -> ZoneRecords {
     records
 }
 
-fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn set_zone(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let servers = build.host_set(table.get("server")?);
     let zone = dns_name(build, table.text("zone")?, table.span("zone"))?;
     let zone = Some(zone).filter(|zone| !is_global(zone));
@@ -161,37 +171,40 @@ fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         let name = build.plan.name_of(server).to_string();
         match (build.plan.dns_server_of(server), &zone) {
             (None, _) => {
-                build.mistake(table.span("server"), format!("`{name}` has no `dns_server`"))
+                build.report_error(table.span("server"), format!("`{name}` has no `dns_server`"))
             }
             (Some(_), None) => needs_global_names(build, server, table.span("zone")),
             (Some(config), Some(zone))
                 if config.zones.iter().any(|it| it.name == *zone && it.forwarders.is_empty()) => {}
             (Some(_), Some(zone)) => {
-                build.mistake(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
+                build.report_error(table.span("zone"), format!("`{name}` has no zone `{zone}`"))
             }
         }
     }
     let records = read_records(build, table.inner("records"), zone.as_ref());
     let wins = table.get("wins").map(|node| build.addresses_of(node.items()));
-    let mut changes =
-        Vec::from_iter(records.iter().map(|(name, data)| format!("{name} {}", in_words(data))));
+    let mut changes = Vec::from_iter(
+        records.iter().map(|(name, data)| format!("{name} {}", describe_record(data))),
+    );
     match &wins {
         Some(_) if zone.is_none() => {
-            build.mistake(table.span("wins"), "GlobalNames has no WINS record")
+            build.report_error(table.span("wins"), "GlobalNames has no WINS record")
         }
         Some(all) if all.is_empty() => changes.push("no WINS record".into()),
-        Some(all) => changes.push(format!("a WINS record for {}", build.words().addresses(all))),
+        Some(all) => {
+            changes.push(format!("a WINS record for {}", build.describer().addresses(all)))
+        }
         None if table.get("records").is_none() => {
             build.out.refuse(table.span("zone"), "this changes nothing", "add `records` or `wins`")
         }
         None => {}
     }
-    let changes = some_of(changes.iter());
+    let changes = abbreviate_list(changes.iter());
     let says =
-        format!("{}: zone {}: {changes}", build.words().hosts(&servers), table.text("zone")?);
-    let given = names_given(&build.plan, &records);
+        format!("{}: zone {}: {changes}", build.describer().hosts(&servers), table.text("zone")?);
+    let given = names_defined_by(&build.plan, &records);
     note_aliases(&mut build.plan, &given);
-    let step = Step::at_each(&servers, says, away, move |host, stage| {
+    let step = Step::at_each(&servers, says, unavailable_reason, move |host, stage| {
         let change = |config: &mut DnsServerConfig| {
             let own = match config.zones.iter_mut().find(|own| Some(&own.name) == zone.as_ref()) {
                 Some(own) => {
@@ -202,29 +215,29 @@ fn set_zone(build: &mut Build<'_>, table: &Table) -> Option<Step> {
             };
             *own = merged(std::mem::take(own), records.clone());
         };
-        if away(host, stage.world).is_none() {
+        if unavailable_reason(host, stage.world).is_none() {
             stage.world.with(host.id(), stage.sched, |it: &mut DnsService, _| {
                 change(&mut it.machine.config)
             });
         }
     });
-    Some(given.into_iter().fold(step, Step::tells))
+    Some(given.into_iter().fold(step, Step::with_fact))
 }
 
 /// Describes a record as the text that follows its name.
-pub(super) fn in_words(data: &ZoneData) -> String {
+pub(super) fn describe_record(data: &ZoneData) -> String {
     match data {
         ZoneData::Alias(to) => format!("is an alias of {to}"),
         ZoneData::Addresses(all) if all.is_empty() => "is deleted".into(),
-        ZoneData::Addresses(all) => format!("is at {}", some_of(all.iter())),
-        ZoneData::Registered(all, _) => format!("has registered {}", some_of(all.iter())),
+        ZoneData::Addresses(all) => format!("is at {}", abbreviate_list(all.iter())),
+        ZoneData::Registered(all, _) => format!("has registered {}", abbreviate_list(all.iter())),
     }
 }
 
 /// Returns the short names that `records` define, with their holders.
 ///
 /// A lookup that returns such a holder counts as correct, as it does for a static mapping.
-pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given> {
+pub(super) fn names_defined_by(plan: &WorldPlan, records: &ZoneRecords) -> Vec<NameAssignment> {
     /// The maximum number of records followed in an alias chain.
     const DEPTH: usize = 8;
     let zones = Vec::from_iter(plan.dns_servers().flat_map(|(_, config)| &config.zones));
@@ -241,7 +254,7 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
                 all.iter().copied().map(Err).collect()
             }
             ZoneData::Alias(to) => {
-                let computer = to.label().as_str().to_uppercase();
+                let computer = to.first_label().as_str().to_uppercase();
                 Vec::from_iter(
                     plan.host_refs()
                         .filter(|it| plan.hosts[it.index()].computer == computer)
@@ -250,7 +263,7 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
             }
         };
         given.extend(
-            holders.into_iter().flat_map(|holder| short_names(name.label().as_str(), holder)),
+            holders.into_iter().flat_map(|holder| short_names(name.first_label().as_str(), holder)),
         );
     }
     given
@@ -258,14 +271,14 @@ pub(super) fn names_given(plan: &WorldPlan, records: &ZoneRecords) -> Vec<Given>
 
 /// Records the names that DNS assigns to hosts as aliases, because they appear in no NetBT name
 /// table.
-pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[Given]) {
-    plan.parts
-        .of_mut()
-        .extend(given.iter().filter_map(|Given(name, _, by)| Some(AliasOf(*name, by.ok()?))));
+pub(super) fn note_aliases(plan: &mut WorldPlan, given: &[NameAssignment]) {
+    plan.parts.of_mut().extend(
+        given.iter().filter_map(|NameAssignment(name, _, by)| Some(NetbiosAlias(*name, by.ok()?))),
+    );
 }
 
 /// Returns the two NetBIOS names, `<00>` and `<20>`, that the DNS name `label` can substitute for.
-pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<Given> {
+pub(super) fn short_names(label: &str, holder: Result<HostRef, Ipv4Addr>) -> Vec<NameAssignment> {
     let names = [Suffix::WORKSTATION, Suffix::SERVER].map(|suffix| NetbiosName::new(label, suffix));
-    names.into_iter().flatten().map(|name| Given(name, false, holder)).collect()
+    names.into_iter().flatten().map(|name| NameAssignment(name, false, holder)).collect()
 }

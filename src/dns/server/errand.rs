@@ -10,7 +10,7 @@ use winstorm_wire::{NetbiosName, ScopeId, name_service};
 
 /// A client request that has not been answered yet.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct DnsAsker {
+pub(super) struct WaitingRequest {
     pub from: SocketAddrV4,
     pub id: u16,
     pub name: DnsName,
@@ -20,7 +20,7 @@ pub(super) struct DnsAsker {
 
 /// The kind of an upstream request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum ErrandKind {
+pub(super) enum UpstreamKind {
     /// A query or update that is passed to a forwarder.
     Forward(DnsBody),
     /// A WINS query. `ttl` and `negative_ttl` are the lifetimes, in seconds, of a positive and a
@@ -29,25 +29,25 @@ pub(super) enum ErrandKind {
 }
 
 #[derive(Debug)]
-pub(super) struct DnsErrand {
+pub(super) struct PendingUpstreamRequest {
     pub name: DnsName,
-    pub kind: ErrandKind,
+    pub kind: UpstreamKind,
     /// The servers still to try. The first is the one being queried.
     pub servers: VecDeque<Ipv4Addr>,
     pub timeout: SimDuration,
     pub due: SimTime,
-    pub waiting: Vec<DnsAsker>,
+    pub waiting: Vec<WaitingRequest>,
 }
 
-impl DnsErrand {
+impl PendingUpstreamRequest {
     /// Returns the destination and encoded bytes of the next request, or `None` if no server is
     /// left.
     pub fn request(&self, id: u16) -> Option<(SocketAddrV4, Vec<u8>)> {
         let (port, bytes) = match &self.kind {
-            ErrandKind::Forward(body) => {
+            UpstreamKind::Forward(body) => {
                 (PORT, DnsMessage { id, name: self.name.clone(), body: body.clone() }.encode(false))
             }
-            ErrandKind::Wins { name, .. } => {
+            UpstreamKind::Wins { name, .. } => {
                 let mut bytes = Vec::new();
                 compose::query(id, name, &ScopeId::none(), false, &mut bytes);
                 (name_service::PORT, bytes)

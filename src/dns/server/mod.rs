@@ -8,14 +8,14 @@ pub use zone::{DnsServerConfig, WinsLookup, Zone, ZoneData};
 
 use super::cache::AnswerCache;
 use super::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
-use errand::{DnsAsker, DnsErrand, ErrandKind};
+use errand::{PendingUpstreamRequest, UpstreamKind, WaitingRequest};
 use replicas::ReplicaBacklog;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
-use zone::{AnswerAt, seconds};
+use zone::{AnswerLocation, ttl_seconds};
 
 /// How long to wait for a forwarder's response (ForwardingTimeout).
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
@@ -42,7 +42,7 @@ pub enum DnsServerEvent {
     /// The server answered a query.
     Answered(DnsStatus),
     /// WINS answered the server's query with an address, or with a negative response (`None`).
-    WinsSaid(Option<Ipv4Addr>),
+    WinsAnswered(Option<Ipv4Addr>),
     /// No WINS server answered the server's query.
     WinsSilent,
     /// The server accepted a dynamic update from a host.
@@ -60,7 +60,7 @@ pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
     cache: AnswerCache,
-    errands: BTreeMap<u16, DnsErrand>,
+    pending: BTreeMap<u16, PendingUpstreamRequest>,
     backlogs: BTreeMap<Ipv4Addr, ReplicaBacklog>,
     last_id: u16,
 }
@@ -71,7 +71,7 @@ impl DnsServer {
         DnsServer {
             config,
             cache: AnswerCache::default(),
-            errands: BTreeMap::new(),
+            pending: BTreeMap::new(),
             backlogs: BTreeMap::new(),
             last_id: 0,
         }
@@ -80,45 +80,48 @@ impl DnsServer {
     /// Clears the cache and the pending requests, as a restart does. Zones and updates queued for
     /// replicas are kept.
     pub fn restart(&mut self) {
-        (self.cache, self.errands) = Default::default();
+        (self.cache, self.pending) = Default::default();
     }
 
-    fn query(&mut self, mut asker: DnsAsker, now: SimTime, out: &mut DnsOut) {
+    fn query(&mut self, mut asker: WaitingRequest, now: SimTime, out: &mut DnsOut) {
         let name = asker.aliases.last().unwrap_or(&asker.name).clone();
         let (kind, servers, timeout) = match self.config.find(&name, !asker.aliases.is_empty()) {
-            AnswerAt::Here(answer) => return reply(asker, DnsBody::Answer(answer), out),
-            AnswerAt::Alias(to) if asker.aliases.len() < ALIASES_MAX => {
+            AnswerLocation::Local(answer) => return reply(asker, DnsBody::Answer(answer), out),
+            AnswerLocation::Alias(to) if asker.aliases.len() < ALIASES_MAX => {
                 asker.aliases.push(to.clone());
                 return self.query(asker, now, out);
             }
-            AnswerAt::Alias(_) => {
+            AnswerLocation::Alias(_) => {
                 return reply(asker, DnsBody::Answer(DnsAnswer::failed()), out);
             }
-            AnswerAt::Wins(Zone { wins, ttl, .. }) => {
+            AnswerLocation::Wins(Zone { wins, ttl, .. }) => {
                 // WINS is queried for the workstation name, not the server name (Q173161).
-                let Ok(name) = NetbiosName::new(name.label().as_str(), Suffix::WORKSTATION) else {
+                let Ok(name) = NetbiosName::new(name.first_label().as_str(), Suffix::WORKSTATION)
+                else {
                     return reply(
                         asker,
-                        DnsBody::Answer(DnsAnswer::of(Vec::new(), seconds(*ttl))),
+                        DnsBody::Answer(DnsAnswer::of(Vec::new(), ttl_seconds(*ttl))),
                         out,
                     );
                 };
-                let kind = ErrandKind::Wins {
+                let kind = UpstreamKind::Wins {
                     name,
-                    ttl: seconds(wins.cache),
-                    negative_ttl: seconds(*ttl),
+                    ttl: ttl_seconds(wins.cache),
+                    negative_ttl: ttl_seconds(*ttl),
                 };
                 (kind, wins.servers.clone(), wins.timeout)
             }
-            AnswerAt::Forwarders(all) => {
-                (ErrandKind::Forward(DnsBody::Query), beyond(all, &asker), FORWARDER_TIMEOUT)
-            }
+            AnswerLocation::Forwarders(all) => (
+                UpstreamKind::Forward(DnsBody::Query),
+                eligible_forwarders(all, &asker),
+                FORWARDER_TIMEOUT,
+            ),
         };
         let nobody = servers.is_empty().then(|| DnsAnswer::of(Vec::new(), 0));
         match self.cache.get(&name, now).or(nobody) {
             Some(answer) => reply(asker, DnsBody::Answer(answer), out),
-            None => self.begin(
-                DnsErrand {
+            None => self.start_upstream_request(
+                PendingUpstreamRequest {
                     name,
                     kind,
                     servers: servers.into(),
@@ -134,29 +137,37 @@ impl DnsServer {
 
     fn update(
         &mut self,
-        asker: DnsAsker,
+        asker: WaitingRequest,
         addresses: Vec<Ipv4Addr>,
         ttl: u32,
         now: SimTime,
         out: &mut DnsOut,
     ) {
         let (name, update) = (asker.name.clone(), DnsBody::Update(addresses.clone(), ttl));
-        let place = match self.config.zone_of(&name).map_err(|all| beyond(all, &asker)) {
+        let place = match self.config.zone_of(&name).map_err(|all| eligible_forwarders(all, &asker))
+        {
             Ok(place) => place,
             Err(servers) if servers.is_empty() => return refuse(asker, "it has no such zone", out),
             // A real client finds the zone's server from the SOA record and contacts it directly.
             Err(servers) => {
                 let (kind, servers, timeout) =
-                    (ErrandKind::Forward(update), servers.into(), FORWARDER_TIMEOUT);
-                return self.begin(
-                    DnsErrand { name, kind, servers, timeout, due: now, waiting: vec![asker] },
+                    (UpstreamKind::Forward(update), servers.into(), FORWARDER_TIMEOUT);
+                return self.start_upstream_request(
+                    PendingUpstreamRequest {
+                        name,
+                        kind,
+                        servers,
+                        timeout,
+                        due: now,
+                        waiting: vec![asker],
+                    },
                     now,
                     out,
                 );
             }
         };
         let is_blocked =
-            self.config.block_updates && self.config.global_names.contains_key(&name.label());
+            self.config.block_updates && self.config.global_names.contains_key(&name.first_label());
         let zone = &mut self.config.zones[place];
         let is_replica = asker.from.port() == PORT && zone.replicas.contains(asker.from.ip());
         match zone.records.get(&name) {
@@ -181,38 +192,55 @@ impl DnsServer {
 
     /// Starts an upstream request, or adds the waiting clients to an identical request that is
     /// already pending.
-    fn begin(&mut self, mut errand: DnsErrand, now: SimTime, out: &mut DnsOut) {
+    fn start_upstream_request(
+        &mut self,
+        mut errand: PendingUpstreamRequest,
+        now: SimTime,
+        out: &mut DnsOut,
+    ) {
         if let Some(same) =
-            self.errands.values_mut().find(|it| it.name == errand.name && it.kind == errand.kind)
+            self.pending.values_mut().find(|it| it.name == errand.name && it.kind == errand.kind)
         {
             errand
                 .waiting
                 .retain(|asker| same.waiting.len() < WAITING_MAX && !same.waiting.contains(asker));
             same.waiting.append(&mut errand.waiting);
-        } else if self.errands.len() < WAITING_MAX {
+        } else if self.pending.len() < WAITING_MAX {
             self.last_id = self.last_id.wrapping_add(1);
-            self.ask(self.last_id, errand, now, out);
+            self.send_upstream_request(self.last_id, errand, now, out);
         }
     }
 
     /// Sends the request to the first remaining server, or fails it if no server is left.
-    fn ask(&mut self, id: u16, errand: DnsErrand, now: SimTime, out: &mut DnsOut) {
+    fn send_upstream_request(
+        &mut self,
+        id: u16,
+        errand: PendingUpstreamRequest,
+        now: SimTime,
+        out: &mut DnsOut,
+    ) {
         if let Some((to, bytes)) = errand.request(id) {
-            self.errands.insert(id, DnsErrand { due: now + errand.timeout, ..errand });
+            self.pending.insert(id, PendingUpstreamRequest { due: now + errand.timeout, ..errand });
             return send(to, &bytes, out);
         }
         let body = match errand.kind {
-            ErrandKind::Forward(DnsBody::Query) => DnsBody::Answer(DnsAnswer::failed()),
-            ErrandKind::Forward(_) => DnsBody::Updated(DnsStatus::Failed),
-            ErrandKind::Wins { negative_ttl, .. } => {
+            UpstreamKind::Forward(DnsBody::Query) => DnsBody::Answer(DnsAnswer::failed()),
+            UpstreamKind::Forward(_) => DnsBody::Updated(DnsStatus::Failed),
+            UpstreamKind::Wins { negative_ttl, .. } => {
                 out.push(DnsServerOutput::Observe(errand.name.clone(), DnsServerEvent::WinsSilent));
                 DnsBody::Answer(DnsAnswer::of(Vec::new(), negative_ttl))
             }
         };
-        self.end(errand, &body, now, out);
+        self.finish_upstream_request(errand, &body, now, out);
     }
 
-    fn end(&mut self, errand: DnsErrand, body: &DnsBody, now: SimTime, out: &mut DnsOut) {
+    fn finish_upstream_request(
+        &mut self,
+        errand: PendingUpstreamRequest,
+        body: &DnsBody,
+        now: SimTime,
+        out: &mut DnsOut,
+    ) {
         if let DnsBody::Answer(answer @ DnsAnswer { status: DnsStatus::Done, .. }) = body {
             self.cache.put(&errand.name, answer, SimDuration::MAX, now);
         }
@@ -223,7 +251,7 @@ impl DnsServer {
     ///
     /// Returns `None` if the packet does not answer a pending query. The name must match as well as
     /// the ID (Q197294).
-    fn wins_said(
+    fn on_wins_response(
         &mut self,
         from: Ipv4Addr,
         bytes: &[u8],
@@ -234,10 +262,10 @@ impl DnsServer {
             .ok()
             .filter(|it| it.flags.is_response() && it.opcode() == Opcode::Query)?;
         let errand =
-            self.errands.get(&packet.id).filter(|errand| errand.servers.front() == Some(&from))?;
-        let ErrandKind::Wins { name, ttl, negative_ttl } = errand.kind else { return None };
+            self.pending.get(&packet.id).filter(|errand| errand.servers.front() == Some(&from))?;
+        let UpstreamKind::Wins { name, ttl, negative_ttl } = errand.kind else { return None };
         let errand =
-            packet.is_about(&name, &ScopeId::none()).then(|| self.errands.remove(&packet.id))??;
+            packet.is_about(&name, &ScopeId::none()).then(|| self.pending.remove(&packet.id))??;
         let entries = packet
             .answer
             .iter()
@@ -247,16 +275,21 @@ impl DnsServer {
             Vec::from_iter(entries.filter(|it| !it.flags.is_group()).map(|it| it.address));
         out.push(DnsServerOutput::Observe(
             errand.name.clone(),
-            DnsServerEvent::WinsSaid(addresses.first().copied()),
+            DnsServerEvent::WinsAnswered(addresses.first().copied()),
         ));
         let ttl = if addresses.is_empty() { negative_ttl } else { ttl };
-        self.end(errand, &DnsBody::Answer(DnsAnswer::of(addresses, ttl)), now, out);
+        self.finish_upstream_request(
+            errand,
+            &DnsBody::Answer(DnsAnswer::of(addresses, ttl)),
+            now,
+            out,
+        );
         Some(())
     }
 
     /// Handles a response from another DNS server. Returns `None` if the message does not answer a
     /// forwarded request.
-    fn server_said(
+    fn on_dns_response(
         &mut self,
         from: Ipv4Addr,
         message: &DnsMessage,
@@ -265,26 +298,26 @@ impl DnsServer {
     ) -> Option<()> {
         if let (Some(backlog), DnsBody::Updated(_)) = (self.backlogs.get_mut(&from), &message.body)
         {
-            backlog.confirmed(message.id);
+            backlog.acknowledge(message.id);
         }
         let errand = self
-            .errands
+            .pending
             .get_mut(&message.id)
             .filter(|errand| errand.servers.front() == Some(&from))?;
         let is_final = match (&errand.kind, &message.body) {
-            (ErrandKind::Forward(DnsBody::Query), DnsBody::Answer(answer))
+            (UpstreamKind::Forward(DnsBody::Query), DnsBody::Answer(answer))
                 if errand.name == message.name =>
             {
                 answer.is_final()
             }
-            (ErrandKind::Forward(DnsBody::Update(..)), DnsBody::Updated(status)) => {
+            (UpstreamKind::Forward(DnsBody::Update(..)), DnsBody::Updated(status)) => {
                 *status != DnsStatus::Failed
             }
             _ => return None,
         };
         if is_final {
-            let errand = self.errands.remove(&message.id)?;
-            self.end(errand, &message.body, now, out);
+            let errand = self.pending.remove(&message.id)?;
+            self.finish_upstream_request(errand, &message.body, now, out);
         } else {
             errand.due = now;
         }
@@ -298,17 +331,21 @@ impl Machine for DnsServer {
 
     fn handle(&mut self, (from, bytes): Self::Input<'_>, now: Now, out: &mut DnsOut) {
         if from.port() == name_service::PORT {
-            self.wins_said(*from.ip(), bytes, now.time, out);
+            self.on_wins_response(*from.ip(), bytes, now.time, out);
         } else if let Some(message) = DnsMessage::decode(bytes) {
-            let asker =
-                DnsAsker { from, id: message.id, name: message.name.clone(), aliases: Vec::new() };
+            let asker = WaitingRequest {
+                from,
+                id: message.id,
+                name: message.name.clone(),
+                aliases: Vec::new(),
+            };
             match message.body {
                 DnsBody::Query => self.query(asker, now.time, out),
                 DnsBody::Update(addresses, ttl) => {
                     self.update(asker, addresses, ttl, now.time, out)
                 }
                 DnsBody::Answer(_) | DnsBody::Updated(_) => {
-                    _ = self.server_said(*from.ip(), &message, now.time, out)
+                    _ = self.on_dns_response(*from.ip(), &message, now.time, out)
                 }
             }
         }
@@ -317,10 +354,10 @@ impl Machine for DnsServer {
 
     fn on_deadline(&mut self, now: Now, out: &mut DnsOut) {
         for (id, mut errand) in
-            Vec::from_iter(self.errands.extract_if(.., |_, errand| errand.due <= now.time))
+            Vec::from_iter(self.pending.extract_if(.., |_, errand| errand.due <= now.time))
         {
             errand.servers.pop_front();
-            self.ask(id, errand, now.time, out);
+            self.send_upstream_request(id, errand, now.time, out);
         }
         for (&replica, backlog) in &mut self.backlogs {
             if let Some(message) = backlog.next(&mut self.last_id, now.time) {
@@ -330,25 +367,29 @@ impl Machine for DnsServer {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let errands = self.errands.values().map(|errand| errand.due);
+        let errands = self.pending.values().map(|errand| errand.due);
         errands.chain(self.backlogs.values().filter_map(ReplicaBacklog::due)).min()
     }
 }
 
 /// Returns `forwarders` without the one that forwarded this request, because two servers may
 /// forward to each other.
-fn beyond(forwarders: &[Ipv4Addr], asker: &DnsAsker) -> Vec<Ipv4Addr> {
+fn eligible_forwarders(forwarders: &[Ipv4Addr], asker: &WaitingRequest) -> Vec<Ipv4Addr> {
     let has_asked =
         |server| asker.aliases.is_empty() && asker.from == SocketAddrV4::new(server, PORT);
     forwarders.iter().copied().filter(|&server| !has_asked(server)).collect()
 }
 
-fn refuse(asker: DnsAsker, why: &'static str, out: &mut DnsOut) {
+fn refuse(asker: WaitingRequest, why: &'static str, out: &mut DnsOut) {
     out.push(DnsServerOutput::Observe(asker.name.clone(), DnsServerEvent::UpdateRefused(why)));
     reply(asker, DnsBody::Updated(DnsStatus::Refused), out);
 }
 
-fn reply(DnsAsker { from, id, mut name, aliases }: DnsAsker, mut body: DnsBody, out: &mut DnsOut) {
+fn reply(
+    WaitingRequest { from, id, mut name, aliases }: WaitingRequest,
+    mut body: DnsBody,
+    out: &mut DnsOut,
+) {
     if let DnsBody::Answer(answer) = &mut body {
         answer.aliases.splice(..0, aliases);
         out.push(DnsServerOutput::Observe(name.clone(), DnsServerEvent::Answered(answer.status)));

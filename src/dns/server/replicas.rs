@@ -22,7 +22,7 @@ impl ReplicaBacklog {
         self.waiting.insert(name.clone(), update.clone());
     }
 
-    pub fn confirmed(&mut self, id: u16) {
+    pub fn acknowledge(&mut self, id: u16) {
         self.sent.take_if(|(message, _)| message.id == id);
     }
 

@@ -84,8 +84,8 @@ pub struct DnsServerConfig {
 }
 
 /// The source of the answer for a name.
-pub(super) enum AnswerAt<'a> {
-    Here(DnsAnswer),
+pub(super) enum AnswerLocation<'a> {
+    Local(DnsAnswer),
     Alias(&'a DnsName),
     Wins(&'a Zone),
     Forwarders(&'a [Ipv4Addr]),
@@ -107,32 +107,34 @@ impl DnsServerConfig {
     ///
     /// `is_target` is `true` if `name` is the target of an alias. GlobalNames is then skipped,
     /// because otherwise `erp` could not point to `erp.plant`.
-    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerAt<'_> {
+    pub(super) fn find(&self, name: &DnsName, is_target: bool) -> AnswerLocation<'_> {
         let zone = match self.zone_of(name) {
             Ok(place) => &self.zones[place],
-            Err(forwarders) => return AnswerAt::Forwarders(forwarders),
+            Err(forwarders) => return AnswerLocation::Forwarders(forwarders),
         };
         let is_at_top = name.parent().as_ref() == Some(&zone.name);
         let leads_on = |data: &&ZoneData| !matches!(data, ZoneData::Alias(to) if to == name);
         let global = self
             .global_names
-            .get(&name.label())
+            .get(&name.first_label())
             .filter(|_| is_at_top && !is_target)
             .filter(leads_on);
-        let (local, ttl) = (zone.records.get(name), seconds(zone.ttl));
+        let (local, ttl) = (zone.records.get(name), ttl_seconds(zone.ttl));
         match if self.global_names_first { global.or(local) } else { local.or(global) } {
-            Some(ZoneData::Addresses(all)) => AnswerAt::Here(DnsAnswer::of(all.clone(), ttl)),
-            Some(ZoneData::Registered(all, ttl)) => {
-                AnswerAt::Here(DnsAnswer::of(all.clone(), *ttl))
+            Some(ZoneData::Addresses(all)) => {
+                AnswerLocation::Local(DnsAnswer::of(all.clone(), ttl))
             }
-            Some(ZoneData::Alias(to)) => AnswerAt::Alias(to),
-            None if is_at_top && !zone.wins.servers.is_empty() => AnswerAt::Wins(zone),
-            None => AnswerAt::Here(DnsAnswer::of(Vec::new(), ttl)),
+            Some(ZoneData::Registered(all, ttl)) => {
+                AnswerLocation::Local(DnsAnswer::of(all.clone(), *ttl))
+            }
+            Some(ZoneData::Alias(to)) => AnswerLocation::Alias(to),
+            None if is_at_top && !zone.wins.servers.is_empty() => AnswerLocation::Wins(zone),
+            None => AnswerLocation::Local(DnsAnswer::of(Vec::new(), ttl)),
         }
     }
 }
 
 /// Converts a duration to a time to live in seconds, capped as RFC 2181 section 8 requires.
-pub(super) fn seconds(time: SimDuration) -> u32 {
+pub(super) fn ttl_seconds(time: SimDuration) -> u32 {
     time.secs().min(i32::MAX as u64) as u32
 }

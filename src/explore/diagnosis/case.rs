@@ -1,28 +1,28 @@
 //! A failed run, and the means to replay it with changes.
 
-use super::chronicle::{Chronicle, Suspect};
+use super::chronicle::{CausalTrace, Suspect};
 use crate::run::{RunOptions, run};
 use crate::world_builder::BuildError;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{Breach, ExpectationResult, RunResult};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
 /// The approximate number of events before a failure that are traced.
-const TOLD_EVENTS: u64 = 600_000;
+const TRACED_EVENTS: u64 = 600_000;
 
 /// A failed run under diagnosis.
-pub struct Inquest<'a> {
+pub struct Diagnosis<'a> {
     pub(super) plan: &'a Arc<Plan>,
     pub(super) result: &'a RunResult,
     pub(super) failure: &'a ExpectationResult,
-    pub(super) breach: &'a Breach,
+    pub(super) violation: &'a Violation,
     stopped: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// An error that prevents a failure from being diagnosed.
 #[derive(Debug, thiserror::Error)]
-pub enum InquestError {
+pub enum DiagnosisError {
     /// The user interrupted the program.
     #[error("interrupted")]
     Stopped,
@@ -34,7 +34,7 @@ pub enum InquestError {
     Panicked(String),
 }
 
-impl<'a> Inquest<'a> {
+impl<'a> Diagnosis<'a> {
     /// Creates a diagnosis of `failure`, one of the expectations of `result`. Returns `None` if
     /// that expectation did not fail.
     ///
@@ -44,21 +44,21 @@ impl<'a> Inquest<'a> {
         result: &'a RunResult,
         failure: &'a ExpectationResult,
         stopped: &'a (dyn Fn() -> bool + Sync),
-    ) -> Option<Inquest<'a>> {
-        Some(Inquest { plan, result, failure, breach: failure.breach.as_ref()?, stopped })
+    ) -> Option<Diagnosis<'a>> {
+        Some(Diagnosis { plan, result, failure, violation: failure.violation.as_ref()?, stopped })
     }
 
     /// Returns the failed expectation, or `None` if a built-in invariant failed.
     pub(super) fn expectation(&self) -> Option<&ExpectPlan> {
-        self.plan.expects.get(self.place()?).map(|expect| &**expect)
+        self.plan.expects.get(self.failure_index()?).map(|expect| &**expect)
     }
 
-    fn place(&self) -> Option<usize> {
+    fn failure_index(&self) -> Option<usize> {
         self.result.expectations.iter().position(|one| one == self.failure)
     }
 
     /// Replays the run with the same seed and end time, unless `options` overrides them.
-    pub(super) fn again(&self, options: RunOptions<'_>) -> Result<RunResult, InquestError> {
+    pub(super) fn rerun(&self, options: RunOptions<'_>) -> Result<RunResult, DiagnosisError> {
         let mut goes_on = |_| !(self.stopped)();
         let options = RunOptions {
             seed: options.seed.or(Some(self.result.seed)),
@@ -71,18 +71,21 @@ impl<'a> Inquest<'a> {
             ..RunOptions::default()
         };
         let result = run(&self.result.scenario, self.plan, options)?;
-        if (self.stopped)() { Err(InquestError::Stopped) } else { Ok(result) }
+        if (self.stopped)() { Err(DiagnosisError::Stopped) } else { Ok(result) }
     }
 
     /// Returns the violation of the same expectation or invariant in the run `other`, if any.
-    pub(super) fn breach_of<'r>(&self, other: &'r RunResult) -> Option<&'r Breach> {
-        self.outcome_in(other)?.breach.as_ref().filter(|it| it.rule == self.breach.rule)
+    pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
+        self.outcome_in(other)?
+            .violation
+            .as_ref()
+            .filter(|it| it.invariant == self.violation.invariant)
     }
 
     /// Returns the result of the same expectation or invariants in the run `other`.
     pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
-        match self.breach.rule {
-            None => other.expectations.get(self.place()?),
+        match self.violation.invariant {
+            None => other.expectations.get(self.failure_index()?),
             Some(_) => other.expectations.iter().rfind(|one| one.name == self.failure.name),
         }
     }
@@ -94,20 +97,20 @@ impl<'a> Inquest<'a> {
     }
 
     /// Replays the run with `options` and returns its causal trace up to `until`.
-    pub(super) fn chronicle(
+    pub(super) fn causal_trace(
         &self,
         until: SimTime,
         options: RunOptions<'_>,
-    ) -> Result<Chronicle, InquestError> {
-        let share = u128::from(self.result.sim_time.0) * u128::from(TOLD_EVENTS);
+    ) -> Result<CausalTrace, DiagnosisError> {
+        let share = u128::from(self.result.sim_time.0) * u128::from(TRACED_EVENTS);
         let told = SimDuration(
             u64::try_from(share / u128::from(self.result.events.max(1))).unwrap_or(u64::MAX),
         );
         let mut chronicle =
-            Chronicle::new(self.plan.clone(), SimTime(until.0.saturating_sub(told.0)));
+            CausalTrace::new(self.plan.clone(), SimTime(until.0.saturating_sub(told.0)));
         let RunOptions { seed, without, skipped, .. } = options;
         let tracers = vec![&mut chronicle as _];
-        self.again(RunOptions {
+        self.rerun(RunOptions {
             seed,
             without,
             skipped,

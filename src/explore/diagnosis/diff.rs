@@ -5,13 +5,15 @@
 //! Two seeds differ in every millisecond, so the comparison covers only which host does what and
 //! how often, among the actions relevant to the failure.
 
-use super::case::{Inquest, InquestError, without};
+use super::case::{Diagnosis, DiagnosisError, without};
 use super::chronicle::Suspect;
-use super::reasons::{moments, without_figures};
+use super::reasons::{moments, without_numbers};
 use crate::run::RunOptions;
 use std::collections::{BTreeMap, VecDeque};
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::{NearRun, NonePasses, Parting, Reason, RunResult, Verdict};
+use winstorm_scenario::metrics::{
+    ComparisonRun, NoPassingRun, Reason, RunDivergence, RunResult, Verdict,
+};
 
 /// The event budget of the search over faults, and of the search over seeds. `SEARCH_RUNS` bounds
 /// the number of runs (min, max) regardless.
@@ -24,39 +26,40 @@ const SEEDS_COMPARED: usize = 8;
 /// The largest time difference at which two actions count as the same action, shifted.
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(1);
 
-impl Inquest<'_> {
+impl Diagnosis<'_> {
     /// Returns the nearest passing run, or a summary of the attempts if none passes.
     ///
     /// # Errors
     ///
-    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
-    pub fn nearest(&self) -> Result<Result<NearRun, NonePasses>, InquestError> {
+    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, DiagnosisError> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(SEARCH_RUNS.0, SEARCH_RUNS.1);
         let begun =
-            self.result.faults.partition_point(|span| span.from <= self.breach.at.as_secs_f64());
+            self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
         for occurrence in (0..begun).rev().take(runs) {
-            if self.again(without(Suspect::Fault(occurrence)))?.verdict() == Verdict::Pass {
-                return Ok(Ok(NearRun::WithoutFault(occurrence)));
+            if self.rerun(without(Suspect::Fault(occurrence)))?.verdict() == Verdict::Pass {
+                return Ok(Ok(ComparisonRun::WithoutFault(occurrence)));
             }
         }
         let mut passing = Vec::new();
         for seed in (1..=runs as u64).map(|n| self.result.seed.wrapping_add(n)) {
-            let other = self.again(options_of(NearRun::Seed(seed)))?;
+            let other = self.rerun(options_of(ComparisonRun::Seed(seed)))?;
             passing
                 .extend((other.verdict() == Verdict::Pass).then(|| (self.distance(&other), seed)));
             if passing.len() == SEEDS_COMPARED {
                 break;
             }
         }
-        let nearest = passing.into_iter().min().map(|(_, seed)| NearRun::Seed(seed));
-        Ok(nearest.ok_or(NonePasses { faults: begun.min(runs), seeds: runs }))
+        let nearest = passing.into_iter().min().map(|(_, seed)| ComparisonRun::Seed(seed));
+        Ok(nearest.ok_or(NoPassingRun { faults: begun.min(runs), seeds: runs }))
     }
 
     /// Returns the number of faults before the failure that occur in only one of the two runs.
     fn distance(&self, other: &RunResult) -> u32 {
         let mut balance: BTreeMap<String, i32> = BTreeMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
-            let before = run.faults.iter().filter(|span| span.from <= self.breach.at.as_secs_f64());
+            let before =
+                run.faults.iter().filter(|span| span.from <= self.violation.at.as_secs_f64());
             before.for_each(|span| *balance.entry(span.title()).or_default() += sign);
         }
         balance.into_values().map(i32::unsigned_abs).sum()
@@ -66,13 +69,13 @@ impl Inquest<'_> {
     ///
     /// # Errors
     ///
-    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
-    pub fn diff(&self, other: NearRun) -> Result<Parting, InquestError> {
-        let (at, chronicle, focus) = self.scene()?;
-        let verdict = self.again(options_of(other))?.verdict();
+    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    pub fn diff(&self, other: ComparisonRun) -> Result<RunDivergence, DiagnosisError> {
+        let (at, chronicle, focus) = self.failure_context()?;
+        let verdict = self.rerun(options_of(other))?.verdict();
         let ours = moments(&chronicle, &focus);
-        let theirs = moments(&self.chronicle(at, options_of(other))?, &focus);
-        Ok(Parting {
+        let theirs = moments(&self.causal_trace(at, options_of(other))?, &focus);
+        Ok(RunDivergence {
             failure: self.failure.clone(),
             at,
             other,
@@ -82,10 +85,10 @@ impl Inquest<'_> {
     }
 }
 
-fn options_of(other: NearRun) -> RunOptions<'static> {
+fn options_of(other: ComparisonRun) -> RunOptions<'static> {
     match other {
-        NearRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
-        NearRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
+        ComparisonRun::Seed(seed) => RunOptions { seed: Some(seed), ..RunOptions::default() },
+        ComparisonRun::WithoutFault(occurrence) => without(Suspect::Fault(occurrence)),
     }
 }
 
@@ -94,16 +97,16 @@ fn options_of(other: NearRun) -> RunOptions<'static> {
 fn side_by_side(
     ours: Vec<Reason>,
     theirs: Vec<Reason>,
-    other: NearRun,
+    other: ComparisonRun,
 ) -> Vec<[Option<Reason>; 2]> {
     let mut rows: Vec<[Option<Reason>; 2]> =
         ours.into_iter().map(|reason| [Some(reason), None]).collect();
     let mut left = theirs;
     // Pair exact matches first, so that a missing fault is not paired with its next occurrence.
     // Only with a different seed may matching actions be arbitrarily far apart.
-    let any = matches!(other, NearRun::Seed(_)).then_some(u64::MAX);
+    let any = matches!(other, ComparisonRun::Seed(_)).then_some(u64::MAX);
     for within in [0, SHIFT_MAX.0].into_iter().chain(any) {
-        let key = |it: &Reason| (it.who.clone(), without_figures(&it.says));
+        let key = |it: &Reason| (it.who.clone(), without_numbers(&it.description));
         let mut open: BTreeMap<_, VecDeque<(u64, usize)>> = BTreeMap::new();
         for (place, row) in rows.iter().enumerate() {
             if let [Some(reason), None] = row {

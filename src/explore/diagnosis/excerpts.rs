@@ -2,7 +2,7 @@
 //! run), and the time around each step and each start and end of a fault. Nothing is traced in
 //! between.
 
-use super::chronicle::Chronicle;
+use super::chronicle::CausalTrace;
 use crate::tracer::{TraceLine, Tracer};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ const MOMENTS_MAX: usize = 600;
 const LEAD: SimDuration = SimDuration::from_secs(2);
 
 /// A tracer that records excerpts of a run.
-pub struct ExcerptTaker {
-    chronicle: Chronicle,
+pub struct ExcerptRecorder {
+    trace: CausalTrace,
     /// The number of additional rows allowed from each time on.
     allowances: BTreeMap<SimTime, usize>,
     /// The earliest time in `allowances`.
@@ -32,24 +32,24 @@ pub struct ExcerptTaker {
     /// The start of the current excerpt, or `None` if not recording.
     since: Option<SimTime>,
     /// The time of the latest recorded event.
-    heard: SimTime,
+    last_event: SimTime,
     taken: Vec<Excerpt>,
 }
 
-impl ExcerptTaker {
+impl ExcerptRecorder {
     /// Creates a recorder for a run of `plan`. The interval `asked` is recorded in full, however
     /// many events it has.
-    pub fn new(plan: &Arc<Plan>, asked: Option<(SimTime, SimTime)>) -> ExcerptTaker {
-        let (chronicle, start) = (Chronicle::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
+    pub fn new(plan: &Arc<Plan>, asked: Option<(SimTime, SimTime)>) -> ExcerptRecorder {
+        let (chronicle, start) = (CausalTrace::new(plan.clone(), SimTime::ZERO), SimTime::ZERO);
         let (allowances, taken) = Default::default();
-        ExcerptTaker {
-            chronicle,
+        ExcerptRecorder {
+            trace: chronicle,
             allowances,
             next: start,
             left: ROWS_AT_START,
             asked,
             since: Some(start),
-            heard: start,
+            last_event: start,
             taken,
         }
     }
@@ -62,21 +62,17 @@ impl ExcerptTaker {
 
     fn close(&mut self, until: SimTime) {
         if let Some(from) = self.since.take() {
-            let rows = self
-                .chronicle
-                .take()
-                .into_iter()
-                .map(|deed| (deed.incident, deed.letter))
-                .collect();
+            let rows =
+                self.trace.take().into_iter().map(|deed| (deed.incident, deed.message)).collect();
             self.taken.push(Excerpt { from, until, rows });
         }
     }
 }
 
-impl Tracer for ExcerptTaker {
+impl Tracer for ExcerptRecorder {
     fn begin(&mut self, actors: &[String], faults: &[(SimTime, Option<SimTime>)]) {
-        self.chronicle.begin(actors, faults);
-        let moments = self.chronicle.marked.iter().take(MOMENTS_MAX);
+        self.trace.begin(actors, faults);
+        let moments = self.trace.marked.iter().take(MOMENTS_MAX);
         let share = ROWS_AROUND / moments.len().max(1);
         for &at in moments {
             *self.allowances.entry(SimTime(at.0.saturating_sub(LEAD.0))).or_default() += share / 8;
@@ -94,16 +90,16 @@ impl Tracer for ExcerptTaker {
             self.left > 0 || self.asked.is_some_and(|(from, until)| (from..=until).contains(&now));
         match wants {
             true => _ = self.since.get_or_insert(now),
-            false => self.close(self.heard),
+            false => self.close(self.last_event),
         }
         wants
     }
 
     fn line(&mut self, line: &TraceLine<'_>) {
-        let before = self.chronicle.deeds.len();
-        self.chronicle.add(line);
+        let before = self.trace.actions.len();
+        self.trace.add(line);
         // A broadcast with hundreds of receivers takes as much space as many rows.
-        let rows = self.chronicle.deeds.len() - before + line.postmarks.len() / 8;
-        (self.left, self.heard) = (self.left.saturating_sub(rows), line.dispatched.event.time);
+        let rows = self.trace.actions.len() - before + line.packet_events.len() / 8;
+        (self.left, self.last_event) = (self.left.saturating_sub(rows), line.dispatched.event.time);
     }
 }

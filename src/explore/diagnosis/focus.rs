@@ -3,18 +3,18 @@
 //! Conditions need not declare their subject. Hosts and objects have the same name everywhere, so
 //! the subject is whatever the text of the failure mentions.
 
-use super::case::Inquest;
-use super::chronicle::{Chronicle, Deed};
+use super::case::Diagnosis;
+use super::chronicle::{CausalTrace, TracedAction};
 use std::collections::BTreeSet;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::metrics::{IncidentKind, Letter, mentions};
+use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, mentions};
 
 /// The number of most recent actions on the failure's objects whose participants count as involved.
-const INVOLVING_DEEDS: usize = 12;
+const INVOLVING_ACTIONS: usize = 12;
 
 /// How relevant an action is to a failure, from least to most.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Nearness {
+pub(super) enum Relevance {
     /// The action concerns, as a whole, a host that interacted with the failure's objects or hosts.
     Involved,
     /// The action concerns, as a whole, a host that the failure names.
@@ -27,7 +27,7 @@ pub(super) enum Nearness {
 
 pub(super) struct Focus {
     /// The description of the failure, which occurred at `at`.
-    pub what: String,
+    pub description: String,
     pub at: SimTime,
     /// The word stems of the expectation's description.
     topics: BTreeSet<String>,
@@ -41,10 +41,10 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    pub fn of(case: &Inquest<'_>, (at, what): (SimTime, &str), chronicle: &Chronicle) -> Focus {
-        let condition = case.expectation().map_or("", |expect| &expect.condition.says);
+    pub fn of(case: &Diagnosis<'_>, (at, what): (SimTime, &str), chronicle: &CausalTrace) -> Focus {
+        let condition = case.expectation().map_or("", |expect| &expect.condition.description);
         let of_hosts =
-            chronicle.deeds.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
+            chronicle.actions.iter().filter(|deed| deed.incident.kind < IncidentKind::Step);
         let known: BTreeSet<&String> = of_hosts.flat_map(|deed| &deed.incident.about).collect();
         // Prefer the observed state to the expectation's text, which may cover all hosts.
         let objects = [what, condition].into_iter().map(|text| {
@@ -62,35 +62,35 @@ impl Focus {
             objects: { objects }.find(|found| !found.is_empty()).unwrap_or_default(),
             hosts: { hosts }.find(|found| !found.is_empty()).unwrap_or_default(),
             topics: stems(condition)
-                .filter(|_| case.breach.rule.is_none())
+                .filter(|_| case.violation.invariant.is_none())
                 .map(String::from)
                 .collect(),
             involved: BTreeSet::new(),
             survivors: (BTreeSet::new(), at),
-            what: what.into(),
+            description: what.into(),
             at,
         };
         if focus.objects.is_empty() {
             // The failure names no object, so use the objects of the message that triggered it.
-            let mut last = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at == at);
+            let mut last = chronicle.actions.iter().rev().take_while(|deed| deed.incident.at == at);
             let prompt = last.find_map(|deed| {
-                chronicle.prompted_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
+                chronicle.triggered_by(deed).filter(|_| focus.hosts.contains(&deed.incident.actor))
             });
             focus.objects.extend(prompt.iter().flat_map(|message| message.incident.about.clone()));
         }
         let near = chronicle
-            .deeds
+            .actions
             .iter()
             .rev()
-            .filter(|deed| focus.nearness(deed) >= Some(Nearness::Object));
+            .filter(|deed| focus.relevance(deed) >= Some(Relevance::Object));
         let quiet = near.clone().next().map_or(at, |deed| deed.incident.at);
-        focus.involved = near.take(INVOLVING_DEEDS).flat_map(parties).collect();
-        let since = chronicle.deeds.iter().rev().take_while(|deed| deed.incident.at > quiet);
-        let is_in_vain = |it: &Letter| {
+        focus.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
+        let since = chronicle.actions.iter().rev().take_while(|deed| deed.incident.at > quiet);
+        let is_in_vain = |it: &MessageDelivery| {
             !it.lost.is_empty() && it.to.is_some_and(|to| focus.involved.contains(&to))
         };
         let calls = since.filter(|deed| {
-            deed.incident.about.is_empty() && deed.letter.as_ref().is_some_and(is_in_vain)
+            deed.incident.about.is_empty() && deed.message.as_ref().is_some_and(is_in_vain)
         });
         focus.survivors = (calls.map(|deed| deed.incident.actor).collect(), quiet);
         focus
@@ -98,8 +98,9 @@ impl Focus {
 
     /// Returns whether an action mentions the topic of the expectation, such as an election, a
     /// datagram or event 1148.
-    pub fn is_on_topic(&self, deed: &Deed) -> bool {
-        self.objects.is_empty() && stems(&deed.incident.says).any(|stem| self.topics.contains(stem))
+    pub fn is_on_topic(&self, deed: &TracedAction) -> bool {
+        self.objects.is_empty()
+            && stems(&deed.incident.description).any(|stem| self.topics.contains(stem))
     }
 
     /// Returns whether the failure names `host`.
@@ -108,56 +109,56 @@ impl Focus {
     }
 
     /// Returns the relevance of an action to the failure, or `None` if it is unrelated.
-    pub fn nearness(&self, deed: &Deed) -> Option<Nearness> {
+    pub fn relevance(&self, deed: &TracedAction) -> Option<Relevance> {
         let incident = &deed.incident;
         let is_named = parties(deed).any(|party| self.hosts.contains(&party));
         let is_about = |object: &String| match incident.about.is_empty() {
-            true => mentions(&incident.says, object),
+            true => mentions(&incident.description, object),
             false => incident.about.contains(object),
         };
         let is_whole = incident.about.is_empty() || self.objects.is_empty();
         match self.objects.iter().any(is_about) {
-            true if is_named => Some(Nearness::Both),
-            true => Some(Nearness::Object),
+            true if is_named => Some(Relevance::Both),
+            true => Some(Relevance::Object),
             false if self.objects.is_empty() && (is_named || self.hosts.is_empty()) => {
                 // A host has many names and files, most of which are unrelated to the failure.
-                Some(if incident.about.is_empty() { Nearness::Object } else { Nearness::Host })
+                Some(if incident.about.is_empty() { Relevance::Object } else { Relevance::Host })
             }
-            false if is_whole && is_named => Some(Nearness::Host),
+            false if is_whole && is_named => Some(Relevance::Host),
             false => {
                 let survives =
                     self.survivors.0.contains(&incident.actor) && incident.at > self.survivors.1;
                 (survives || is_whole && self.involved.contains(&incident.actor))
-                    .then_some(Nearness::Involved)
+                    .then_some(Relevance::Involved)
             }
         }
     }
 
     /// Returns whether a fault targets a host that the failure names, or a step names one of its
     /// objects.
-    pub fn is_hit_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+    pub fn is_hit_by(&self, deed: &TracedAction, chronicle: &CausalTrace) -> bool {
         let is_victim =
             |&host: &ActorId| deed.incident.about.iter().any(|it| it == chronicle.name(host));
         self.hosts.iter().any(is_victim)
-            || self.objects.iter().any(|it| mentions(&deed.incident.says, it))
+            || self.objects.iter().any(|it| mentions(&deed.incident.description, it))
     }
 
     /// Returns whether a fault or step may affect the hosts or objects of the failure. A fault
     /// without target hosts affects the network, so it always may.
-    pub fn is_touched_by(&self, deed: &Deed, chronicle: &Chronicle) -> bool {
+    pub fn is_touched_by(&self, deed: &TracedAction, chronicle: &CausalTrace) -> bool {
         let incident = &deed.incident;
         let hosts = self.hosts.iter().chain(&self.involved).map(|&host| chronicle.name(host));
         let mut names = hosts.chain(self.objects.iter().map(String::as_str));
         incident.kind == IncidentKind::Fault && incident.about.is_empty()
             || names.any(|name| {
-                mentions(&incident.says, name) || incident.about.iter().any(|it| it == name)
+                mentions(&incident.description, name) || incident.about.iter().any(|it| it == name)
             })
     }
 }
 
 /// Returns the actor of an action, and its actual and intended recipients.
-fn parties(deed: &Deed) -> impl Iterator<Item = ActorId> + '_ {
-    let others = deed.letter.iter().flat_map(|letter| {
+fn parties(deed: &TracedAction) -> impl Iterator<Item = ActorId> + '_ {
+    let others = deed.message.iter().flat_map(|letter| {
         let missed = letter.lost.iter().filter_map(|lost| lost.1);
         letter.to.into_iter().chain(letter.taken.iter().map(|taken| taken.0)).chain(missed)
     });

@@ -12,5 +12,5 @@ mod reasons;
 mod when;
 mod why;
 
-pub use case::{Inquest, InquestError};
-pub use excerpts::ExcerptTaker;
+pub use case::{Diagnosis, DiagnosisError};
+pub use excerpts::ExcerptRecorder;

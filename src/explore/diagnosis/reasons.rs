@@ -1,12 +1,12 @@
 //! Turns traced actions into reasons: describes each with its trigger, merges repetitions, and
 //! weighs how informative each is.
 
-use super::chronicle::{Chronicle, Deed, Prompt};
-use super::focus::{Focus, Nearness};
+use super::chronicle::{ActionTrigger, CausalTrace, TracedAction};
+use super::focus::{Focus, Relevance};
 use crate::fingerprint::role_of;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{IncidentKind, Letter, Reason};
+use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason};
 use winstorm_sim::net::DropCause;
 
 /// The transit time above which a message counts as late. This is the shortest response timeout of
@@ -27,42 +27,44 @@ const ON_TOPIC: usize = 6;
 pub(super) struct Clue {
     pub reason: Reason,
     /// The index of the action in the causal trace.
-    pub place: usize,
+    pub index: usize,
     /// The actor and description, without numbers.
     pub shape: String,
     /// The `shape`, with the host reduced to its role unless the failure names it.
-    pub likeness: String,
+    pub role_shape: String,
     /// How informative the reason is; higher is better.
     pub weight: i32,
 }
 
 /// Returns the clues from the host actions relevant to a failure, latest first.
-pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
-    let of_hosts = chronicle.deeds.iter().enumerate().rev().filter(|(_, deed)| is_news(deed));
-    let near: Vec<(usize, &Deed, Nearness)> =
-        of_hosts.filter_map(|(place, deed)| Some((place, deed, focus.nearness(deed)?))).collect();
+pub(super) fn clues(chronicle: &CausalTrace, focus: &Focus) -> Vec<Clue> {
+    let of_hosts =
+        chronicle.actions.iter().enumerate().rev().filter(|(_, deed)| is_significant(deed));
+    let near: Vec<(usize, &TracedAction, Relevance)> =
+        of_hosts.filter_map(|(place, deed)| Some((place, deed, focus.relevance(deed)?))).collect();
     let mut clues: Vec<(Clue, u32, SimTime)> = Vec::new();
     // The number of later clues of each weight. A clue followed by many of similar weight is less
     // informative.
     let mut later = [0u32; 32];
     for (i, &(place, deed, nearness)) in near.iter().enumerate() {
-        let (at, who) = (deed.incident.at, chronicle.who(deed).to_string());
-        let mut says = in_words(deed, chronicle);
-        let shape = format!("{who} {}", without_figures(&says));
+        let (at, who) = (deed.incident.at, chronicle.actor_label(deed).to_string());
+        let mut says = describe_action(deed, chronicle);
+        let shape = format!("{who} {}", without_numbers(&says));
         let role = if focus.names(deed.incident.actor) { &who } else { role_of(&who) };
         let likeness = shape.replacen(&who, role, 1);
         let mut recent = clues.iter_mut().rev().take(REPEATS_WITHIN);
-        let repeats = deed.letter.is_some() || deed.incident.kind == IncidentKind::Routine;
+        let repeats = deed.message.is_some() || deed.incident.kind == IncidentKind::Routine;
         // A lookup that took seconds is not a repetition of one that was instant.
         let is_again = |clue: &Clue| {
-            clue.shape == shape && (deed.letter.is_some() || clue.reason.says.starts_with(&says))
+            clue.shape == shape
+                && (deed.message.is_some() || clue.reason.description.starts_with(&says))
         };
         if let Some((_, times, since)) = recent.find(|(clue, ..)| repeats && is_again(clue)) {
             (*times, *since) = (*times + 1, at);
             continue;
         }
         let earlier = near[i + 1..].iter().take(AWAITED_WITHIN).map(|near| near.1);
-        says.extend(prompt_in_words(deed, earlier, chronicle));
+        says.extend(describe_trigger(deed, earlier, chronicle));
         let own =
             weight_of(deed) + weight_at(nearness) + ON_TOPIC * usize::from(focus.is_on_topic(deed));
         let behind: u32 = later[own.saturating_sub(2)..].iter().sum();
@@ -70,9 +72,13 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
         let age = (focus.at.since(at).secs() / 4 + 1).ilog(4);
         // A time that the failure mentions gets no age penalty, and an action that restates the
         // failure is not a reason.
-        let is_named = SimTime::ZERO < at && at < focus.at && focus.what.contains(&at.to_string());
+        let is_named =
+            SimTime::ZERO < at && at < focus.at && focus.description.contains(&at.to_string());
         let is_echo = at == focus.at
-            && focus.what.strip_prefix(&who).is_some_and(|rest| rest.trim() == deed.incident.says)
+            && focus
+                .description
+                .strip_prefix(&who)
+                .is_some_and(|rest| rest.trim() == deed.incident.description)
             && deed.incident.kind == IncidentKind::Notable;
         let weight = match (is_echo, is_named) {
             (true, _) => 0,
@@ -80,14 +86,20 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
             _ => own as i32 - ((behind + 1).ilog2() + age) as i32,
         };
         clues.push((
-            Clue { reason: Reason { at, who, says }, place, shape, likeness, weight },
+            Clue {
+                reason: Reason { at, who, description: says },
+                index: place,
+                shape,
+                role_shape: likeness,
+                weight,
+            },
             1,
             at,
         ));
     }
     let counted = |(mut clue, times, since): (Clue, u32, SimTime)| {
         clue.reason
-            .says
+            .description
             .extend((times > 1).then(|| format!(" (the last of {times} since {since})")));
         clue
     };
@@ -96,38 +108,38 @@ pub(super) fn clues(chronicle: &Chronicle, focus: &Focus) -> Vec<Clue> {
 
 /// Returns whether a host performed the action, and it is more than a routine message that arrived
 /// on time.
-fn is_news(deed: &Deed) -> bool {
-    match &deed.letter {
-        Some(_) => deed.incident.kind != IncidentKind::Routine || has_mishap(deed),
+fn is_significant(deed: &TracedAction) -> bool {
+    match &deed.message {
+        Some(_) => deed.incident.kind != IncidentKind::Routine || is_lost_or_late(deed),
         None => deed.incident.kind < IncidentKind::Step,
     }
 }
 
 /// Returns whether the action is a message that was lost or late.
-fn has_mishap(deed: &Deed) -> bool {
-    deed.letter
+fn is_lost_or_late(deed: &TracedAction) -> bool {
+    deed.message
         .as_ref()
         .is_some_and(|letter| !letter.lost.is_empty() || lateness(deed, letter).is_some())
 }
 
 /// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
-pub(super) fn is_lost(deed: &Deed) -> bool {
+pub(super) fn is_lost(deed: &TracedAction) -> bool {
     deed.incident.kind != IncidentKind::Routine
-        && deed.letter.as_ref().is_some_and(|it| !it.lost.is_empty())
+        && deed.message.as_ref().is_some_and(|it| !it.lost.is_empty())
 }
 
-fn lateness(deed: &Deed, letter: &Letter) -> Option<SimDuration> {
+fn lateness(deed: &TracedAction, letter: &MessageDelivery) -> Option<SimDuration> {
     letter.taken.first().map(|taken| taken.1.since(deed.incident.at)).filter(|&took| took > LATE)
 }
 
-fn weight_of(deed: &Deed) -> usize {
-    match (deed.letter.is_some(), deed.incident.kind) {
+fn weight_of(deed: &TracedAction) -> usize {
+    match (deed.message.is_some(), deed.incident.kind) {
         (true, IncidentKind::Routine) => 3,
-        (true, _) if has_mishap(deed) => 6,
+        (true, _) if is_lost_or_late(deed) => 6,
         (true, _) => 1,
         // The fault's own line already reports this.
         (false, IncidentKind::Life | IncidentKind::Notable | IncidentKind::Change)
-            if deed.prompt == Prompt::Fault =>
+            if deed.trigger == ActionTrigger::Fault =>
         {
             0
         }
@@ -138,27 +150,27 @@ fn weight_of(deed: &Deed) -> usize {
     }
 }
 
-fn weight_at(nearness: Nearness) -> usize {
+fn weight_at(nearness: Relevance) -> usize {
     match nearness {
-        Nearness::Involved => 0,
-        Nearness::Host => 2,
-        Nearness::Object => 5,
-        Nearness::Both => 7,
+        Relevance::Involved => 0,
+        Relevance::Host => 2,
+        Relevance::Object => 5,
+        Relevance::Both => 7,
     }
 }
 
 /// Describes an action as a phrase that follows the name of its actor.
-fn in_words(deed: &Deed, chronicle: &Chronicle) -> String {
-    let Some(letter) = &deed.letter else { return deed.incident.says.clone() };
+fn describe_action(deed: &TracedAction, chronicle: &CausalTrace) -> String {
+    let Some(letter) = &deed.message else { return deed.incident.description.clone() };
     let to = letter.to.map_or("out", |to| chronicle.name(to));
-    format!("sends {to} {}{}", deed.incident.says, fate(deed, letter, chronicle))
+    format!("sends {to} {}{}", deed.incident.description, fate(deed, letter, chronicle))
 }
 
-fn fate(deed: &Deed, letter: &Letter, chronicle: &Chronicle) -> String {
+fn fate(deed: &TracedAction, letter: &MessageDelivery, chronicle: &CausalTrace) -> String {
     match (letter.lost.first(), letter.to) {
         (Some((cause, Some(_))), _) => {
             let missed = letter.lost.iter().filter_map(|lost| lost.1).map(|it| chronicle.name(it));
-            format!(", which does not reach {} ({cause})", some_of(missed))
+            format!(", which does not reach {} ({cause})", abbreviate_list(missed))
         }
         (Some((DropCause::Loss | DropCause::RuleLoss, _)), _) => {
             ", which is lost on the way".into()
@@ -172,30 +184,31 @@ fn fate(deed: &Deed, letter: &Letter, chronicle: &Chronicle) -> String {
 
 /// Describes what triggered a change or decision: a message, or a deadline that expired without a
 /// response.
-fn prompt_in_words<'a>(
-    deed: &Deed,
-    mut earlier: impl Iterator<Item = &'a Deed>,
-    chronicle: &Chronicle,
+fn describe_trigger<'a>(
+    deed: &TracedAction,
+    mut earlier: impl Iterator<Item = &'a TracedAction>,
+    chronicle: &CausalTrace,
 ) -> Option<String> {
-    if deed.letter.is_some() {
+    if deed.message.is_some() {
         return None;
     }
-    if let Some(message) = chronicle.prompted_by(deed) {
+    if let Some(message) = chronicle.triggered_by(deed) {
         let from = chronicle.name(message.incident.actor);
-        return Some(format!("; on `{}` from {from}", message.letter.as_ref()?.label));
+        return Some(format!("; on `{}` from {from}", message.message.as_ref()?.label));
     }
     let host = deed.incident.actor;
-    let has_taken = |letter: &Letter| letter.taken.iter().any(|taken| taken.0 == host);
-    let is_own = |other: &&Deed| {
-        let is_party =
-            |it: &Letter| other.incident.actor == host || it.to == Some(host) || has_taken(it);
-        other.letter.as_ref().is_some_and(is_party)
+    let has_taken = |letter: &MessageDelivery| letter.taken.iter().any(|taken| taken.0 == host);
+    let is_own = |other: &&TracedAction| {
+        let is_party = |it: &MessageDelivery| {
+            other.incident.actor == host || it.to == Some(host) || has_taken(it)
+        };
+        other.message.as_ref().is_some_and(is_party)
             && deed.incident.at.since(other.incident.at) < SimDuration::from_mins(1)
             && other.incident.about.iter().any(|object| deed.incident.about.contains(object))
     };
-    let awaited = earlier.find(is_own).filter(|_| deed.prompt == Prompt::Deadline)?;
-    let letter = awaited.letter.as_ref()?;
-    if has_taken(letter) || !has_mishap(awaited) {
+    let awaited = earlier.find(is_own).filter(|_| deed.trigger == ActionTrigger::Deadline)?;
+    let letter = awaited.message.as_ref()?;
+    if has_taken(letter) || !is_lost_or_late(awaited) {
         // The host was waiting for its disk, or for objections.
         let (time, from) =
             (deed.incident.at.since(awaited.incident.at), chronicle.name(awaited.incident.actor));
@@ -214,7 +227,7 @@ fn prompt_in_words<'a>(
 }
 
 /// Removes times, durations and counts from a sentence. Names and addresses are kept.
-pub(super) fn without_figures(says: &str) -> String {
+pub(super) fn without_numbers(says: &str) -> String {
     let is_figure = |word: &str| {
         word.trim_start_matches('(').starts_with(|c: char| c.is_ascii_digit())
             && word.matches('.').count() < 3
@@ -224,20 +237,20 @@ pub(super) fn without_figures(says: &str) -> String {
 
 /// Returns the faults, steps and actions relevant to a failure, in order, excluding messages that
 /// arrived on time.
-pub(super) fn moments(chronicle: &Chronicle, focus: &Focus) -> Vec<Reason> {
-    let worth = chronicle.deeds.iter().filter(|deed| match deed.incident.kind {
+pub(super) fn moments(chronicle: &CausalTrace, focus: &Focus) -> Vec<Reason> {
+    let worth = chronicle.actions.iter().filter(|deed| match deed.incident.kind {
         IncidentKind::Fault | IncidentKind::Heal | IncidentKind::Step => true,
-        _ if deed.letter.is_some() => {
-            let least = if is_lost(deed) { Nearness::Host } else { Nearness::Object };
-            has_mishap(deed) && focus.nearness(deed) >= Some(least)
+        _ if deed.message.is_some() => {
+            let least = if is_lost(deed) { Relevance::Host } else { Relevance::Object };
+            is_lost_or_late(deed) && focus.relevance(deed) >= Some(least)
         }
-        IncidentKind::Routine => focus.nearness(deed) == Some(Nearness::Both),
-        _ => focus.nearness(deed).is_some(),
+        IncidentKind::Routine => focus.relevance(deed) == Some(Relevance::Both),
+        _ => focus.relevance(deed).is_some(),
     });
     let told = worth.map(|deed| Reason {
         at: deed.incident.at,
-        who: chronicle.who(deed).into(),
-        says: in_words(deed, chronicle),
+        who: chronicle.actor_label(deed).into(),
+        description: describe_action(deed, chronicle),
     });
     told.collect()
 }

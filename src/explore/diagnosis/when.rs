@@ -3,7 +3,7 @@
 //! The run is replayed up to a given time and then continued with fresh random numbers, many times.
 //! The failure originates where the share of continuations that still fail rises most steeply.
 
-use super::case::{Inquest, InquestError};
+use super::case::{Diagnosis, DiagnosisError};
 use super::reasons;
 use crate::pool::in_order;
 use crate::run::RunOptions;
@@ -11,11 +11,11 @@ use winstorm_base::{Fork, SimDuration, SimTime};
 use winstorm_scenario::metrics::Likelihood;
 
 /// The maximum number of bisections of the steepest rise. Bisection also stops at a width of
-/// `NARROW`.
+/// `RESOLUTION`.
 const HALVINGS: usize = 10;
-const NARROW: SimDuration = SimDuration::from_millis(100);
+const RESOLUTION: SimDuration = SimDuration::from_millis(100);
 
-impl Inquest<'_> {
+impl Diagnosis<'_> {
     /// Estimates the probability of the failure from each of `moments` times, with `tries` runs
     /// each, and from additional times around the steepest rise.
     ///
@@ -23,20 +23,20 @@ impl Inquest<'_> {
     ///
     /// # Errors
     ///
-    /// Returns an [`InquestError`] if a replay is interrupted, cannot be built, or panics.
+    /// Returns an [`DiagnosisError`] if a replay is interrupted, cannot be built, or panics.
     pub fn when(
         &self,
         (moments, tries): (u32, u32),
         threads: usize,
         progress: impl Fn(usize, usize),
-    ) -> Result<Likelihood, InquestError> {
+    ) -> Result<Likelihood, DiagnosisError> {
         let mut curve = Likelihood {
             failure: self.failure.clone(),
             tries,
             points: Vec::new(),
             reasons: Vec::new(),
         };
-        let add = |curve: &mut Likelihood, at: SimTime| -> Result<u32, InquestError> {
+        let add = |curve: &mut Likelihood, at: SimTime| -> Result<u32, DiagnosisError> {
             let failed = self.failures_from(at, tries, threads)?;
             if let Err(place) = curve.points.binary_search_by_key(&at, |point| point.0) {
                 curve.points.insert(place, (at, failed));
@@ -45,7 +45,7 @@ impl Inquest<'_> {
             Ok(failed)
         };
         // A share that is too low at one time may still recover by the end of the run.
-        let mut last = self.breach.at;
+        let mut last = self.violation.at;
         if add(&mut curve, last)? < tries {
             last = SimTime::ZERO + self.result.sim_time;
             curve.points.push((last, tries));
@@ -56,12 +56,12 @@ impl Inquest<'_> {
         }
         for _ in 0..HALVINGS {
             let Some([(from, _), (until, _)]) = curve.step() else { break };
-            if until.since(from) > NARROW {
+            if until.since(from) > RESOLUTION {
                 add(&mut curve, SimTime(from.0.midpoint(until.0)))?;
             }
         }
         if let Some([(from, _), (until, _)]) = curve.step() {
-            let (_, chronicle, focus) = self.scene()?;
+            let (_, chronicle, focus) = self.failure_context()?;
             let within = reasons::moments(&chronicle, &focus)
                 .into_iter()
                 .filter(|it| from < it.at && it.at <= until);
@@ -70,13 +70,18 @@ impl Inquest<'_> {
         Ok(curve)
     }
 
-    fn failures_from(&self, at: SimTime, tries: u32, threads: usize) -> Result<u32, InquestError> {
+    fn failures_from(
+        &self,
+        at: SimTime,
+        tries: u32,
+        threads: usize,
+    ) -> Result<u32, DiagnosisError> {
         let work = |n: u64| {
             let options = RunOptions { fork: Fork::new(at, n), ..RunOptions::default() };
-            Some(self.again(options).map(|other| u32::from(self.breach_of(&other).is_some())))
+            Some(self.rerun(options).map(|other| u32::from(self.violation_in(&other).is_some())))
         };
         let mut outcomes = Vec::new();
         in_order(threads, tries.into(), work, |_, outcome| outcomes.push(outcome));
-        outcomes.into_iter().map(|outcome| outcome.map_err(InquestError::Panicked)?).sum()
+        outcomes.into_iter().map(|outcome| outcome.map_err(DiagnosisError::Panicked)?).sum()
     }
 }

@@ -4,17 +4,19 @@
 //! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
 //! step is to blame is tested rather than guessed: the run is replayed without it.
 
-use super::case::{Inquest, InquestError, without};
-use super::chronicle::{Chronicle, Deed, Suspect};
+use super::case::{Diagnosis, DiagnosisError, without};
+use super::chronicle::{CausalTrace, Suspect, TracedAction};
 use super::focus::Focus;
-use super::reasons::{Clue, clues, is_lost, without_figures};
+use super::reasons::{Clue, clues, is_lost, without_numbers};
 use crate::run::RunOptions;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::{Breach, Expected, Explanation, IncidentKind, Reason, Verdict};
-use winstorm_scenario::{Choose, How};
+use winstorm_scenario::metrics::{
+    ExpectationKind, Explanation, IncidentKind, Reason, Verdict, Violation,
+};
+use winstorm_scenario::{ConditionEvaluation, Selection};
 
 /// The number of reasons in the short explanation. `CHAIN` is the number in the standard one.
 const BRIEF: usize = 3;
@@ -36,16 +38,16 @@ const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
 /// The weights of faults and steps, on the same scale as those of host actions.
 const NEEDED: i32 = 100;
 const TOUCHING: i32 = 9;
-const ASIDE: i32 = -100;
+const UNRELATED: i32 = -100;
 
-impl Inquest<'_> {
+impl Diagnosis<'_> {
     /// Explains what led to the failure.
     ///
     /// # Errors
     ///
-    /// Returns an [`InquestError`] if a replay is interrupted or cannot be built.
-    pub fn why(&self) -> Result<Explanation, InquestError> {
-        let (at, chronicle, focus) = self.scene()?;
+    /// Returns an [`DiagnosisError`] if a replay is interrupted or cannot be built.
+    pub fn why(&self) -> Result<Explanation, DiagnosisError> {
+        let (at, chronicle, focus) = self.failure_context()?;
         let mut remarks = Vec::new();
         let mut clues = clues(&chronicle, &focus);
         let suspects = self.suspects(&chronicle, &focus, &mut remarks)?;
@@ -60,62 +62,76 @@ impl Inquest<'_> {
         let is_fault = |clue: &Clue| clue.reason.who == "fault";
         let root = suspects
             .iter()
-            .filter(|it| it.weight > ASIDE)
-            .max_by_key(|it| (it.weight, is_fault(it), it.place));
-        if let Some(lost) = root.and_then(|root| self.stopped_by(root, &mut clues, &chronicle)) {
+            .filter(|it| it.weight > UNRELATED)
+            .max_by_key(|it| (it.weight, is_fault(it), it.index));
+        if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &chronicle))
+        {
             lost.weight = NEEDED;
         }
         let waiting = self.waiting(at);
         let room = BRIEF - usize::from(root.is_some()) - usize::from(waiting.is_some());
         let told = |mut chosen: Vec<&Clue>| {
-            chosen.sort_by_key(|clue| Reverse(clue.place));
-            chosen.dedup_by_key(|clue| clue.place);
+            chosen.sort_by_key(|clue| Reverse(clue.index));
+            chosen.dedup_by_key(|clue| clue.index);
             Vec::from_iter(waiting.iter().chain(chosen.iter().map(|clue| &clue.reason)).cloned())
         };
-        clues.sort_by_key(|clue| Reverse((clue.weight, clue.reason.at, clue.reason.says.len())));
-        let brief = told(weightiest(&clues, room).chain(root).collect());
+        clues.sort_by_key(|clue| {
+            Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
+        });
+        let brief = told(top_clues(&clues, room).chain(root).collect());
         let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
-        let chain = told(weightiest(&clues, CHAIN - BRIEF).chain(needed).collect());
+        let chain = told(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
         let all = told(clues.iter().chain(&suspects).collect());
-        let around = weightiest(&clues, CHAIN - BRIEF)
-            .map(|clue| chronicle.excerpt(clue.place, ROWS_AROUND, ROWS_AROUND));
+        let around = top_clues(&clues, CHAIN - BRIEF)
+            .map(|clue| chronicle.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts = around
-            .chain([chronicle.excerpt(chronicle.deeds.len(), ROWS_BEFORE, 0)])
+            .chain([chronicle.excerpt(chronicle.actions.len(), ROWS_BEFORE, 0)])
             .flatten()
             .collect();
-        Ok(Explanation { failure: self.failure.clone(), at, brief, chain, all, remarks, excerpts })
+        Ok(Explanation {
+            failure: self.failure.clone(),
+            at,
+            brief,
+            chain,
+            all,
+            warnings: remarks,
+            excerpts,
+        })
     }
 
     /// Returns the last message lost while the necessary network fault `root` was active, since
     /// losing messages is all that such a fault does. Returns `None` for an invariant, which must
     /// hold whatever is lost.
-    fn stopped_by<'c>(
+    fn message_lost_to<'c>(
         &self,
         root: &Clue,
         clues: &'c mut [Clue],
-        chronicle: &Chronicle,
+        chronicle: &CausalTrace,
     ) -> Option<&'c mut Clue> {
-        let Suspect::Fault(occurrence) = chronicle.deeds[root.place].suspect? else { return None };
+        let Suspect::Fault(occurrence) = chronicle.actions[root.index].suspect? else {
+            return None;
+        };
         let span = &self.result.faults[occurrence];
-        let explains = root.weight >= NEEDED && span.hit.is_empty() && self.breach.rule.is_none();
+        let explains =
+            root.weight >= NEEDED && span.hit.is_empty() && self.violation.invariant.is_none();
         let mut during = clues
             .iter_mut()
             .filter(|it| (span.from..=span.until).contains(&it.reason.at.as_secs_f64()));
-        during.find(|clue| explains && is_lost(&chronicle.deeds[clue.place]))
+        during.find(|clue| explains && is_lost(&chronicle.actions[clue.index]))
     }
 
     /// Returns the time of the failure, the causal trace up to that time, and the subject of the
     /// failure.
-    pub(super) fn scene(&self) -> Result<(SimTime, Chronicle, Focus), InquestError> {
-        let at = self.moment()?;
-        let chronicle = self.chronicle(at, RunOptions::default())?;
-        let mut what = self.breach.what.clone();
-        if at < self.breach.at {
+    pub(super) fn failure_context(&self) -> Result<(SimTime, CausalTrace, Focus), DiagnosisError> {
+        let at = self.failure_time()?;
+        let chronicle = self.causal_trace(at, RunOptions::default())?;
+        let mut what = self.violation.description.clone();
+        if at < self.violation.at {
             // A metric names no host, so use the action that has just completed.
-            let last = chronicle.deeds.iter().rfind(|deed| deed.letter.is_none());
-            what.extend(
-                last.map(|deed| format!(" {} {}", chronicle.who(deed), deed.incident.says)),
-            );
+            let last = chronicle.actions.iter().rfind(|deed| deed.message.is_none());
+            what.extend(last.map(|deed| {
+                format!(" {} {}", chronicle.actor_label(deed), deed.incident.description)
+            }));
         }
         let focus = Focus::of(self, (at, &what), &chronicle);
         Ok((at, chronicle, focus))
@@ -123,15 +139,16 @@ impl Inquest<'_> {
 
     /// Returns the time of the failure. A metric is evaluated at the end of the run; if it cannot
     /// decrease, it failed at the end of the shortest run that violates its limit.
-    fn moment(&self) -> Result<SimTime, InquestError> {
+    fn failure_time(&self) -> Result<SimTime, DiagnosisError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
-        let (mut sound, mut broken) = (0, self.breach.at.0);
-        let fails_by = |until| -> Result<bool, InquestError> {
+        let (mut sound, mut broken) = (0, self.violation.at.0);
+        let fails_by = |until| -> Result<bool, DiagnosisError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
-            Ok(self.breach_of(&self.again(options)?).is_some())
+            Ok(self.violation_in(&self.rerun(options)?).is_some())
         };
-        let is_measure =
-            self.expectation().is_some_and(|it| matches!(it.condition.how, How::Measure(_)));
+        let is_measure = self
+            .expectation()
+            .is_some_and(|it| matches!(it.condition.evaluation, ConditionEvaluation::Metric(_)));
         if is_measure
             && self.runs_within(TRIAL_EVENTS) >= TRIALS_MAX
             && fails_by(broken.saturating_sub(1))?
@@ -146,32 +163,33 @@ impl Inquest<'_> {
 
     /// Describes what a failed goal was waiting for. Returns `None` for other kinds of expectation.
     fn waiting(&self, at: SimTime) -> Option<Reason> {
-        let is_goal = matches!(self.failure.kind, Expected::Goal | Expected::Reach);
-        let wanted = &self.expectation().filter(|_| is_goal)?.condition.says;
+        let is_goal = matches!(self.failure.kind, ExpectationKind::Goal | ExpectationKind::Reach);
+        let wanted = &self.expectation().filter(|_| is_goal)?.condition.description;
         let mut says = format!("is waiting for this: {wanted}");
         says.extend(
-            (!self.failure.detail.contains(&self.breach.what))
-                .then(|| format!("; but {}", self.breach.what)),
+            (!self.failure.detail.contains(&self.violation.description))
+                .then(|| format!("; but {}", self.violation.description)),
         );
-        Some(Reason { at, who: "the goal".into(), says })
+        Some(Reason { at, who: "the goal".into(), description: says })
     }
 
     /// Returns a clue for each fault and step before the failure, with the outcome of a replay
     /// without it.
     fn suspects(
         &self,
-        chronicle: &Chronicle,
+        chronicle: &CausalTrace,
         focus: &Focus,
         remarks: &mut Vec<String>,
-    ) -> Result<Vec<Clue>, InquestError> {
-        let deeds = chronicle.deeds.iter().enumerate().rev();
+    ) -> Result<Vec<Clue>, DiagnosisError> {
+        let deeds = chronicle.actions.iter().enumerate().rev();
         let mut all: Vec<_> =
             deeds.filter_map(|(place, deed)| Some((place, deed, deed.suspect?))).collect();
         all.sort_by_cached_key(|(_, deed, _)| !focus.is_touched_by(deed, chronicle));
         let trials = self.runs_within(TRIAL_EVENTS).min(TRIALS_MAX);
-        let is_soon = |other: &Breach| other.at <= self.breach.at + SAME_WITHIN;
-        let is_alike =
-            |other: &Breach| without_figures(&other.what) == without_figures(&self.breach.what);
+        let is_soon = |other: &Violation| other.at <= self.violation.at + SAME_WITHIN;
+        let is_alike = |other: &Violation| {
+            without_numbers(&other.description) == without_numbers(&self.violation.description)
+        };
         let has_faults = all.iter().any(|(_, deed, _)| deed.incident.kind == IncidentKind::Fault);
         let peace = RunOptions {
             skipped: (0..self.result.faults.len()).collect(),
@@ -180,11 +198,11 @@ impl Inquest<'_> {
         let in_peace = has_faults
             && trials > 0
             && self
-                .breach_of(&self.again(peace)?)
+                .violation_in(&self.rerun(peace)?)
                 .is_some_and(|other| is_soon(other) && is_alike(other));
         let mut clues = Vec::new();
         for (n, &(place, deed, suspect)) in all.iter().enumerate() {
-            let trial = (n < trials).then(|| self.again(without(suspect))).transpose()?;
+            let trial = (n < trials).then(|| self.rerun(without(suspect))).transpose()?;
             let (is_fault, hits) =
                 (deed.incident.kind == IncidentKind::Fault, focus.is_hit_by(deed, chronicle));
             let may_be =
@@ -192,10 +210,10 @@ impl Inquest<'_> {
             let same = trial.as_ref().and_then(|trial| self.outcome_in(trial));
             let is_open = same.is_some_and(|it| it.verdict == Verdict::NotJudged);
             let is_in_vain =
-                matches!(suspect, Suspect::Fault(n) if self.result.faults[n].is_in_vain);
-            let guess = if may_be && !is_in_vain { TOUCHING } else { ASIDE };
+                matches!(suspect, Suspect::Fault(n) if self.result.faults[n].had_no_effect);
+            let guess = if may_be && !is_in_vain { TOUCHING } else { UNRELATED };
             let needed = NEEDED + 2 * i32::from(is_fault && hits);
-            let (weight, outcome) = match trial.as_ref().map(|trial| self.breach_of(trial)) {
+            let (weight, outcome) = match trial.as_ref().map(|trial| self.violation_in(trial)) {
                 None => (guess, String::new()),
                 Some(None) if is_open => {
                     (guess - 1, "; without it there is nothing to judge".into())
@@ -212,17 +230,21 @@ impl Inquest<'_> {
                 }
                 Some(Some(_)) => (guess - 1, "; this fails without it too".into()),
             };
-            let says = self.suspect_in_words(deed, suspect) + &outcome;
-            let reason = Reason { at: deed.incident.at, who: chronicle.who(deed).into(), says };
+            let says = self.describe_suspect(deed, suspect) + &outcome;
+            let reason = Reason {
+                at: deed.incident.at,
+                who: chronicle.actor_label(deed).into(),
+                description: says,
+            };
             clues.push(Clue {
                 reason,
-                place,
+                index: place,
                 shape: String::new(),
-                likeness: String::new(),
+                role_shape: String::new(),
                 weight,
             });
         }
-        if self.breach.at == SimTime::ZERO {
+        if self.violation.at == SimTime::ZERO {
             remarks.push("it is so from the start, before any host has done anything".into());
         } else if !has_faults {
             remarks.push("no fault had begun when it broke".into());
@@ -239,14 +261,15 @@ impl Inquest<'_> {
     }
 
     /// Describes a step, or a fault with its targets and duration.
-    fn suspect_in_words(&self, deed: &Deed, suspect: Suspect) -> String {
-        let Suspect::Fault(occurrence) = suspect else { return deed.incident.says.clone() };
+    fn describe_suspect(&self, deed: &TracedAction, suspect: Suspect) -> String {
+        let Suspect::Fault(occurrence) = suspect else { return deed.incident.description.clone() };
         let span = &self.result.faults[occurrence];
         let fault =
             self.plan.faults.iter().find(|fault| fault.label == span.name).map(|fault| &fault.what);
-        let does = fault.map_or(span.name.as_str(), |fault| &fault.says);
-        let is_chosen =
-            fault.and_then(|fault| fault.hosts.as_ref()).is_some_and(|it| it.choose != Choose::All);
+        let does = fault.map_or(span.name.as_str(), |fault| &fault.description);
+        let is_chosen = fault
+            .and_then(|fault| fault.hosts.as_ref())
+            .is_some_and(|it| it.selection != Selection::All);
         let hit = if is_chosen || !does.contains(&span.hit) {
             format!(" ({})", span.hit)
         } else {
@@ -263,10 +286,10 @@ impl Inquest<'_> {
 
 /// Returns the first `count` clues that do not repeat each other, with at most one per host and
 /// instant.
-fn weightiest<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
+fn top_clues<'a>(clues: &'a [Clue], count: usize) -> impl Iterator<Item = &'a Clue> {
     let (mut shapes, mut moments) = (BTreeSet::new(), BTreeSet::new());
     let is_new = move |clue: &&'a Clue| {
-        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.likeness)
+        moments.insert((clue.reason.at, &clue.reason.who)) && shapes.insert(&clue.role_shape)
     };
     clues.iter().filter(is_new).take(count)
 }

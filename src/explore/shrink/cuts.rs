@@ -3,10 +3,10 @@
 //! Large pieces are tried first: everything, then halves, then quarters, as in delta debugging
 //! (Zeller and Hildebrandt 2002).
 
-use super::candidate::{Candidate, Demand, OWN_LOSS, Specimen};
-use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY, SWARM};
+use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
+use super::clause::{ACTION_LISTS, EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::layout::inline;
-use super::times::story_of;
+use super::times::action_paths;
 use std::collections::BTreeSet;
 use winstorm_scenario::expand::expand;
 use winstorm_scenario::grammar::Kind;
@@ -32,7 +32,7 @@ fn without_some(first: &str, count: usize) -> String {
     }
 }
 
-fn without(scenario: &Clause, paths: Vec<ClausePath>) -> Candidate {
+fn without(scenario: &ScenarioNode, paths: Vec<NodePath>) -> Candidate {
     let first = match (scenario.at(&paths[0]), &paths[0][..]) {
         (item, [list @ .., _]) if item.key.is_empty() => {
             format!("{} {}", scenario.name_of(list), inline(item))
@@ -42,19 +42,19 @@ fn without(scenario: &Clause, paths: Vec<ClausePath>) -> Candidate {
     Candidate::new(without_some(&first, paths.len()), move |it| _ = it.cut(&paths))
 }
 
-fn without_pieces(scenario: &Clause, paths: &[ClausePath]) -> Vec<Candidate> {
+fn without_pieces(scenario: &ScenarioNode, paths: &[NodePath]) -> Vec<Candidate> {
     pieces(paths).into_iter().map(|piece| without(scenario, piece)).collect()
 }
 
-fn entries_of(scenario: &Clause, key: &str) -> Vec<ClausePath> {
-    let each = |list| (0..scenario.below(key).len()).map(move |at| vec![list, at]);
-    scenario.place_of(key).into_iter().flat_map(each).collect()
+fn entries_of(scenario: &ScenarioNode, key: &str) -> Vec<NodePath> {
+    let each = |list| (0..scenario.children_of(key).len()).map(move |at| vec![list, at]);
+    scenario.index_of(key).into_iter().flat_map(each).collect()
 }
 
 /// Returns candidates that remove the probes and the other expectations.
-pub(super) fn fewer_onlookers(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
     let mut paths = entries_of(&best.scenario, EXPECT);
-    paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.broken);
+    paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.violated);
     paths.extend(entries_of(&best.scenario, "probe"));
     // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
     // weakens an expectation.
@@ -62,24 +62,24 @@ pub(super) fn fewer_onlookers(best: &Specimen) -> Vec<Candidate> {
     without_pieces(&best.scenario, &paths)
 }
 
-pub(super) fn fewer_workloads(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn fewer_workloads(best: &Counterexample) -> Vec<Candidate> {
     without_pieces(&best.scenario, &entries_of(&best.scenario, "workload"))
 }
 
-pub(super) fn less_story(best: &Specimen) -> Vec<Candidate> {
-    without_pieces(&best.scenario, &story_of(&best.scenario))
+pub(super) fn fewer_actions(best: &Counterexample) -> Vec<Candidate> {
+    without_pieces(&best.scenario, &action_paths(&best.scenario))
 }
 
 /// Returns candidates that remove only the largest groups of faults and steps. Single entries are
 /// tried later, when runs are cheap.
-pub(super) fn much_less_story(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn far_fewer_actions(best: &Counterexample) -> Vec<Candidate> {
     const WHOLE_HALVES_AND_QUARTERS: usize = 1 + 2 + 4;
-    less_story(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
+    fewer_actions(best).into_iter().take(WHOLE_HALVES_AND_QUARTERS).collect()
 }
 
 /// Returns candidates that remove hosts, last first, so that the others keep their addresses.
-pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
-    let names = Vec::from_iter(best.scenario.below("host").iter().flat_map(hosts_of).rev());
+pub(super) fn fewer_hosts(best: &Counterexample) -> Vec<Candidate> {
+    let names = Vec::from_iter(best.scenario.children_of("host").iter().flat_map(hosts_of).rev());
     let candidate = |piece: Vec<String>| {
         let says = without_some(&format!("host {}", piece[0]), piece.len());
         let gone = BTreeSet::from_iter(piece);
@@ -90,21 +90,21 @@ pub(super) fn fewer_hosts(best: &Specimen) -> Vec<Candidate> {
 
 /// Returns candidates in which one host replaces another with the same services, such as one server
 /// instead of two.
-pub(super) fn merged_hosts(best: &Specimen) -> Vec<Candidate> {
-    let entries = best.scenario.below("host");
+pub(super) fn merged_hosts(best: &Counterexample) -> Vec<Candidate> {
+    let entries = best.scenario.children_of("host");
     let hosts = entries.iter().flat_map(|it| hosts_of(it).into_iter().map(move |name| (name, it)));
     let hosts = Vec::from_iter(hosts);
     let mut all = Vec::new();
     for (gone, entry) in hosts.iter().rev().filter(|_| hosts.len() <= MERGED_MAX) {
-        let services = || entry.parts.iter().filter(|part| part.form == ClauseForm::Table);
-        let can_stand_in = |other: &Clause| services().all(|it| other.get(&it.key).is_some());
+        let services = || entry.children.iter().filter(|part| part.form == NodeForm::Table);
+        let can_stand_in = |other: &ScenarioNode| services().all(|it| other.get(&it.key).is_some());
         let heir = hosts.iter().find(|(name, other)| name != gone && can_stand_in(other));
         let is_named = !references_to(&best.scenario, gone).is_empty();
         let Some((heir, _)) = heir.filter(|_| is_named) else { continue };
         let (gone, heir) = (gone.clone(), heir.clone());
         all.push(Candidate::new(format!("{heir} in place of {gone}"), move |scenario| {
             for path in references_to(scenario, &gone) {
-                scenario.at_mut(&path).form = ClauseForm::Text(heir.clone());
+                scenario.at_mut(&path).form = NodeForm::Text(heir.clone());
             }
             remove_hosts(scenario, &BTreeSet::from([gone.clone()]));
         }));
@@ -112,13 +112,13 @@ pub(super) fn merged_hosts(best: &Specimen) -> Vec<Candidate> {
     all
 }
 
-fn references_to(scenario: &Clause, host: &str) -> Vec<ClausePath> {
+fn references_to(scenario: &ScenarioNode, host: &str) -> Vec<NodePath> {
     let paths = scenario.paths(|it| can_name_hosts(it) && it.text() == Some(host));
     paths.into_iter().filter(|path| scenario.section(path) != EXPECT).collect()
 }
 
 /// Returns a candidate that renames `desk-{7}` to `desk-7` once nothing uses its number.
-pub(super) fn plainer_names(_: &Specimen) -> Vec<Candidate> {
+pub(super) fn plainer_names(_: &Counterexample) -> Vec<Candidate> {
     vec![Candidate::new("plain names of hosts", |it| remove_hosts(it, &BTreeSet::new()))]
 }
 
@@ -127,35 +127,35 @@ fn names_in(template: &str) -> Vec<String> {
 }
 
 /// Returns the names of the hosts that an entry expands to.
-pub(super) fn hosts_of(entry: &Clause) -> Vec<String> {
+pub(super) fn hosts_of(entry: &ScenarioNode) -> Vec<String> {
     let count = entry.get("count").and_then(|count| inline(count).parse().ok());
     names_in(&entry.key).into_iter().take(count.unwrap_or(usize::MAX)).collect()
 }
 
-fn can_name_hosts(clause: &Clause) -> bool {
+fn can_name_hosts(clause: &ScenarioNode) -> bool {
     matches!(clause.kind, Kind::Hosts | Kind::HostOrAddress | Kind::Ref(_) | Kind::Refs(_))
 }
 
-fn remove_hosts(scenario: &mut Clause, gone: &BTreeSet<String>) {
+fn remove_hosts(scenario: &mut ScenarioNode, gone: &BTreeSet<String>) {
     // A selector may precede the name: `one of desk-{1..9}`.
     let stays = |text: &String| text.rsplit(' ').next().is_some_and(|name| !gone.contains(name));
     let left = |names: Vec<String>| Vec::from_iter(names.into_iter().filter(stays));
     if let Some(hosts) = scenario.get_mut("host") {
-        hosts.parts.retain_mut(|entry| {
+        hosts.children.retain_mut(|entry| {
             let names = left(hosts_of(entry));
             entry.key = template_of(&entry.key, &names, inline(entry).contains("{n}"));
             entry.unset(&["count"]);
             !names.is_empty()
         });
     }
-    let is_gone = |it: &Clause| {
+    let is_gone = |it: &ScenarioNode| {
         can_name_hosts(it) && it.text().is_some_and(|text| left(names_in(text)).is_empty())
     };
     scenario.change_all(&mut |clause| {
         if let Some(text) = clause.text().filter(|_| can_name_hosts(clause)) {
-            clause.form = ClauseForm::Text(template_of(text, &left(names_in(text)), false));
-        } else if clause.form == ClauseForm::List && !clause.parts.iter().all(is_gone) {
-            clause.parts.retain(|item| !is_gone(item));
+            clause.form = NodeForm::Text(template_of(text, &left(names_in(text)), false));
+        } else if clause.form == NodeForm::List && !clause.children.iter().all(is_gone) {
+            clause.children.retain(|item| !is_gone(item));
         }
     });
     // Without its hosts, an expectation would apply to every host. Leave it for the loader to
@@ -183,16 +183,16 @@ fn template_of(template: &str, names: &[String], uses_number: bool) -> String {
 }
 
 /// Returns candidates that each remove a subnet and move its hosts to the first remaining one.
-pub(super) fn fewer_subnets(best: &Specimen) -> Vec<Candidate> {
-    let subnets = best.scenario.below("subnet");
-    let candidate = |path: ClausePath| {
+pub(super) fn fewer_subnets(best: &Counterexample) -> Vec<Candidate> {
+    let subnets = best.scenario.children_of("subnet");
+    let candidate = |path: NodePath| {
         let from = subnets[path[1]].key.clone();
         let to = subnets.iter().find(|other| other.key != from)?.key.clone();
         Some(Candidate::new(format!("without subnet {from}, its hosts on {to}"), move |it| {
-            let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.parts);
+            let hosts = it.get_mut("host").into_iter().flat_map(|all| &mut all.children);
             let there =
                 hosts.filter_map(|it| it.get_mut("on")).filter(|it| it.text() == Some(&from));
-            there.for_each(|on| on.form = ClauseForm::Text(to.clone()));
+            there.for_each(|on| on.form = NodeForm::Text(to.clone()));
             it.cut(&[&path]);
         }))
     };
@@ -200,32 +200,36 @@ pub(super) fn fewer_subnets(best: &Specimen) -> Vec<Candidate> {
 }
 
 /// Returns candidates that each remove one table, such as a service or link.
-pub(super) fn fewer_tables(best: &Specimen) -> Vec<Candidate> {
-    without_each(best, |clause| clause.form == ClauseForm::Table)
+pub(super) fn fewer_tables(best: &Counterexample) -> Vec<Candidate> {
+    without_each(best, |clause| clause.form == NodeForm::Table)
 }
 
 /// Returns candidates that each remove one list item, or one key so that its default applies.
-pub(super) fn fewer_keys(best: &Specimen) -> Vec<Candidate> {
-    without_each(best, |clause| clause.form != ClauseForm::Table)
+pub(super) fn fewer_keys(best: &Counterexample) -> Vec<Candidate> {
+    without_each(best, |clause| clause.form != NodeForm::Table)
 }
 
-fn without_each(best: &Specimen, wanted: fn(&Clause) -> bool) -> Vec<Candidate> {
+fn without_each(best: &Counterexample, wanted: fn(&ScenarioNode) -> bool) -> Vec<Candidate> {
     let scenario = &best.scenario;
-    let may_go = |path: &ClausePath| match (scenario.section(path), &*scenario.at(path).key) {
+    let may_go = |path: &NodePath| match (scenario.section(path), &*scenario.at(path).key) {
         // The code page is shared by all threads of the process.
         (EXPECT | SWARM | "code_page", _) => false,
-        (section, _) if path.len() <= 2 && (section == "host" || STORY.contains(&section)) => false,
-        ("fault", "label") => !inline(scenario.at(path)).contains(OWN_LOSS),
+        (section, _)
+            if path.len() <= 2 && (section == "host" || ACTION_LISTS.contains(&section)) =>
+        {
+            false
+        }
+        ("fault", "label") => !inline(scenario.at(path)).contains(BACKGROUND_LOSS_LABEL),
         ("host", "count") | ("fault", "at" | "family") => false,
-        ("fault" | "workload", "lasts" | "until") => best.demand == Demand::Rule,
+        ("fault" | "workload", "lasts" | "until") => best.demand == PropertyKind::Invariant,
         _ => true,
     };
-    let paths = scenario.paths(|it| !it.is_needed && wanted(it));
+    let paths = scenario.paths(|it| !it.is_required && wanted(it));
     paths.into_iter().filter(may_go).map(|path| without(scenario, vec![path])).collect()
 }
 
 /// Returns candidates that remove lines from multi-line strings.
-pub(super) fn shorter_texts(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn shorter_texts(best: &Counterexample) -> Vec<Candidate> {
     let mut all = Vec::new();
     let paths = best.scenario.paths(|it| it.text().is_some_and(|text| text.contains('\n')));
     for path in paths.into_iter().filter(|path| best.scenario.section(path) != EXPECT) {
@@ -233,7 +237,7 @@ pub(super) fn shorter_texts(best: &Specimen) -> Vec<Candidate> {
         for piece in pieces(&Vec::from_iter(0..text.lines().count())).into_iter().skip(1) {
             let lines = text.split_inclusive('\n').enumerate();
             let lines = lines.filter(|(number, _)| piece.binary_search(number).is_err());
-            let rest = ClauseForm::Text(lines.map(|(_, line)| line).collect());
+            let rest = NodeForm::Text(lines.map(|(_, line)| line).collect());
             let first = format!("line {} of {}", piece[0] + 1, best.scenario.name_of(&path));
             let (says, path) = (without_some(&first, piece.len()), path.clone());
             all.push(Candidate::new(says, move |it| it.at_mut(&path).form = rest.clone()));
@@ -247,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_template_stands_for_the_names_that_are_left() {
+    fn a_template_expands_to_the_remaining_names() {
         let of =
             |template, names, uses_number| template_of(template, &names_in(names), uses_number);
         assert_eq!(of("pc-{01..20}", "pc-{03,04,05}", false), "pc-{03..05}");

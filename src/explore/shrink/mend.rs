@@ -3,12 +3,12 @@
 //! The loader, which knows every protocol, finds the dangling references. Whatever it reports is
 //! removed too.
 
-use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, SWARM};
+use super::clause::{EXPECT, NodeForm, NodePath, SWARM, ScenarioNode};
 use super::layout::toml_of;
 use std::path::Path;
 use winstorm_scenario::document::{Item, Toml};
 use winstorm_scenario::metrics::Note;
-use winstorm_scenario::{Mistakes, Plan, Plugins, Span, document, load_text};
+use winstorm_scenario::{Diagnostics, Plan, Plugins, Span, document, load_text};
 
 /// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;
@@ -19,13 +19,13 @@ const ROUNDS_MAX: usize = 12;
 /// # Errors
 ///
 /// Returns the message of an error that cannot be fixed by removal.
-pub(super) fn mended(
+pub(super) fn load_repaired(
     plugins: &Plugins,
-    scenario: &mut Clause,
+    scenario: &mut ScenarioNode,
     file: &Path,
     known: &[Note],
 ) -> Result<Plan, String> {
-    let expected = scenario.below(EXPECT).len();
+    let expected = scenario.children_of(EXPECT).len();
     let mut why = String::new();
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
@@ -45,7 +45,7 @@ pub(super) fn mended(
         if paths.is_empty() {
             return loaded.map_err(|_| why);
         }
-        if scenario.cut(&paths) || scenario.below(EXPECT).len() < expected {
+        if scenario.cut(&paths) || scenario.children_of(EXPECT).len() < expected {
             break;
         }
     }
@@ -54,21 +54,21 @@ pub(super) fn mended(
 
 /// Returns the paths of the nodes at the byte `offsets` of `text`, except those in expectations and
 /// the swarm table.
-fn to_cut(scenario: &Clause, text: &str, offsets: &[u32]) -> Vec<ClausePath> {
+fn to_cut(scenario: &ScenarioNode, text: &str, offsets: &[u32]) -> Vec<NodePath> {
     if offsets.is_empty() {
         return Vec::new();
     }
-    let value = Toml::Table(document::parse(text, &mut Mistakes::default()));
+    let value = Toml::Table(document::parse(text, &mut Diagnostics::default()));
     let whole = Item { span: Span::default(), value };
     let paths = offsets.iter().filter_map(|&offset| innermost(scenario, &whole, offset));
     paths.filter(|path| ![EXPECT, SWARM].contains(&scenario.section(path))).collect()
 }
 
-fn innermost(clause: &Clause, item: &Item, offset: u32) -> Option<ClausePath> {
+fn innermost(clause: &ScenarioNode, item: &Item, offset: u32) -> Option<NodePath> {
     let has = |span: Span| (span.start..span.end).contains(&offset);
-    clause.parts.iter().enumerate().find_map(|(place, part)| {
+    clause.children.iter().enumerate().find_map(|(place, part)| {
         let inner = match clause.form {
-            ClauseForm::List => item.items().get(place)?,
+            NodeForm::List => item.items().get(place)?,
             _ => item.keys().get(&part.key)?,
         };
         let is_here = has(inner.span) || item.keys().key_span(&part.key).is_some_and(has);

@@ -18,4 +18,4 @@ mod times;
 mod trial;
 
 pub use course::{ShrinkOptions, shrink};
-pub use outcome::{ScenarioSize, ShrinkError, Shrunk, TriedChange};
+pub use outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};

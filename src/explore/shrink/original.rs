@@ -1,8 +1,8 @@
 //! The starting point of shrinking: the scenario with all overrides applied, and the control runs
 //! that it passes.
 
-use super::candidate::{Demand, Specimen};
-use super::clause::Clause;
+use super::candidate::{Counterexample, PropertyKind};
+use super::clause::ScenarioNode;
 use super::outcome::ShrinkError;
 use super::trial::{ControlRun, Rejection, Trial};
 use crate::fingerprint::Fingerprint;
@@ -12,10 +12,12 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::language::{FAULT, STEP, WORKLOAD};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
-use winstorm_scenario::{DrawnStory, ExpectKind, How, Plan, Plugins, SMALL, load_sweep};
+use winstorm_scenario::{
+    ConditionEvaluation, DrawnActions, ExpectKind, Plan, Plugins, SMALL, load_sweep,
+};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
-const PLANTED: &str = "planted";
+const INJECTED_BUGS_KEY: &str = "planted";
 /// The extra time given to a goal that may only be late: (multiple of its deadline, minimum).
 const MORE_TIME: (u64, SimDuration) = (3, SimDuration::from_secs(3600));
 
@@ -29,10 +31,14 @@ impl From<Rejection> for ShrinkError {
 }
 
 /// Loads `file` with `overrides` applied, and removes the keys that concern other runs.
-fn baked(plugins: &Plugins, file: &Path, overrides: &[String]) -> Result<Clause, Rejection> {
+fn load_with_overrides(
+    plugins: &Plugins,
+    file: &Path,
+    overrides: &[String],
+) -> Result<ScenarioNode, Rejection> {
     let loaded = load_sweep(plugins, file, overrides, &[])
         .map_err(|all| Rejection::Unsound(all.to_string()))?;
-    let mut scenario = Clause::of_scenario(plugins.vocabulary(), loaded.document());
+    let mut scenario = ScenarioNode::from_document(plugins.vocabulary(), loaded.document());
     scenario.unset(&["seed", "small", "kb"]);
     scenario.change_all(&mut |clause| {
         let entries = [FAULT.what, STEP.what, WORKLOAD.what];
@@ -49,35 +55,37 @@ pub(super) fn original(
     plan: &Arc<Plan>,
     result: &RunResult,
     failure: &ExpectationResult,
-) -> Result<Specimen, Rejection> {
-    let mut scenario = baked(trial.plugins, trial.file, &result.overrides)?;
+) -> Result<Counterexample, Rejection> {
+    let mut scenario = load_with_overrides(trial.plugins, trial.file, &result.overrides)?;
     let rewritten = Arc::new(trial.load(&mut scenario)?);
-    let wanted = Specimen {
+    let wanted = Counterexample {
         scenario,
         plan: plan.clone(),
         seed: result.seed,
-        drawn: DrawnStory::default(),
+        drawn: DrawnActions::default(),
         fingerprint: Fingerprint::of(plan, result, failure),
         faults_due: result.faults.len(),
-        broken_at: SimTime::ZERO,
+        violated_at: SimTime::ZERO,
         found: String::new(),
         is_first: false,
-        demand: demand_of(plan, failure),
-        steadiness: 0,
+        demand: property_kind_of(plan, failure),
+        failing_seeds: 0,
     };
     trial.reproduce(&wanted.scenario, &rewritten, wanted.seed, &wanted)
 }
 
-fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
+fn property_kind_of(plan: &Plan, failure: &ExpectationResult) -> PropertyKind {
     let expect = plan.expects.iter().find(|expect| expect.title() == failure.title());
-    let is_rule = failure.breach.as_ref().is_some_and(|breach| breach.rule.is_some());
-    match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.how)) {
-        None => Demand::Rule,
-        Some((ExpectKind::Reach(_), _)) => Demand::Enough,
-        Some((ExpectKind::Always(_), How::Measure(it))) if it.limit.at_most.is_none() => {
-            Demand::Enough
+    let is_rule = failure.violation.as_ref().is_some_and(|breach| breach.invariant.is_some());
+    match expect.filter(|_| !is_rule).map(|expect| (&expect.kind, &expect.condition.evaluation)) {
+        None => PropertyKind::Invariant,
+        Some((ExpectKind::Reach(_), _)) => PropertyKind::Liveness,
+        Some((ExpectKind::Always(_), ConditionEvaluation::Metric(it)))
+            if it.limit.at_most.is_none() =>
+        {
+            PropertyKind::Liveness
         }
-        Some(_) => Demand::Expectation,
+        Some(_) => PropertyKind::Expectation,
     }
 }
 
@@ -85,51 +93,53 @@ fn demand_of(plan: &Plan, failure: &ExpectationResult) -> Demand {
 /// description. The causes are the injected bugs, each override, and all overrides.
 fn suspects(
     plugins: &Plugins,
-    scenario: &Clause,
+    scenario: &ScenarioNode,
     file: &Path,
     overrides: &[String],
-) -> impl Iterator<Item = (String, Clause)> {
+) -> impl Iterator<Item = (String, ScenarioNode)> {
     let mut planted = scenario.clone();
-    planted.change_all(&mut |clause| clause.is_suspect = clause.key == PLANTED);
+    planted.change_all(&mut |clause| clause.is_suspect = clause.key == INJECTED_BUGS_KEY);
     let sets = Vec::from_iter(overrides.iter().filter(|set| *set != SMALL).cloned());
     let mut choices = Vec::from_iter(sets.iter().rev().map(|set| vec![set.clone()]));
     choices.extend((sets.len() > 1).then_some(sets));
     let overridden = choices.into_iter().filter_map(move |left_out| {
         let rest = Vec::from_iter(overrides.iter().filter(|set| !left_out.contains(set)).cloned());
         let mut marked = scenario.clone();
-        marked.contrast(&baked(plugins, file, &rest).ok()?);
+        marked.contrast(&load_with_overrides(plugins, file, &rest).ok()?);
         // A control that kept all its original actions, or its duration, would not shrink with the
         // scenario.
-        marked.of_control.retain(|it| scenario.get(&it.key).is_none());
-        marked.parts.iter_mut().filter(|it| it.is_needed).for_each(|it| it.is_suspect = false);
+        marked.control_overrides.retain(|it| scenario.get(&it.key).is_none());
+        marked.children.iter_mut().filter(|it| it.is_required).for_each(|it| it.is_suspect = false);
         Some((format!("--set {}", left_out.join(" --set ")), marked))
     });
-    let all = std::iter::once((format!("`{PLANTED}`"), planted)).chain(overridden);
-    all.filter(|(_, marked)| !marked.control().says_the_same(marked))
+    let all = std::iter::once((format!("`{INJECTED_BUGS_KEY}`"), planted)).chain(overridden);
+    all.filter(|(_, marked)| !marked.control().has_same_content(marked))
 }
 
 /// Returns the control runs that the original passes, and marks the suspect nodes in `it` if a
 /// control needs them.
 pub(super) fn controls_of(
     trial: &Trial<'_>,
-    it: &mut Specimen,
+    it: &mut Counterexample,
     overrides: &[String],
 ) -> Result<Vec<ControlRun>, Rejection> {
     let mut controls = Vec::new();
     for (what, scenario) in suspects(trial.plugins, &it.scenario.clone(), trial.file, overrides) {
-        let (marked, control) = (Specimen { scenario, ..it.clone() }, ControlRun::Without(what));
+        let (marked, control) =
+            (Counterexample { scenario, ..it.clone() }, ControlRun::Without(what));
         if trial.passes(&marked, &control)? {
             (*it, controls) = (marked, vec![control]);
             break;
         }
     }
     // An invariant violation is never trivial, so it needs no further controls.
-    if it.demand == Demand::Rule {
+    if it.demand == PropertyKind::Invariant {
         return Ok(controls);
     }
     let mut others = Vec::from_iter((!it.drawn.faults.is_empty()).then_some(ControlRun::NoFaults));
     if controls.is_empty() {
-        let expect = it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.broken);
+        let expect =
+            it.plan.expects.iter().find(|expect| expect.title() == it.fingerprint.violated);
         if let Some(ExpectKind::Goal { within, .. }) = expect.map(|expect| &expect.kind) {
             others.push(ControlRun::MoreTime((within.0 * MORE_TIME.0).max(MORE_TIME.1.0)));
         }

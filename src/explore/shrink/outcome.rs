@@ -1,12 +1,12 @@
 //! The progress reports and the result of shrinking.
 
-use super::candidate::Specimen;
-use super::clause::{Clause, ClauseForm};
-use super::layout::{COLUMNS_MAX, roomy_toml_of, toml_of};
+use super::candidate::Counterexample;
+use super::clause::{NodeForm, ScenarioNode};
+use super::layout::{COLUMNS_MAX, pretty_toml_of, toml_of};
 use crate::fingerprint::Fingerprint;
 use std::fmt;
 use std::path::{Path, PathBuf};
-use winstorm_base::{SimDuration, visible};
+use winstorm_base::{SimDuration, escape_controls};
 use winstorm_scenario::Plan;
 
 /// The number of lines that fit on one screen. A longer result is written without headers and blank
@@ -57,13 +57,13 @@ pub struct ScenarioSize {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TriedChange {
     /// The description of the change.
-    pub says: String,
+    pub description: String,
     /// The resulting size, or the reason why the change was rejected.
     pub outcome: Result<ScenarioSize, String>,
 }
 
 /// A smaller scenario with the same failure.
-pub struct Shrunk {
+pub struct ShrunkScenario {
     /// The fingerprint of the failure. Its phase is lower than the original's if that phase came
     /// from an unrelated fault.
     pub fingerprint: Fingerprint,
@@ -78,18 +78,18 @@ pub struct Shrunk {
     /// `without its faults`.
     pub passes: Vec<String>,
     /// Caveats for the user, as sentences.
-    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
     /// The number of runs that shrinking took.
     pub runs: u64,
     /// The other files that the scenario reads.
     pub files: Vec<PathBuf>,
-    pub(super) scenario: Clause,
+    pub(super) scenario: ScenarioNode,
     /// The path and seed of the original scenario.
     pub(super) origin: (PathBuf, u64),
 }
 
 impl ScenarioSize {
-    pub(super) fn of(specimen: &Specimen) -> ScenarioSize {
+    pub(super) fn of(specimen: &Counterexample) -> ScenarioSize {
         let plan: &Plan = &specimen.plan;
         ScenarioSize {
             // A router's services have a host only internally; do not count it.
@@ -116,15 +116,15 @@ impl fmt::Display for ScenarioSize {
     }
 }
 
-impl Shrunk {
-    /// Returns the text of the scenario file. `rename` maps each of [`Shrunk::files`] to its path
+impl ShrunkScenario {
+    /// Returns the text of the scenario file. `rename` maps each of [`ShrunkScenario::files`] to its path
     /// relative to the new file.
     pub fn text(&self, mut rename: impl FnMut(&Path) -> String) -> String {
         let ((file, seed), mut scenario) = (&self.origin, self.scenario.clone());
         scenario.change_all(&mut |clause| {
             let named = clause.text().map(|text| file.with_file_name(text));
             if let Some(named) = named.filter(|named| self.files.contains(named)) {
-                clause.form = ClauseForm::Text(rename(&named));
+                clause.form = NodeForm::Text(rename(&named));
             }
         });
         let name = file.file_name().unwrap_or_default().display();
@@ -132,14 +132,14 @@ impl Shrunk {
         if !self.passes.is_empty() {
             story += &format!(" Passes {}.", self.passes.join(", and "));
         }
-        let fails = format!("# Fails as {} {}.", self.fingerprint, self.seeds_in_words());
-        let head = format!("{}\n{fails}\n", comment(&visible(&story)));
-        let roomy = head.clone() + &roomy_toml_of(&scenario);
+        let fails = format!("# Fails as {} {}.", self.fingerprint, self.describe_seeds());
+        let head = format!("{}\n{fails}\n", comment(&escape_controls(&story)));
+        let roomy = head.clone() + &pretty_toml_of(&scenario);
         if roomy.lines().count() <= SCREEN_LINES { roomy } else { head + &toml_of(&scenario) }
     }
 
     /// Describes the seeds with which the scenario fails, as a phrase that follows "fails".
-    pub fn seeds_in_words(&self) -> String {
+    pub fn describe_seeds(&self) -> String {
         match self.seeds {
             (_, 0) => "with its own seed; no other was tried".to_string(),
             (failed, tried) => format!("with its own seed and {failed} of {tried} others"),

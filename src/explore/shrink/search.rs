@@ -3,7 +3,7 @@
 //! Threads only evaluate later candidates speculatively. The result does not depend on the number
 //! of threads, unless the budget runs out.
 
-use super::candidate::{Candidate, Specimen};
+use super::candidate::{Candidate, Counterexample};
 use super::chance::variant;
 use super::outcome::{ScenarioSize, TriedChange};
 use super::times::{ending_at, shift};
@@ -12,23 +12,23 @@ use crate::pool::in_order;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use winstorm_base::Streams;
+use winstorm_base::RngFactory;
 
 /// The size of the panel: the seeds `1..=PANEL`, with which the search measures how much a failure
 /// depends on the seed.
 pub(super) const PANEL: u64 = 24;
 
 /// A function that generates one class of candidates.
-pub(super) type Reduction = fn(&Specimen) -> Vec<Candidate>;
+pub(super) type Reduction = fn(&Counterexample) -> Vec<Candidate>;
 
 pub(super) struct Shrinker<'a> {
     pub trial: Trial<'a>,
     /// The smallest counterexample so far.
-    pub best: Specimen,
+    pub best: Counterexample,
     pub threads: usize,
     pub log: &'a mut dyn FnMut(&TriedChange),
     /// The candidates already rejected for `best`: (description, index, number of tries).
-    pub in_vain: BTreeSet<(String, u64, u64)>,
+    pub rejected: BTreeSet<(String, u64, u64)>,
     /// Whether the budget has interrupted any part of the search.
     pub is_cut_short: bool,
 }
@@ -40,7 +40,7 @@ impl Shrinker<'_> {
         let mut goes_on = true;
         while std::mem::take(&mut goes_on) {
             for reduction in reductions {
-                let (mut from, steadiness) = (0, self.best.steadiness);
+                let (mut from, steadiness) = (0, self.best.failing_seeds);
                 while let Some(kept) =
                     self.keep_first(&reduction(&self.best), from, tries, steadiness)
                 {
@@ -52,47 +52,48 @@ impl Shrinker<'_> {
 
     /// Keeps at most one candidate of `reduction`. Returns whether one was kept.
     pub fn reduce_once(&mut self, reduction: Reduction, tries: u64) -> bool {
-        self.keep_first(&reduction(&self.best), 0, tries, self.best.steadiness).is_some()
+        self.keep_first(&reduction(&self.best), 0, tries, self.best.failing_seeds).is_some()
     }
 
     /// Measures `best` on the panel. From now on, candidates that fail with fewer panel seeds are
     /// rejected.
-    pub fn hold_steady(&mut self) {
-        self.best.steadiness = steadiness(&self.trial, &self.best, 0).unwrap_or(0);
+    pub fn require_reproducibility(&mut self) {
+        self.best.failing_seeds = count_failing_seeds(&self.trial, &self.best, 0).unwrap_or(0);
     }
 
     /// Reduces with one seed and checks the panel only at the end, which is much cheaper. Reverts
     /// everything if fewer than `needed` seeds then fail.
-    pub fn venture(&mut self, reductions: &[Reduction], needed: u64) {
+    pub fn reduce_speculatively(&mut self, reductions: &[Reduction], needed: u64) {
         let before = self.best.clone();
-        self.best.steadiness = 0;
+        self.best.failing_seeds = 0;
         self.reduce(reductions, 1);
-        if self.best.scenario.says_the_same(&before.scenario) {
+        if self.best.scenario.has_same_content(&before.scenario) {
             self.best = before;
             return;
         }
-        match steadiness(&self.trial, &self.best, needed) {
-            Ok(steadiness) => self.best.steadiness = steadiness,
+        match count_failing_seeds(&self.trial, &self.best, needed) {
+            Ok(steadiness) => self.best.failing_seeds = steadiness,
             Err(_) if needed == 0 => {}
-            Err(_) => _ = self.turn_to(before, "back to what is known to fail with more seeds"),
+            Err(_) => _ = self.switch_to(before, "back to what is known to fail with more seeds"),
         }
     }
 
     /// Searches `variants` variants for values and times with which more panel seeds fail, until
     /// all do.
-    pub fn make_steadier(&mut self, variants: u64) {
+    pub fn improve_reproducibility(&mut self, variants: u64) {
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
         // vary.
-        let all = |best: &Specimen| {
+        let all = |best: &Counterexample| {
             let both = [first.clone(), Arc::new(best.clone())];
             Vec::from_iter(
                 (1..=variants).zip(both.iter().cycle()).map(|(n, of)| variant(of.clone(), n)),
             )
         };
         let mut from = 0;
-        while self.best.steadiness < PANEL
-            && let Some(kept) = self.keep_first(&all(&self.best), from, 1, self.best.steadiness + 1)
+        while self.best.failing_seeds < PANEL
+            && let Some(kept) =
+                self.keep_first(&all(&self.best), from, 1, self.best.failing_seeds + 1)
         {
             from = kept + 1;
         }
@@ -103,7 +104,7 @@ impl Shrinker<'_> {
     pub fn make_longer(&mut self, longest: u64) {
         let doubled = |&end: &u64| (end < longest).then(|| (2 * end).min(longest));
         for end in std::iter::successors(Some(self.best.plan.duration.0), doubled).skip(1) {
-            let needed = self.best.steadiness + 1;
+            let needed = self.best.failing_seeds + 1;
             if needed > PANEL || self.keep_first(&[ending_at(end)], 0, 1, needed).is_none() {
                 break;
             }
@@ -111,17 +112,21 @@ impl Shrinker<'_> {
     }
 
     /// Continues from `other`, and returns the previous best counterexample.
-    pub fn turn_to(&mut self, other: Specimen, says: &str) -> Specimen {
-        (self.log)(&TriedChange { says: says.to_string(), outcome: Ok(ScenarioSize::of(&other)) });
-        self.in_vain.clear();
+    pub fn switch_to(&mut self, other: Counterexample, says: &str) -> Counterexample {
+        (self.log)(&TriedChange {
+            description: says.to_string(),
+            outcome: Ok(ScenarioSize::of(&other)),
+        });
+        self.rejected.clear();
         std::mem::replace(&mut self.best, other)
     }
 
     /// Keeps the first candidate at or after the index `from` that fails with `needed` panel seeds,
     /// and returns its index.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
-        let mark = |place: u64| (all[place as usize].says.clone(), place, tries);
-        let places = (from..all.len() as u64).filter(|&place| !self.in_vain.contains(&mark(place)));
+        let mark = |place: u64| (all[place as usize].description.clone(), place, tries);
+        let places =
+            (from..all.len() as u64).filter(|&place| !self.rejected.contains(&mark(place)));
         let places = Vec::from_iter(places);
         let (trial, best, found) = (&self.trial, &self.best, AtomicU64::new(u64::MAX));
         let work = |job: u64| {
@@ -139,14 +144,14 @@ impl Shrinker<'_> {
                 return;
             }
             let told = outcome.as_ref().map(ScenarioSize::of).map_err(Rejection::to_string);
-            (self.log)(&TriedChange { says: mark(place).0, outcome: told });
-            self.in_vain.insert(mark(place));
+            (self.log)(&TriedChange { description: mark(place).0, outcome: told });
+            self.rejected.insert(mark(place));
             kept = outcome.ok().map(|specimen| (place, specimen));
         });
         self.is_cut_short |= self.trial.is_over() && !places.is_empty();
         let (place, specimen) = kept?;
         self.best = specimen;
-        self.in_vain.clear();
+        self.rejected.clear();
         Some(place)
     }
 }
@@ -154,17 +159,17 @@ impl Shrinker<'_> {
 /// Tests one candidate, and returns the counterexample from the first try that succeeds.
 fn attempt(
     trial: &Trial<'_>,
-    best: &Specimen,
+    best: &Counterexample,
     candidate: &Candidate,
     tries: impl Iterator<Item = u64>,
     needed: u64,
-) -> Result<Specimen, Rejection> {
+) -> Result<Counterexample, Rejection> {
     let mut scenario = best.scenario.clone();
     (candidate.change)(&mut scenario);
     let plan = Arc::new(trial.load(&mut scenario)?);
     let one_try = |number: u64| {
-        let mut stream =
-            Streams::new(number).stream(&format!("shrink/{}/{}", best.seed, candidate.says));
+        let mut stream = RngFactory::new(number)
+            .stream(&format!("shrink/{}/{}", best.seed, candidate.description));
         // Alternate between another seed, shifted times, and both. If the failure must not depend
         // on the seed, always shift the times.
         let seed = if number == 0 || number % 3 == 2 { best.seed } else { stream.between(1, 9999) };
@@ -178,12 +183,12 @@ fn attempt(
         };
         trial.check_controls(&it, best)?;
         if needed > 0 {
-            it.steadiness = steadiness(trial, &it, needed)?;
+            it.failing_seeds = count_failing_seeds(trial, &it, needed)?;
         }
         Ok(it)
     };
     let mut nearest = Rejection::Unchanged;
-    for number in tries.take_while(|_| !scenario.says_the_same(&best.scenario)) {
+    for number in tries.take_while(|_| !scenario.has_same_content(&best.scenario)) {
         match one_try(number) {
             Ok(specimen) => return Ok(specimen),
             Err(rejection) => nearest = nearest.max(rejection),
@@ -194,7 +199,11 @@ fn attempt(
 
 /// Returns the number of panel seeds with which `it` fails. Rejects it as soon as `needed` is out
 /// of reach.
-fn steadiness(trial: &Trial<'_>, it: &Specimen, needed: u64) -> Result<u64, Rejection> {
+fn count_failing_seeds(
+    trial: &Trial<'_>,
+    it: &Counterexample,
+    needed: u64,
+) -> Result<u64, Rejection> {
     (1..=PANEL).try_fold(PANEL, |at_most, seed| {
         let at_most = at_most - u64::from(!trial.fails_with(it, seed)?);
         if at_most < needed { Err(Rejection::Unsteady) } else { Ok(at_most) }

@@ -1,8 +1,8 @@
 //! Reductions of time: an earlier end, shorter pauses, rounder numbers and small shifts.
 
-use super::candidate::{Candidate, Demand, Specimen};
-use super::clause::{Clause, ClauseForm, ClausePath, EXPECT, STORY};
-use winstorm_base::{SimDuration, Stream};
+use super::candidate::{Candidate, Counterexample, PropertyKind};
+use super::clause::{ACTION_LISTS, EXPECT, NodeForm, NodePath, ScenarioNode};
+use winstorm_base::{RngStream, SimDuration};
 use winstorm_scenario::grammar::Kind;
 use winstorm_scenario::values;
 
@@ -33,17 +33,17 @@ pub(super) fn exactly(time: u64) -> String {
     words.join(" ")
 }
 
-pub(super) fn time_form(time: u64) -> ClauseForm {
-    ClauseForm::Text(exactly(time))
+pub(super) fn time_form(time: u64) -> NodeForm {
+    NodeForm::Text(exactly(time))
 }
 
 /// Returns the ends of a range of times or durations. A single value is both ends.
-pub(super) fn ends_of(clause: &Clause) -> Option<(u64, u64)> {
+pub(super) fn ends_of(clause: &ScenarioNode) -> Option<(u64, u64)> {
     values::time_range(clause.text()?).ok().map(|(low, high)| (low.0, high.0))
 }
 
 /// Returns the time or duration at `key`, unless it is a range.
-pub(super) fn time_at(table: &Clause, key: &str) -> Option<u64> {
+pub(super) fn time_at(table: &ScenarioNode, key: &str) -> Option<u64> {
     ends_of(table.get(key)?).filter(|(low, high)| low == high).map(|(low, _)| low)
 }
 
@@ -52,26 +52,27 @@ pub(super) fn grain_within(time: u64) -> u64 {
     GRAINS.into_iter().find(|&grain| grain <= time).unwrap_or(1)
 }
 
-fn is_moment(clause: &Clause) -> bool {
+fn is_moment(clause: &ScenarioNode) -> bool {
     matches!(clause.kind, Kind::Time | Kind::TimeRange | Kind::Moment) && ends_of(clause).is_some()
 }
 
 /// Returns the paths of all faults and steps, in chronological order.
-pub(super) fn story_of(scenario: &Clause) -> Vec<ClausePath> {
-    let lists = STORY.iter().filter_map(|list| scenario.place_of(list));
-    let each = |list: usize| (0..scenario.parts[list].parts.len()).map(move |at| vec![list, at]);
-    let mut all: Vec<ClausePath> = lists.flat_map(each).collect();
+pub(super) fn action_paths(scenario: &ScenarioNode) -> Vec<NodePath> {
+    let lists = ACTION_LISTS.iter().filter_map(|list| scenario.index_of(list));
+    let each =
+        |list: usize| (0..scenario.children[list].children.len()).map(move |at| vec![list, at]);
+    let mut all: Vec<NodePath> = lists.flat_map(each).collect();
     all.sort_by_key(|path| time_at(scenario.at(path), "at"));
     all
 }
 
 /// Returns candidates that end the run soon after the failure. They leave a margin, because a
 /// smaller scenario may take longer to fail.
-pub(super) fn earlier_ends(best: &Specimen) -> Vec<Candidate> {
-    let (at, whole) = (best.broken_at.0, best.plan.duration.0);
+pub(super) fn earlier_ends(best: &Counterexample) -> Vec<Candidate> {
+    let (at, whole) = (best.violated_at.0, best.plan.duration.0);
     let ends = [at + at / 8 + SECOND, 2 * at, whole / 2, whole / 4 * 3];
     let ends = ends.map(|end| end.max(SECOND).next_multiple_of(grain_within(end / 4)));
-    let ends = ends.into_iter().filter(|&end| end < whole && best.demand != Demand::Enough);
+    let ends = ends.into_iter().filter(|&end| end < whole && best.demand != PropertyKind::Liveness);
     ends.map(ending_at).collect()
 }
 
@@ -79,18 +80,19 @@ pub(super) fn ending_at(end: u64) -> Candidate {
     Candidate::new(format!("end at {}", exactly(end)), move |it| end_at(it, end))
 }
 
-fn end_at(scenario: &mut Clause, end: u64) {
+fn end_at(scenario: &mut ScenarioNode, end: u64) {
     scenario.set("duration", time_form(end));
-    let is_late = |it: &Clause| is_moment(it) && ends_of(it).is_some_and(|(low, _)| low >= end);
+    let is_late =
+        |it: &ScenarioNode| is_moment(it) && ends_of(it).is_some_and(|(low, _)| low >= end);
     let mut late = scenario.paths(|it| it.key == "until" && is_late(it));
-    let begins_late = |path: &ClausePath| scenario.at(path).get("at").is_some_and(is_late);
-    late.extend(story_of(scenario).into_iter().filter(begins_late));
+    let begins_late = |path: &NodePath| scenario.at(path).get("at").is_some_and(is_late);
+    late.extend(action_paths(scenario).into_iter().filter(begins_late));
     scenario.cut(&late);
 }
 
 /// Returns candidates that move everything after a pause earlier. A pause before a moment of an
 /// expectation is kept, because it is time that the expectation allows.
-pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn shorter_pauses(best: &Counterexample) -> Vec<Candidate> {
     let scenario = &best.scenario;
     let (mut marks, mut granted) = (vec![0], Vec::new());
     for path in scenario.paths(is_moment) {
@@ -98,7 +100,7 @@ pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
         marks.extend(ends);
         granted.extend(ends.into_iter().filter(|_| scenario.section(&path) == EXPECT));
     }
-    let heals = scenario.below("fault").iter();
+    let heals = scenario.children_of("fault").iter();
     marks.extend(heals.filter_map(|it| Some(time_at(it, "at")? + time_at(it, "lasts")?)));
     marks.sort_unstable();
     let worth = (best.plan.duration.0 / PAUSES_MAX).max(10 * SECOND);
@@ -116,8 +118,8 @@ pub(super) fn shorter_pauses(best: &Specimen) -> Vec<Candidate> {
 }
 
 /// Maps every time in a scenario through `moved`, including the ends of faults and of the run.
-fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
-    for path in story_of(scenario) {
+fn retime(scenario: &mut ScenarioNode, moved: impl Fn(u64) -> u64) {
+    for path in action_paths(scenario) {
         let entry = scenario.at_mut(&path);
         if let Some((at, lasts)) = time_at(entry, "at").zip(time_at(entry, "lasts")) {
             entry.set("lasts", time_form(moved(at + lasts).saturating_sub(moved(at)).max(1)));
@@ -126,7 +128,7 @@ fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
     scenario.change_all(&mut |clause| match ends_of(clause).filter(|_| is_moment(clause)) {
         Some((low, high)) if low == high => clause.form = time_form(moved(low)),
         Some((low, high)) => {
-            clause.form = ClauseForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
+            clause.form = NodeForm::Text([low, high].map(|end| exactly(moved(end))).join(".."));
         }
         None => {}
     });
@@ -135,7 +137,7 @@ fn retime(scenario: &mut Clause, moved: impl Fn(u64) -> u64) {
 }
 
 /// Returns the fixed times and fault durations that belong to no expectation.
-fn free_times(scenario: &Clause) -> Vec<(ClausePath, u64)> {
+fn free_times(scenario: &ScenarioNode) -> Vec<(NodePath, u64)> {
     let paths = scenario.paths(|it| is_moment(it) || it.key == "lasts");
     let paths = paths.into_iter().filter(|path| scenario.section(path) != EXPECT);
     let ends = paths.filter_map(|path| Some((ends_of(scenario.at(&path))?, path)));
@@ -144,7 +146,7 @@ fn free_times(scenario: &Clause) -> Vec<(ClausePath, u64)> {
 
 /// Returns candidates that round all times at once and then each time alone, coarsest granularity
 /// first.
-pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
+pub(super) fn rounder_times(best: &Counterexample) -> Vec<Candidate> {
     let (times, mut all) = (free_times(&best.scenario), Vec::new());
     let is_finer = |time: u64, grain: u64| time > grain && !time.is_multiple_of(grain);
     for grain in [MINUTE, SECOND, MILLI] {
@@ -158,7 +160,7 @@ pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
         }
     }
     for (path, time) in times {
-        let ways = if best.demand == Demand::Rule { 2 } else { 1 };
+        let ways = if best.demand == PropertyKind::Invariant { 2 } else { 1 };
         let near =
             |grain| [time - time % grain, time.next_multiple_of(grain)].into_iter().take(ways);
         for round in GRAINS.into_iter().filter(|&grain| is_finer(time, grain)).flat_map(near) {
@@ -172,7 +174,7 @@ pub(super) fn rounder_times(best: &Specimen) -> Vec<Candidate> {
 
 /// Shifts one time, or all faults and steps from one time on, by milliseconds to minutes. This can
 /// restore a race that disappeared when something before it was removed.
-pub(super) fn shift(scenario: &mut Clause, demand: Demand, stream: &mut Stream) {
+pub(super) fn shift(scenario: &mut ScenarioNode, demand: PropertyKind, stream: &mut RngStream) {
     let times = free_times(scenario);
     let Some((path, time)) = times.get(stream.below(times.len().max(1) as u64) as usize) else {
         return;
@@ -180,9 +182,9 @@ pub(super) fn shift(scenario: &mut Clause, demand: Demand, stream: &mut Stream) 
     let reach = (time >> stream.below(9)).max(MILLI);
     let by = stream.below(reach);
     let by = by - by % grain_within(reach / 64);
-    let is_later = demand == Demand::Rule && stream.below(2) == 0;
+    let is_later = demand == PropertyKind::Invariant && stream.below(2) == 0;
     let moved = |time: u64| if is_later { time + by } else { time.saturating_sub(by) };
-    let is_begin = |path: &ClausePath| scenario.at(path).key == "at";
+    let is_begin = |path: &NodePath| scenario.at(path).key == "at";
     let takes_others = is_begin(path) && stream.below(2) == 0;
     let moves =
         times.iter().filter(|it| it.0 == *path || takes_others && is_begin(&it.0) && it.1 >= *time);
@@ -197,7 +199,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn a_time_is_read_as_it_was_written(time in 0..400 * DAY, grain in 0..GRAINS.len()) {
+        fn a_formatted_time_round_trips(time in 0..400 * DAY, grain in 0..GRAINS.len()) {
             for time in [time, time % GRAINS[grain], time - time % GRAINS[grain]] {
                 assert_eq!(values::duration(&exactly(time)).ok(), Some(SimDuration(time)));
             }

@@ -3,9 +3,9 @@
 //! Most expectations can be violated simply by removing the server. Any change that made the
 //! original pass is therefore kept as a control, and must make the smaller scenario pass too.
 
-use super::candidate::{Demand, OWN_LOSS, Specimen};
-use super::clause::{Clause, EXPECT};
-use super::mend::mended;
+use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
+use super::clause::{EXPECT, ScenarioNode};
+use super::mend::load_repaired;
 use super::times::{time_at, time_form};
 use crate::fingerprint::Fingerprint;
 use crate::run::{RunOptions, run};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{ExpectationResult, Note, RunResult, Verdict};
-use winstorm_scenario::{DrawnStory, Plan, Plugins, Undo};
+use winstorm_scenario::{DrawnActions, Plan, Plugins, Undo};
 
 /// The number of seeds searched for one that passes.
 pub(super) const OTHER_SEEDS: u64 = 8;
@@ -69,7 +69,7 @@ pub(super) struct Trial<'a> {
 
 impl ControlRun {
     /// Describes the control as a phrase that follows "it passes".
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             ControlRun::Without(what) => format!("without {what}"),
             ControlRun::NoFaults => "without its faults".to_string(),
@@ -89,15 +89,15 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns `Rejection::Unsound` if it cannot be repaired.
-    pub fn load(&self, scenario: &mut Clause) -> Result<Plan, Rejection> {
-        mended(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
+    pub fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
+        load_repaired(self.plugins, scenario, self.file, self.notes).map_err(Rejection::Unsound)
     }
 
     fn run(
         &self,
         plan: &Arc<Plan>,
         seed: u64,
-        drawn: Option<&mut DrawnStory>,
+        drawn: Option<&mut DrawnActions>,
     ) -> Result<RunResult, Rejection> {
         if self.is_over() {
             return Err(Rejection::Stopped);
@@ -119,12 +119,12 @@ impl Trial<'_> {
     /// Returns a rejection if the run passes, fails differently, cannot be built or is aborted.
     pub fn reproduce(
         &self,
-        scenario: &Clause,
+        scenario: &ScenarioNode,
         plan: &Arc<Plan>,
         seed: u64,
-        like: &Specimen,
-    ) -> Result<Specimen, Rejection> {
-        let mut drawn = DrawnStory::default();
+        like: &Counterexample,
+    ) -> Result<Counterexample, Rejection> {
+        let mut drawn = DrawnActions::default();
         let result = self.run(plan, seed, Some(&mut drawn))?;
         let first = result.first_failure().ok_or(Rejection::Passes)?;
         let is_it = |one: &&ExpectationResult| one.verdict == Verdict::Fail && is_about(one, like);
@@ -136,22 +136,24 @@ impl Trial<'_> {
         let has_fewer = faults_due < like.faults_due;
         let is_in_phase =
             fingerprint.phase == wanted.phase || has_fewer && fingerprint.phase < wanted.phase;
-        if (&fingerprint.broken, &fingerprint.roles) != (&wanted.broken, &wanted.roles)
+        if (&fingerprint.violated, &fingerprint.roles) != (&wanted.violated, &wanted.roles)
             || !is_in_phase
         {
             return Err(Rejection::Another(fingerprint.to_string()));
         }
-        let found = failure.breach.as_ref().map_or(&failure.detail, |it| &it.what).clone();
-        let broken_at = failure.breach.as_ref().map_or(SimTime::ZERO + result.sim_time, |it| it.at);
+        let found =
+            failure.violation.as_ref().map_or(&failure.detail, |it| &it.description).clone();
+        let broken_at =
+            failure.violation.as_ref().map_or(SimTime::ZERO + result.sim_time, |it| it.at);
         let (scenario, plan, is_first) = (scenario.clone(), plan.clone(), failure == first);
-        Ok(Specimen {
+        Ok(Counterexample {
             scenario,
             plan,
             seed,
             drawn,
             faults_due,
             fingerprint,
-            broken_at,
+            violated_at: broken_at,
             found,
             is_first,
             ..*like
@@ -163,7 +165,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns `Rejection::Stopped` if the budget runs out.
-    pub fn fails_with(&self, it: &Specimen, seed: u64) -> Result<bool, Rejection> {
+    pub fn fails_with(&self, it: &Counterexample, seed: u64) -> Result<bool, Rejection> {
         match self.reproduce(&it.scenario, &it.plan, seed, it) {
             Err(Rejection::Stopped) => Err(Rejection::Stopped),
             found => Ok(found.is_ok_and(|found| found.fingerprint == it.fingerprint)),
@@ -178,17 +180,21 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns a rejection if the finding differs, or if `it` also fails a control run.
-    pub fn check_controls(&self, it: &Specimen, before: &Specimen) -> Result<(), Rejection> {
+    pub fn check_controls(
+        &self,
+        it: &Counterexample,
+        before: &Counterexample,
+    ) -> Result<(), Rejection> {
         let (now, then) = (wording(&it.found), wording(&before.found));
         let shared = now.intersection(&then).count();
         let is_alike =
             now == then || !self.controls.is_empty() && 2 * shared >= now.len().min(then.len());
-        if it.demand != Demand::Rule && !is_alike {
+        if it.demand != PropertyKind::Invariant && !is_alike {
             return Err(Rejection::Another(it.found.clone()));
         }
         self.controls.iter().try_for_each(|control| match self.passes(it, control)? {
             true => Ok(()),
-            false => Err(Rejection::Trivial(control.in_words())),
+            false => Err(Rejection::Trivial(control.describe())),
         })
     }
 
@@ -197,7 +203,7 @@ impl Trial<'_> {
     /// # Errors
     ///
     /// Returns a rejection if a run cannot be built or is aborted.
-    pub fn passes(&self, it: &Specimen, control: &ControlRun) -> Result<bool, Rejection> {
+    pub fn passes(&self, it: &Counterexample, control: &ControlRun) -> Result<bool, Rejection> {
         let plan = self.load(&mut match control {
             ControlRun::Without(_) => it.scenario.control(),
             ControlRun::MoreTime(more) => with_more_time(it.scenario.clone(), *more),
@@ -205,7 +211,8 @@ impl Trial<'_> {
         });
         let Ok(mut plan) = plan else { return Ok(false) };
         // Keep the times of the faults, because expectations refer to them.
-        let faults = plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(OWN_LOSS));
+        let faults =
+            plan.faults.iter_mut().filter(|fault| !fault.label.starts_with(BACKGROUND_LOSS_LABEL));
         for fault in faults.filter(|_| *control == ControlRun::NoFaults) {
             fault.what.begin = Box::new(|_, _| Undo::NOTHING);
         }
@@ -218,10 +225,9 @@ impl Trial<'_> {
             // After a bug is fixed, its scenario should pass rather than violate the next
             // invariant.
             let is_clean = !it.is_first
-                || result
-                    .expectations
-                    .iter()
-                    .all(|one| one.breach.as_ref().is_none_or(|breach| breach.rule.is_none()));
+                || result.expectations.iter().all(|one| {
+                    one.violation.as_ref().is_none_or(|breach| breach.invariant.is_none())
+                });
             if is_clean && own.all(|one| one.verdict == Verdict::Pass) {
                 return Ok(true);
             }
@@ -235,19 +241,19 @@ fn wording(found: &str) -> BTreeSet<&str> {
     found.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
 }
 
-fn is_about(one: &ExpectationResult, specimen: &Specimen) -> bool {
-    let rule = one.breach.as_ref().and_then(|breach| breach.rule.clone());
-    rule.unwrap_or_else(|| one.title()) == specimen.fingerprint.broken
+fn is_about(one: &ExpectationResult, specimen: &Counterexample) -> bool {
+    let rule = one.violation.as_ref().and_then(|breach| breach.invariant.clone());
+    rule.unwrap_or_else(|| one.title()) == specimen.fingerprint.violated
 }
 
-fn with_more_time(mut scenario: Clause, more: u64) -> Clause {
-    let lengthen = |table: &mut Clause, key| {
+fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {
+    let lengthen = |table: &mut ScenarioNode, key| {
         if let Some(time) = time_at(table, key) {
             table.set(key, time_form(time + more));
         }
     };
     lengthen(&mut scenario, "duration");
-    let expectations = scenario.get_mut(EXPECT).into_iter().flat_map(|all| &mut all.parts);
+    let expectations = scenario.get_mut(EXPECT).into_iter().flat_map(|all| &mut all.children);
     expectations.for_each(|goal| lengthen(goal, "within"));
     scenario
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::Prefix;
-use winstorm_wire::is_a_host;
+use winstorm_wire::is_host_address;
 
 const BLOCK_BITS: u8 = 16;
 /// The destinations of private blocks, if they fit: 10.64.0.0 upwards, and 172.16.0.0/12.
@@ -17,7 +17,7 @@ const PRIVATE: [Range<u32>; 2] = [0x0A40..0x0B00, 0xAC10..0xAC20];
 /// a zone does not become a host of the network.
 const PUBLIC: Range<u32> = 0x0B00..0x7F00;
 /// The number of blocks that share a first octet.
-const ALIKE: u32 = 256;
+const BLOCKS_PER_OCTET: u32 = 256;
 
 /// A mapping of address blocks, which are identified by their first 16 bits.
 #[derive(Default)]
@@ -51,11 +51,13 @@ impl Renumbering {
                 continue;
             }
             let fits = |&at: &u32| at % span == 0 && used.range(at..at + span).next().is_none();
-            let next = PUBLIC.start + ALIKE * public.len() as u32;
+            let next = PUBLIC.start + BLOCKS_PER_OCTET * public.len() as u32;
             let room = match Ipv4Addr::from(first << BLOCK_BITS).is_private() {
-                true if span == ALIKE => None,
+                true if span == BLOCKS_PER_OCTET => None,
                 true => private.find(fits),
-                false => public.entry(first / ALIKE).or_insert(next..PUBLIC.end).find(fits),
+                false => {
+                    public.entry(first / BLOCKS_PER_OCTET).or_insert(next..PUBLIC.end).find(fits)
+                }
             };
             if let Some(at) = room.or_else(|| spare.find(fits)) {
                 used.extend(at..at + span);
@@ -67,7 +69,7 @@ impl Renumbering {
     /// Returns the replacement for `address`. If the network is so large that free space runs out,
     /// the remaining blocks share one destination rather than being revealed.
     pub fn of(&self, address: Ipv4Addr) -> Ipv4Addr {
-        if !is_a_host(address) || address.is_loopback() || address.is_link_local() {
+        if !is_host_address(address) || address.is_loopback() || address.is_link_local() {
             return address;
         }
         let moved = self.moved.get(&block(address)).unwrap_or(&PUBLIC.start);

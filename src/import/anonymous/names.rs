@@ -6,7 +6,7 @@
 //! verified against them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{Stream, Streams};
+use winstorm_base::{RngFactory, RngStream};
 use winstorm_wire::CodePage;
 
 /// Names that have the same meaning in every network and are kept.
@@ -35,13 +35,13 @@ pub(super) struct Pseudonyms {
     real: BTreeSet<String>,
     given: BTreeMap<String, String>,
     taken: BTreeSet<String>,
-    chance: Stream,
+    rng: RngStream,
 }
 
 impl Pseudonyms {
     pub fn new() -> Pseudonyms {
         let (real, given, taken) = Default::default();
-        Pseudonyms { real, given, taken, chance: Streams::new(0).stream("anonymous") }
+        Pseudonyms { real, given, taken, rng: RngFactory::new(0).stream("anonymous") }
     }
 
     /// Records the words of a real name, so that none is used as a replacement.
@@ -72,7 +72,7 @@ impl Pseudonyms {
             let is_spoken = alphabet == Alphabet::Latin && draws < DRAWS;
             let letter = |place: usize| {
                 let letters = if is_spoken { &spoken[place % 2] } else { &all };
-                letters[self.chance.below(letters.len() as u64) as usize]
+                letters[self.rng.below(letters.len() as u64) as usize]
             };
             let word: String = (0..length).map(letter).collect();
             let will_do = draws > 2 * DRAWS || !self.real.contains(&word);
@@ -105,7 +105,7 @@ impl Alphabet {
 
 fn capital(letter: char) -> char {
     let page = CodePage::current();
-    page.encode(letter).and_then(|byte| page.decode(page.upper(byte))).unwrap_or(letter)
+    page.encode(letter).and_then(|byte| page.decode(page.to_uppercase(byte))).unwrap_or(letter)
 }
 
 /// Returns `name` with each identifying word passed through `replace`.

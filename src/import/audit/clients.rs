@@ -20,14 +20,14 @@ pub struct WinsAudit<'a> {
 pub(super) struct AuditedClient<'a> {
     pub address: Ipv4Addr,
     pub host: &'a SeenHost,
-    pub standing: Dependence,
-    pub questions: Vec<JudgedQuestion<'a>>,
+    pub dependence: Dependence,
+    pub questions: Vec<EvaluatedQuestion<'a>>,
     /// The number of other clients that find this host only through WINS.
     pub needed_by: usize,
 }
 
 #[derive(Debug)]
-pub(super) struct JudgedQuestion<'a> {
+pub(super) struct EvaluatedQuestion<'a> {
     pub name: NetbiosName,
     pub verdict: NameVerdict,
     pub seen: &'a SeenQuestion,
@@ -72,7 +72,7 @@ impl<'a> WinsAudit<'a> {
         }
         clients.sort_by_cached_key(|it| {
             let times: u64 = it.needs().map(|need| u64::from(need.seen.times)).sum();
-            (it.standing, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
+            (it.dependence, Reverse((it.asks_for_dns(), it.needs().count(), times, it.needed_by)))
         });
         WinsAudit {
             seen,
@@ -87,23 +87,23 @@ impl<'a> WinsAudit<'a> {
     }
 
     /// Formats a queried name, redacting persons. All output of queried names must use this.
-    pub(super) fn shown(&self, name: NetbiosName) -> String {
+    pub(super) fn display_name(&self, name: NetbiosName) -> String {
         self.persons
             .get(&name)
             .map_or_else(|| name.to_string(), |number| format!("(person {number})<03>"))
     }
 
     /// Formats an address with its computer name, such as `10.0.0.5 FILES`.
-    pub(super) fn called(&self, address: Ipv4Addr) -> String {
+    pub(super) fn display_host(&self, address: Ipv4Addr) -> String {
         let name = self.seen.hosts.get(&address).and_then(|host| host.computer());
         name.map_or_else(|| address.to_string(), |name| format!("{address} {}", name.text()))
     }
 
-    pub(super) fn standing(
+    pub(super) fn clients_with(
         &self,
         standing: Dependence,
     ) -> impl Iterator<Item = &AuditedClient<'a>> {
-        self.clients.iter().filter(move |client| client.standing == standing)
+        self.clients.iter().filter(move |client| client.dependence == standing)
     }
 
     /// Returns the number of clients that sent requests to `server`.
@@ -136,15 +136,23 @@ impl<'a> AuditedClient<'a> {
         host: &'a SeenHost,
     ) -> Option<AuditedClient<'a>> {
         let [first, last] = [0, u8::MAX].map(|byte| (address, NetbiosName::from_bytes([byte; 16])));
-        let judged = seen.questions.range(first..=last).map(|(&(_, name), question)| {
-            JudgedQuestion { name, verdict: NameVerdict::of(seen, name, question), seen: question }
-        });
+        let judged =
+            seen.questions.range(first..=last).map(|(&(_, name), question)| EvaluatedQuestion {
+                name,
+                verdict: NameVerdict::of(seen, name, question),
+                seen: question,
+            });
         let mut questions: Vec<_> =
             judged.filter(|it| it.seen.packets() > 0 || it.verdict.depends()).collect();
         questions.sort_by_key(|it| (it.verdict, Reverse(it.seen.times)));
-        let mut client =
-            AuditedClient { address, host, standing: Dependence::NoWins, questions, needed_by: 0 };
-        client.standing = match client.questions.first().map(|worst| worst.verdict) {
+        let mut client = AuditedClient {
+            address,
+            host,
+            dependence: Dependence::NoWins,
+            questions,
+            needed_by: 0,
+        };
+        client.dependence = match client.questions.first().map(|worst| worst.verdict) {
             Some(verdict) if verdict.depends() => Dependence::Depends,
             Some(NameVerdict::Differs | NameVerdict::NoAnswerSeen) => Dependence::Unclear,
             _ if !host.wins_servers.is_empty() || !client.servers_by_dhcp().is_empty() => {
@@ -156,7 +164,7 @@ impl<'a> AuditedClient<'a> {
         Some(client)
     }
 
-    pub fn needs(&self) -> impl Iterator<Item = &JudgedQuestion<'a>> {
+    pub fn needs(&self) -> impl Iterator<Item = &EvaluatedQuestion<'a>> {
         self.questions.iter().filter(|question| question.verdict.depends())
     }
 
@@ -178,16 +186,16 @@ impl<'a> AuditedClient<'a> {
     }
 }
 
-impl<'a> JudgedQuestion<'a> {
+impl<'a> EvaluatedQuestion<'a> {
     /// Returns the results of each resolution method, with its name.
-    pub fn ways(&self) -> [(&'static str, &'a SeenAnswers); 5] {
+    pub fn methods(&self) -> [(&'static str, &'a SeenAnswers); 5] {
         let SeenQuestion { wins, dns, broadcast, llmnr, mdns, .. } = self.seen;
         [("WINS", wins), ("DNS", dns), ("broadcast", broadcast), ("LLMNR", llmnr), ("mDNS", mdns)]
     }
 
     /// Returns the addresses from the first resolution method that found any.
     pub fn addresses(&self) -> &'a [Ipv4Addr] {
-        self.ways()
+        self.methods()
             .into_iter()
             .find(|(_, way)| way.is_found())
             .map_or(&[], |(_, way)| &way.addresses)
@@ -199,7 +207,7 @@ impl Dependence {
         [Dependence::Depends, Dependence::Unclear, Dependence::Configured, Dependence::NoWins];
 
     /// Returns the machine-readable label and the heading for people.
-    pub fn words(self) -> (&'static str, &'static str) {
+    pub fn labels(self) -> (&'static str, &'static str) {
         match self {
             Dependence::Depends => ("depends", "Depend on WINS"),
             Dependence::Unclear => ("unclear", "May depend on WINS"),

@@ -1,6 +1,6 @@
 //! The audit as JSON and CSV, without truncation. `docs/audit.md` describes the keys and columns.
 
-use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
+use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, WinsAudit};
 use crate::traffic::SeenAnswers;
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -37,13 +37,13 @@ const QUESTION_COLUMNS: [&str; 11] = [
 impl WinsAudit<'_> {
     /// Writes the audit to `out` in pieces, as one JSON object followed by a newline.
     pub fn json(&self, out: &mut dyn FnMut(&str)) {
-        out(&opened(&self.summary(), "todo"));
+        out(&open_array_in(&self.summary(), "todo"));
         for (at, task) in self.tasks().enumerate() {
             out(&format!("{}{}", comma(at), json!(task)));
         }
         out("],\"clients\":[");
         for (at, client) in self.clients.iter().enumerate() {
-            out(&format!("{}{}", comma(at), opened(&client_json(client), "questions")));
+            out(&format!("{}{}", comma(at), open_array_in(&client_json(client), "questions")));
             for (at, question) in client.questions.iter().enumerate() {
                 out(&format!("{}{}", comma(at), self.question_json(question)));
             }
@@ -87,10 +87,10 @@ impl WinsAudit<'_> {
             })
         });
         let noise = self.noise().into_iter().map(|(rule, count)| {
-            let (name, why) = rule.words();
+            let (name, why) = rule.describe();
             json!({ "rule": name, "why": why, "questions": count.questions, "packets": count.packets })
         });
-        let standings = Dependence::ALL.map(|it| (it.words().0, self.standing(it).count()));
+        let standings = Dependence::ALL.map(|it| (it.labels().0, self.clients_with(it).count()));
         json!({
             "standings": self.has_evidence().then(|| Value::from_iter(standings)),
             "files": Value::from_iter(files),
@@ -102,18 +102,18 @@ impl WinsAudit<'_> {
         })
     }
 
-    fn question_json(&self, question: &JudgedQuestion<'_>) -> Value {
+    fn question_json(&self, question: &EvaluatedQuestion<'_>) -> Value {
         let mut all = json!({
-            "name": self.shown(question.name),
-            "verdict": question.verdict.words().0,
+            "name": self.display_name(question.name),
+            "verdict": question.verdict.labels().0,
             "depends": question.verdict.depends(),
-            "noise_rule": question.seen.noise.map(|rule| rule.words().0),
+            "noise_rule": question.seen.noise.map(|rule| rule.describe().0),
             "lookups": question.seen.times,
             "packets": question.seen.packets(),
             "first_s": question.seen.first.secs(),
             "last_s": question.seen.last.secs(),
         });
-        for (name, way) in question.ways() {
+        for (name, way) in question.methods() {
             all[name.to_lowercase()] = outcome(way).into();
         }
         all
@@ -129,7 +129,7 @@ fn client_json(client: &AuditedClient<'_>) -> Value {
         "system": system.map(|it| it.text),
         "system_by": system.map(|it| it.sign),
         "node_type": client.node_type(),
-        "standing": client.standing.words().0,
+        "standing": client.dependence.labels().0,
         "wins_servers": host.wins_servers,
         "wins_servers_by_dhcp": host.lease.as_ref().map(|lease| &lease.wins_servers),
         "dns_suffixes": host.dns_suffixes,
@@ -156,7 +156,7 @@ fn outcome(way: &SeenAnswers) -> Option<String> {
 
 /// Serializes a non-empty object without its closing brace, followed by `key` and an opening array
 /// bracket.
-fn opened(object: &Value, key: &str) -> String {
+fn open_array_in(object: &Value, key: &str) -> String {
     let mut text = object.to_string();
     text.pop();
     format!("{text},\"{key}\":[")

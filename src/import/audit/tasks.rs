@@ -4,13 +4,13 @@
 //! cases. Removing the servers' addresses from the clients comes last, but before the servers are
 //! stopped.
 
-use super::clients::{AuditedClient, JudgedQuestion, WinsAudit};
+use super::clients::{AuditedClient, EvaluatedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
 use crate::traffic::{NoiseRule, is_host_name, short_name};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// An item on the to-do list.
@@ -33,7 +33,7 @@ enum NameTask {
 
 /// A task and its name (`<00>` represents both `<00>` and `<20>`), with a client that queries the
 /// name and that client's query.
-type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a JudgedQuestion<'a>);
+type NameAsker<'a> = ((NameTask, NetbiosName), Ipv4Addr, &'a EvaluatedQuestion<'a>);
 
 impl WinsAudit<'_> {
     pub(super) fn tasks(&self) -> impl Iterator<Item = AuditTask> {
@@ -86,10 +86,10 @@ impl WinsAudit<'_> {
     fn advice(
         &self,
         task: NameTask,
-        question: &JudgedQuestion<'_>,
+        question: &EvaluatedQuestion<'_>,
         in_dns: Option<&str>,
     ) -> (&'static str, String) {
-        let (name, at) = (question.name.text(), some_of(question.addresses()));
+        let (name, at) = (question.name.text(), abbreviate_list(question.addresses()));
         match (task, in_dns) {
             (NameTask::PutInDns, Some(full)) => (
                 "suffix",
@@ -115,11 +115,12 @@ impl WinsAudit<'_> {
             }
             (NameTask::PutInDns, None) => ("put-in-dns", format!("Put {name} ({at}) into DNS.")),
             (NameTask::Netbios, _) => {
-                let (name, cure) = (self.shown(question.name), cure_of(question.name.suffix()));
+                let (name, cure) =
+                    (self.display_name(question.name), remedy_for(question.name.suffix()));
                 ("netbios-only", format!("{name} ({at}) has no equal in DNS: {cure}."))
             }
             (NameTask::Differs, _) => {
-                let other = some_of(&question.seen.dns.addresses);
+                let other = abbreviate_list(&question.seen.dns.addresses);
                 (
                     "differs",
                     format!(
@@ -140,7 +141,7 @@ impl WinsAudit<'_> {
         let is_silent = |server| {
             self.seen.servers.get(&server).is_some_and(|it| it.requests > 0 && it.answers == 0)
         };
-        let silent = some_of(self.seen.servers.keys().filter(|server| is_silent(**server)));
+        let silent = abbreviate_list(self.seen.servers.keys().filter(|server| is_silent(**server)));
         [
             self.for_clients(
                 "silent-server",
@@ -184,11 +185,11 @@ impl WinsAudit<'_> {
     }
 }
 
-fn is_dead(question: &JudgedQuestion<'_>) -> bool {
+fn is_dead(question: &EvaluatedQuestion<'_>) -> bool {
     question.verdict == NameVerdict::Dead && !question.seen.is_for_dns
 }
 
-fn task_of(question: &JudgedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {
+fn task_of(question: &EvaluatedQuestion<'_>) -> Option<(NameTask, NetbiosName)> {
     let is_in_wins_only = question.seen.wins.is_found() && !question.seen.dns.is_found();
     let task = match question.verdict {
         verdict if verdict.depends() && is_host_name(&question.name) => NameTask::PutInDns,
@@ -209,7 +210,7 @@ pub fn fits_dns(name: &[u8]) -> bool {
         && !name.iter().all(u8::is_ascii_digit)
 }
 
-fn cure_of(suffix: Suffix) -> &'static str {
+fn remedy_for(suffix: Suffix) -> &'static str {
     match suffix {
         Suffix::DOMAIN_CONTROLLERS => {
             "it finds domain controllers; use the domain's DNS name, or before Windows 2000 LMHOSTS"

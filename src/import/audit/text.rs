@@ -1,10 +1,10 @@
 //! The audit as text for people: the conclusion, the to-do list, and then the evidence.
 
-use super::clients::{AuditedClient, Dependence, JudgedQuestion, WinsAudit};
+use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, WinsAudit};
 use super::verdict::NameVerdict;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::{duration, grouped, so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, duration, grouped, pluralize};
 use winstorm_base::text::hanging;
 
 /// The maximum number of tasks per kind, clients per category and names per client that are shown
@@ -15,7 +15,7 @@ const COLUMNS_MIN: usize = 30;
 
 struct AuditText<'a> {
     audit: &'a WinsAudit<'a>,
-    most: usize,
+    shown_max: usize,
     width: usize,
     out: &'a mut dyn FnMut(&str),
 }
@@ -24,8 +24,12 @@ impl WinsAudit<'_> {
     /// Writes the audit to `out` line by line, wrapped at `width` columns. Long lists are truncated
     /// unless `all` is set.
     pub fn text(&self, all: bool, width: usize, out: &mut dyn FnMut(&str)) {
-        let mut text =
-            AuditText { audit: self, most: if all { usize::MAX } else { SHOWN_MAX }, width, out };
+        let mut text = AuditText {
+            audit: self,
+            shown_max: if all { usize::MAX } else { SHOWN_MAX },
+            width,
+            out,
+        };
         text.answer();
         text.tasks();
         text.servers();
@@ -56,8 +60,8 @@ impl AuditText<'_> {
     fn answer(&mut self) {
         let (audit, seen) = (self.audit, self.audit.seen);
         let [depend, unclear, configured, _] =
-            Dependence::ALL.map(|it| audit.standing(it).count() as u64);
-        let all = so_many(audit.clients.len() as u64, "client");
+            Dependence::ALL.map(|it| audit.clients_with(it).count() as u64);
+        let all = pluralize(audit.clients.len() as u64, "client");
         let mut answer = match depend {
             _ if !audit.has_evidence() => "Nothing can be said of who depends on WINS".into(),
             0 if unclear > 0 => {
@@ -73,8 +77,8 @@ impl AuditText<'_> {
             );
         }
         self.line("", &format!("{answer}."));
-        let names = some_of(seen.files.iter().map(|file| &file.name));
-        let packets = so_many(seen.files.iter().map(|file| file.packets).sum(), "packet");
+        let names = abbreviate_list(seen.files.iter().map(|file| &file.name));
+        let packets = pluralize(seen.files.iter().map(|file| file.packets).sum(), "packet");
         let of_names = grouped(seen.files.iter().map(|file| file.name_packets).sum());
         let mut read = format!(
             "{names}: {packets} in {}, {of_names} of port 137",
@@ -92,7 +96,9 @@ impl AuditText<'_> {
             if number == 1 {
                 self.heading("To do, in this order");
             }
-            if *of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1) > self.most {
+            if *of_kind.entry(task.kind).and_modify(|count| *count += 1).or_insert(1)
+                > self.shown_max
+            {
                 left_out += 1;
                 continue;
             }
@@ -100,7 +106,7 @@ impl AuditText<'_> {
             self.line(&format!("{number:4}. "), &task.text);
             self.line(
                 "      for ",
-                &some_of(task.clients.iter().map(|client| audit.called(*client))),
+                &abbreviate_list(task.clients.iter().map(|client| audit.display_host(*client))),
             );
         }
         self.more("      ", left_out);
@@ -111,7 +117,7 @@ impl AuditText<'_> {
         if !seen.servers.is_empty() {
             self.heading("WINS servers");
         }
-        for (&address, server) in seen.servers.iter().take(self.most) {
+        for (&address, server) in seen.servers.iter().take(self.shown_max) {
             let mut text = counted(&[
                 (audit.clients_of(address), "client"),
                 (server.requests, "request"),
@@ -120,23 +126,24 @@ impl AuditText<'_> {
             for ((_, source), partner) in
                 seen.partners.iter().filter(|((puller, _), _)| *puller == address)
             {
-                text += &format!("; pulls from {source} ({})", so_many(partner.records, "record"));
+                text +=
+                    &format!("; pulls from {source} ({})", pluralize(partner.records, "record"));
             }
-            self.line(&format!("  {}: ", audit.called(address)), &text);
+            self.line(&format!("  {}: ", audit.display_host(address)), &text);
         }
-        self.more("  ", seen.servers.len().saturating_sub(self.most));
+        self.more("  ", seen.servers.len().saturating_sub(self.shown_max));
     }
 
     fn clients(&mut self, standing: Dependence) {
-        let (audit, count) = (self.audit, self.audit.standing(standing).count());
+        let (audit, count) = (self.audit, self.audit.clients_with(standing).count());
         if count > 0 {
-            self.heading(&format!("{} ({})", standing.words().1, grouped(count as u64)));
+            self.heading(&format!("{} ({})", standing.labels().1, grouped(count as u64)));
         }
-        for client in audit.standing(standing).take(self.most) {
+        for client in audit.clients_with(standing).take(self.shown_max) {
             self.client(client);
             self.questions(&client.questions);
         }
-        self.more("  ", count.saturating_sub(self.most));
+        self.more("  ", count.saturating_sub(self.shown_max));
     }
 
     fn client(&mut self, client: &AuditedClient<'_>) {
@@ -157,38 +164,40 @@ impl AuditText<'_> {
             let ending = if host.refreshes == 1 { "" } else { "es" };
             about.push(format!(
                 "{}, {} refresh{ending}",
-                so_many(host.registrations, "registration"),
+                pluralize(host.registrations, "registration"),
                 grouped(host.refreshes)
             ));
         }
-        about.push(so_many(host.broadcasts, "broadcast"));
+        about.push(pluralize(host.broadcasts, "broadcast"));
         if client.needed_by > 0 {
             about.push(format!(
                 "found through WINS alone by {}",
-                so_many(client.needed_by as u64, "client")
+                pluralize(client.needed_by as u64, "client")
             ));
         } else if host.registrations + host.refreshes > 0 {
             about.push("nobody seen to need its records".into());
         }
-        self.line("  ", &self.audit.called(client.address));
+        self.line("  ", &self.audit.display_host(client.address));
         self.line("      ", &about.join("; "));
     }
 
-    fn questions(&mut self, all: &[JudgedQuestion<'_>]) {
+    fn questions(&mut self, all: &[EvaluatedQuestion<'_>]) {
         let (real, noise) = all.split_at(all.partition_point(|it| it.seen.noise.is_none()));
-        for question in real.iter().take(self.most) {
+        for question in real.iter().take(self.shown_max) {
             let head = format!(
                 "      {:19} {:>5}x  ",
-                self.audit.shown(question.name),
+                self.audit.display_name(question.name),
                 grouped(question.seen.times.into())
             );
             self.line(&head, &evidence(question));
         }
-        self.more("      ", real.len().saturating_sub(self.most));
+        self.more("      ", real.len().saturating_sub(self.shown_max));
         for same in noise.chunk_by(|a, b| a.verdict == b.verdict) {
-            let names = Vec::from_iter(same.iter().map(|question| self.audit.shown(question.name)));
-            let rule = same[0].seen.noise.map_or("", |rule| rule.words().0);
-            let names = if self.most > SHOWN_MAX { names.join(", ") } else { some_of(names) };
+            let names =
+                Vec::from_iter(same.iter().map(|question| self.audit.display_name(question.name)));
+            let rule = same[0].seen.noise.map_or("", |rule| rule.describe().0);
+            let names =
+                if self.shown_max > SHOWN_MAX { names.join(", ") } else { abbreviate_list(names) };
             self.line(&format!("      noise ({rule}): "), &names);
         }
     }
@@ -200,13 +209,13 @@ impl AuditText<'_> {
             self.heading(&format!(
                 "Noise: {} of {} ({} %)",
                 grouped(packets),
-                so_many(all, "query packet"),
+                pluralize(all, "query packet"),
                 packets * 100 / all
             ));
         }
         for (rule, count) in noise {
             let ((name, why), counts) = (
-                rule.words(),
+                rule.describe(),
                 counted(&[(count.questions, "question"), (count.packets, "packet")]),
             );
             self.line(&format!("  {name:16}"), &format!("{counts}: {why}"));
@@ -215,13 +224,13 @@ impl AuditText<'_> {
 }
 
 fn counted(counts: &[(u64, &str)]) -> String {
-    Vec::from_iter(counts.iter().map(|(count, thing)| so_many(*count, thing))).join(", ")
+    Vec::from_iter(counts.iter().map(|(count, thing)| pluralize(*count, thing))).join(", ")
 }
 
-fn evidence(question: &JudgedQuestion<'_>) -> String {
-    let found = question.ways().into_iter().filter(|(_, way)| way.is_found());
+fn evidence(question: &EvaluatedQuestion<'_>) -> String {
+    let found = question.methods().into_iter().filter(|(_, way)| way.is_found());
     let mut parts =
-        Vec::from_iter(found.map(|(by, way)| format!("{by} {}", some_of(&way.addresses))));
+        Vec::from_iter(found.map(|(by, way)| format!("{by} {}", abbreviate_list(&way.addresses))));
     if question.verdict == NameVerdict::OnlyWins {
         let dns = &question.seen.dns;
         parts.push(String::from(match dns.asked {
@@ -231,6 +240,6 @@ fn evidence(question: &JudgedQuestion<'_>) -> String {
             _ => "no answer of DNS",
         }));
     }
-    let verdict = question.verdict.words().1;
+    let verdict = question.verdict.labels().1;
     if parts.is_empty() { verdict.into() } else { format!("{verdict} ({})", parts.join("; ")) }
 }

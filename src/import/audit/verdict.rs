@@ -49,7 +49,7 @@ impl NameVerdict {
     }
 
     /// Returns the machine-readable label and the description for people.
-    pub fn words(self) -> (&'static str, &'static str) {
+    pub fn labels(self) -> (&'static str, &'static str) {
         match self {
             NameVerdict::ThroughDns => ("wins-through-dns", "DNS has it from WINS"),
             NameVerdict::OnlyWins => ("only-wins", "only WINS answered"),
@@ -69,7 +69,7 @@ impl NameVerdict {
 }
 
 /// Returns the query with which `host` got the same answer from WINS, if there is one.
-fn passed_on<'a>(
+fn forwarded_query<'a>(
     seen: &'a SeenTraffic,
     host: Ipv4Addr,
     name: NetbiosName,
@@ -90,11 +90,11 @@ pub fn is_through_dns(seen: &SeenTraffic, name: NetbiosName, dns: &SeenAnswers) 
     dns.from
         .iter()
         .chain(forwarders)
-        .any(|server| passed_on(seen, *server, name, dns).is_some_and(|it| it.is_for_dns))
+        .any(|server| forwarded_query(seen, *server, name, dns).is_some_and(|it| it.is_for_dns))
 }
 
 fn is_through_proxy(seen: &SeenTraffic, name: NetbiosName, broadcast: &SeenAnswers) -> bool {
     broadcast.from.is_some_and(|by| {
-        !broadcast.addresses.contains(&by) && passed_on(seen, by, name, broadcast).is_some()
+        !broadcast.addresses.contains(&by) && forwarded_query(seen, by, name, broadcast).is_some()
     })
 }

@@ -6,7 +6,7 @@
 //! ```
 
 use super::fields::number_in;
-use super::lines::Objection;
+use super::lines::LineIssue;
 use crate::facts::{ClientFact, Export};
 use winstorm_browser::wire::browse::ServerType;
 
@@ -18,7 +18,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     export.each_line(text, &[], |line, export| {
         let (name, bits, workgroup) = split(line.text).ok_or("no entry of browse.dat")?;
         if ServerType(bits).contains(ServerType::DOMAIN_ENUM) {
-            return Err(Objection::left_out("a workgroup, not a machine"));
+            return Err(LineIssue::left_out("a workgroup, not a machine"));
         }
         export.clients.push(ClientFact {
             at: export.cite(line),

@@ -10,11 +10,11 @@
 
 use super::fields;
 use super::fields::{address, at_bracket, contains_any};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
-use winstorm_wire::{NetbiosName, Suffix, is_a_host};
+use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 
 const SEPARATORS: [char; 3] = ['\t', ',', ';'];
 
@@ -39,7 +39,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         Ok(())
     });
     mark_workgroups(&mut export.records);
-    export.remark_on_file(Objection::warning(
+    export.warn_on_file(LineIssue::warning(
         "the console lists only what its last search found: records may be missing",
     ));
 }
@@ -55,7 +55,7 @@ fn split(line: &str) -> Option<(&str, Suffix, Vec<&str>)> {
     Some((name, suffix, rest.split(separator).map(|cell| cell.trim_matches([' ', '"'])).collect()))
 }
 
-fn row(line: ExportLine, export: &mut Export) -> Understood<RecordFact> {
+fn row(line: ExportLine, export: &mut Export) -> LineResult<RecordFact> {
     let (name, suffix, cells) = split(line.text).ok_or("no suffix such as [20h] follows a name")?;
     let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
     let is_addresses = |cell: &&str| cell.is_empty() || fields::addresses_in(cell).next().is_some();
@@ -69,8 +69,8 @@ fn row(line: ExportLine, export: &mut Export) -> Understood<RecordFact> {
     record.is_static = rest.first().is_some_and(|cell| cell.eq_ignore_ascii_case("x"));
     record.owner = owner.and_then(|at| address(rest[at]).ok());
     record.version = owner.and_then(|at| fields::number_in(rest.get(at + 1)?, 16).ok());
-    let unknown = Objection::guessed("the word for its state is not known: taken as active");
-    let state = export.note(line, fields::state_by_word(state).ok_or(unknown));
+    let unknown = LineIssue::guessed("the word for its state is not known: taken as active");
+    let state = export.ok_or_warn(line, fields::state_by_word(state).ok_or(unknown));
     record.state = state.unwrap_or(RecordState::Active);
     Ok(record)
 }
@@ -90,8 +90,8 @@ fn kind(record: &RecordFact, word: &str) -> NameKind {
 }
 
 /// Merges a further row into `record`. A record with several addresses has one row for each.
-fn join(record: &mut RecordFact, row: RecordFact) -> Understood {
-    for address in row.addresses.into_iter().filter(|&address| is_a_host(address)) {
+fn join(record: &mut RecordFact, row: RecordFact) -> LineResult {
+    for address in row.addresses.into_iter().filter(|&address| is_host_address(address)) {
         if record.addresses.len() >= MEMBERS_MAX {
             return Err("more addresses than a record holds".into());
         } else if !record.addresses.contains(&address) {
@@ -106,7 +106,7 @@ fn join(record: &mut RecordFact, row: RecordFact) -> Understood {
 
 /// Marks the `<00>` name of each domain as a group, whatever the console's language calls it.
 fn mark_workgroups(records: &mut [RecordFact]) {
-    let of_domains = records.iter().filter(|record| record.name.suffix().is_of_domain());
+    let of_domains = records.iter().filter(|record| record.name.suffix().is_domain_suffix());
     let groups: BTreeSet<_> = of_domains.map(|r| r.name.with_suffix(Suffix::WORKSTATION)).collect();
     for record in records.iter_mut().filter(|record| groups.contains(&record.name)) {
         record.kind = NameKind::Group;

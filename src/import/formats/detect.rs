@@ -1,13 +1,13 @@
 //! Detects the format and encoding of a file.
 
-use super::lines::{Objection, lines};
+use super::lines::{LineIssue, lines};
 use super::{
     browse_dat, console, dhcp_xml, dhcpd, dnsmasq, ipconfig, ldb, lmhosts, netsh, smb_conf, tdb,
     wins_dat, winsdmp, zone,
 };
 use crate::facts::Export;
 use thiserror::Error;
-use winstorm_netbios::wire::lmhosts::letters_of;
+use winstorm_netbios::wire::lmhosts::decode_text;
 use winstorm_registry::reg_file_text;
 use winstorm_wire::CodePage;
 
@@ -21,7 +21,7 @@ const ESE_SIGNATURE: &[u8] = b"\xEF\xCD\xAB\x89";
 /// The reason why a file could not be read, with advice. The caller should prefix the message with
 /// the file name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
-pub enum Unreadable {
+pub enum FormatError {
     /// The file contains only whitespace and comments.
     #[error("it is empty, or has only comments")]
     Empty,
@@ -56,7 +56,7 @@ pub enum Unreadable {
 
 /// The kind of writer that produces a format.
 #[derive(Copy, Clone, PartialEq)]
-enum WrittenBy {
+enum WriterKind {
     /// A person, who may omit the final newline.
     Hand,
     /// A console command, which uses the OEM code page.
@@ -67,24 +67,24 @@ enum WrittenBy {
 
 /// A text format: its name, its writer, a test for whether a trimmed lower-case line is typical of
 /// it, and its parser.
-type TextFormat = (&'static str, WrittenBy, fn(&str) -> bool, fn(&str, &mut Export));
+type TextFormat = (&'static str, WriterKind, fn(&str) -> bool, fn(&str, &mut Export));
 
 /// The known text formats. The one with the most typical lines is chosen, and the last one wins a
 /// tie.
 const FORMATS: [TextFormat; 13] = [
-    ("LMHOSTS file", WrittenBy::Hand, lmhosts::is_typical, lmhosts::read),
-    ("zone file", WrittenBy::Hand, zone::is_typical, zone::read),
-    ("dnsmasq configuration", WrittenBy::Hand, dnsmasq::is_typical, dnsmasq::read),
-    ("dhcpd.conf", WrittenBy::Hand, dhcpd::is_typical, dhcpd::read),
-    ("smb.conf", WrittenBy::Hand, smb_conf::is_typical, smb_conf::read),
-    ("ipconfig output", WrittenBy::Command, ipconfig::is_typical, ipconfig::read),
-    ("netsh text", WrittenBy::Command, netsh::is_typical, netsh::read),
-    ("list of the WINS console", WrittenBy::Window, console::is_typical, console::read),
-    ("WINSDMP list", WrittenBy::Command, winsdmp::is_typical, winsdmp::read),
-    ("browse.dat", WrittenBy::Command, browse_dat::is_typical, browse_dat::read),
-    ("wins.dat", WrittenBy::Hand, wins_dat::is_typical, wins_dat::read),
-    ("LDIF of Samba", WrittenBy::Command, ldb::is_typical, ldb::read),
-    ("Export-DhcpServer file", WrittenBy::Hand, dhcp_xml::is_typical, dhcp_xml::read),
+    ("LMHOSTS file", WriterKind::Hand, lmhosts::is_typical, lmhosts::read),
+    ("zone file", WriterKind::Hand, zone::is_typical, zone::read),
+    ("dnsmasq configuration", WriterKind::Hand, dnsmasq::is_typical, dnsmasq::read),
+    ("dhcpd.conf", WriterKind::Hand, dhcpd::is_typical, dhcpd::read),
+    ("smb.conf", WriterKind::Hand, smb_conf::is_typical, smb_conf::read),
+    ("ipconfig output", WriterKind::Command, ipconfig::is_typical, ipconfig::read),
+    ("netsh text", WriterKind::Command, netsh::is_typical, netsh::read),
+    ("list of the WINS console", WriterKind::Window, console::is_typical, console::read),
+    ("WINSDMP list", WriterKind::Command, winsdmp::is_typical, winsdmp::read),
+    ("browse.dat", WriterKind::Command, browse_dat::is_typical, browse_dat::read),
+    ("wins.dat", WriterKind::Hand, wins_dat::is_typical, wins_dat::read),
+    ("LDIF of Samba", WriterKind::Command, ldb::is_typical, ldb::read),
+    ("Export-DhcpServer file", WriterKind::Hand, dhcp_xml::is_typical, dhcp_xml::read),
 ];
 
 /// Reads a file that is not a packet capture.
@@ -94,37 +94,37 @@ const FORMATS: [TextFormat; 13] = [
 ///
 /// # Errors
 ///
-/// Returns [`Unreadable`] if the file has none of the supported formats or is too long. Problems
-/// within a file are reported in [`Export::remarks`] instead.
-pub fn read(name: &str, bytes: &[u8]) -> Result<Export, Unreadable> {
+/// Returns [`FormatError`] if the file has none of the supported formats or is too long. Problems
+/// within a file are reported in [`Export::warnings`] instead.
+pub fn read(name: &str, bytes: &[u8]) -> Result<Export, FormatError> {
     let mut export = Export { file: name.into(), ..Export::default() };
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
-        return Err(Unreadable::Database);
+        return Err(FormatError::Database);
     } else if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\x1F\x8B") {
-        return Err(Unreadable::Packed);
+        return Err(FormatError::Packed);
     } else if bytes.starts_with(tdb::SIGNATURE) {
-        tdb::read(bytes, &mut export).ok_or(Unreadable::OtherTdb)?;
+        tdb::read(bytes, &mut export).ok_or(FormatError::OtherTdb)?;
     } else if export.base_name() == "lmhosts.sam" {
         export.format = "LMHOSTS example";
-        export.remark_on_file(Objection::warning(
+        export.warn_on_file(LineIssue::warning(
             "ignored: this is Microsoft's example; Windows reads the file `lmhosts`, without an ending",
         ));
     } else {
         read_text(bytes, &mut export)?;
     }
-    export.remarks.sort_by_key(|remark| remark.at.line);
+    export.warnings.sort_by_key(|remark| remark.at.line);
     Ok(export)
 }
 
-fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), Unreadable> {
-    let mut text = letters_of(bytes);
+fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), FormatError> {
+    let mut text = decode_text(bytes);
     if text.lines().nth(LINES_MAX).is_some() {
-        return Err(Unreadable::TooLong);
+        return Err(FormatError::TooLong);
     }
     let (format, writer, _, reader) = format_of(&text)?;
     let is_wide = bytes.iter().take(4).any(|&byte| byte == 0) || bytes.starts_with(b"\xFF\xFE");
     if !is_wide && std::str::from_utf8(bytes).is_err() {
-        export.remark_on_file(Objection::guessed(if is_ansi(bytes, writer) {
+        export.warn_on_file(LineIssue::guessed(if is_ansi(bytes, writer) {
             text = reg_file_text(bytes).into();
             "it is not Unicode: read as Windows-1252"
         } else {
@@ -135,29 +135,29 @@ fn read_text(bytes: &[u8], export: &mut Export) -> Result<(), Unreadable> {
     // Old editors end a file with ^Z.
     let text = text.trim_end_matches(['\x1A', '\0']);
     reader(text, export);
-    let is_open = writer != WrittenBy::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
+    let is_open = writer != WriterKind::Hand && !text.trim_end_matches(' ').ends_with(['\n', '\r']);
     if is_open && let Some(last) = lines(text).last() {
-        export.remark(last, Objection::warning("the file ends within this line: it may be cut"));
+        export.warn(last, LineIssue::warning("the file ends within this line: it may be cut"));
     }
     Ok(())
 }
 
-fn format_of(text: &str) -> Result<TextFormat, Unreadable> {
+fn format_of(text: &str) -> Result<TextFormat, FormatError> {
     let is_said = |line: &&str| !line.starts_with(['#', ';']) || line.starts_with("#INCLUDE");
     let said = lines(text).map(|line| line.text).filter(is_said);
     let sample: Vec<String> = said.take(SAMPLE).map(str::to_lowercase).collect();
     let typical = |format: &TextFormat| sample.iter().filter(|line| format.2(line)).count();
     let best = FORMATS.into_iter().max_by_key(typical).filter(|best| typical(best) > 0);
-    best.ok_or(if sample.is_empty() { Unreadable::Empty } else { Unreadable::Unknown })
+    best.ok_or(if sample.is_empty() { FormatError::Empty } else { FormatError::Unknown })
 }
 
 /// Returns `true` if more of the non-ASCII bytes are letters in Windows-1252 than in a Western OEM
 /// code page.
-fn is_ansi(bytes: &[u8], writer: WrittenBy) -> bool {
+fn is_ansi(bytes: &[u8], writer: WriterKind) -> bool {
     let page = CodePage::current();
     let high = || bytes.iter().filter(|byte| !byte.is_ascii());
     let oem = high().filter(|&&byte| page.decode(byte).is_some_and(char::is_alphabetic)).count();
     let ansi = high().filter(|&&byte| char::from(byte) >= 'À').count();
-    let is_better = ansi > oem || ansi == oem && writer == WrittenBy::Window;
+    let is_better = ansi > oem || ansi == oem && writer == WriterKind::Window;
     is_better && matches!(page.number(), 437 | 850 | 858)
 }

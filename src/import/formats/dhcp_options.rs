@@ -3,14 +3,14 @@
 
 use super::fields;
 use super::fields::number;
-use super::lines::{ExportLine, Objection, Understood, place_of};
+use super::lines::{ExportLine, LineIssue, LineResult, find_or_insert};
 use crate::facts::{
-    Cite, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, ScopeFact,
+    Citation, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, ScopeFact,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{ScopeId, is_a_host};
+use winstorm_wire::{ScopeId, is_host_address};
 
 pub(super) const ROUTERS: u16 = 3;
 pub(super) const DNS_SERVERS: u16 = 6;
@@ -29,27 +29,27 @@ const NETBIOS_OFF: u32 = 2;
 const SCOPES_MAX: usize = 10_000;
 
 /// The warning for a relevant option that applies only to a class of clients.
-pub(super) const FOR_SOME: Objection =
-    Objection::warning("left out: it holds for a class of clients, and who is in it is not known");
+pub(super) const CLASS_OPTION_IGNORED: LineIssue =
+    LineIssue::warning("left out: it holds for a class of clients, and who is in it is not known");
 /// The warning for a superscope or a shared network.
-pub(super) const ONE_WIRE: Objection =
-    Objection::warning("subnets that share a wire are simulated apart");
+pub(super) const SHARED_NETWORK_SPLIT: LineIssue =
+    LineIssue::warning("subnets that share a wire are simulated apart");
 
 impl OptionFacts {
     /// Sets an option of the class `vendor`, or a standard option if `vendor` is empty.
-    pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> Understood {
+    pub(super) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
         let first = || values.first().copied().ok_or("its value is missing");
-        let hosts = || -> Understood<Vec<Ipv4Addr>> {
+        let hosts = || -> LineResult<Vec<Ipv4Addr>> {
             Ok(fields::addresses(values)?
                 .into_iter()
-                .filter(|&address| is_a_host(address))
+                .filter(|&address| is_host_address(address))
                 .collect())
         };
         match code {
             NETBIOS if fields::contains_any(&vendor.to_lowercase(), &["microsoft", "msft"]) => {
                 self.netbios = Some(number::<u32>(first()?)? != NETBIOS_OFF);
             }
-            _ if !vendor.is_empty() => return Err(Objection::NO_BEARING),
+            _ if !vendor.is_empty() => return Err(LineIssue::IRRELEVANT),
             ROUTERS => self.router = hosts()?.first().copied(),
             DNS_SERVERS => self.dns = Some(hosts()?),
             DOMAIN => self.domain = Some(fields::dns_name(first()?)?),
@@ -59,7 +59,7 @@ impl OptionFacts {
                 self.node_type = Some(node_type.ok_or("a node type is 1, 2, 4 or 8")?);
             }
             NETBIOS_SCOPE => {
-                let scope = ScopeId::written(first().unwrap_or_default());
+                let scope = ScopeId::parse(first().unwrap_or_default());
                 self.netbios_scope = Some(scope.map_err(|_| "this is no NetBIOS scope")?);
             }
             LEASE if fields::is_among(first()?, "-1 4294967295 infinite") => {
@@ -72,17 +72,17 @@ impl OptionFacts {
                 self.netbios = Some(false);
             }
             SEARCH_LIST => {
-                return Err(Objection::warning("a search list by DHCP is not simulated"));
+                return Err(LineIssue::warning("a search list by DHCP is not simulated"));
             }
-            _ => return Err(Objection::NO_BEARING),
+            _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
     }
 
     /// Returns the reason why an option for a class of clients is left out. The result is always an
     /// error.
-    pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> Understood {
-        OptionFacts::default().set(vendor, code, values).and(Err(FOR_SOME))
+    pub(super) fn of_class(vendor: &str, code: u16, values: &[&str]) -> LineResult {
+        OptionFacts::default().set(vendor, code, values).and(Err(CLASS_OPTION_IGNORED))
     }
 }
 
@@ -91,10 +91,10 @@ impl Export {
         &mut self,
         line: ExportLine,
         machine: Option<&MachineRef>,
-    ) -> Understood<&mut DhcpServerFact> {
+    ) -> LineResult<&mut DhcpServerFact> {
         let at = self.cite(line);
         let new = || DhcpServerFact { at, server: machine.cloned(), ..Default::default() };
-        let place = place_of(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
+        let place = find_or_insert(&mut self.dhcp, |known| known.server.as_ref() == machine, new)?;
         Ok(&mut self.dhcp[place])
     }
 }
@@ -102,7 +102,7 @@ impl Export {
 impl DhcpServerFact {
     /// Adds a scope, even if one with the same addresses exists. Duplicates are reported when the
     /// facts are merged.
-    pub(super) fn add_scope(&mut self, at: Cite, subnet: Prefix) -> Understood<&mut ScopeFact> {
+    pub(super) fn add_scope(&mut self, at: Citation, subnet: Prefix) -> LineResult<&mut ScopeFact> {
         let place = self.scopes.len();
         if place == SCOPES_MAX {
             return Err("more scopes than any server has".into());
@@ -112,13 +112,18 @@ impl DhcpServerFact {
     }
 
     /// Returns the most recently added scope that contains `address`.
-    pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> Understood<&mut ScopeFact> {
+    pub(super) fn scope_of(&mut self, address: Ipv4Addr) -> LineResult<&mut ScopeFact> {
         let scope = self.scopes.iter_mut().rfind(|scope| scope.subnet.contains(address));
         scope.ok_or("the file has no scope of this address".into())
     }
 
     /// Adds a reservation, and returns its options.
-    pub(super) fn reserve(&mut self, at: Cite, address: Ipv4Addr, name: &str) -> &mut OptionFacts {
+    pub(super) fn reserve(
+        &mut self,
+        at: Citation,
+        address: Ipv4Addr,
+        name: &str,
+    ) -> &mut OptionFacts {
         let (place, name) =
             (self.reservations.len(), MachineRef::of(name).and_then(MachineRef::name));
         self.reservations.push(ReservationFact { at, address, name, options: Default::default() });
@@ -128,7 +133,7 @@ impl DhcpServerFact {
 
 impl ScopeFact {
     /// Parses an address range within the subnet, and clamps it to the host addresses.
-    pub(super) fn range(&self, first: &str, last: &str) -> Understood<(Ipv4Addr, Ipv4Addr)> {
+    pub(super) fn range(&self, first: &str, last: &str) -> LineResult<(Ipv4Addr, Ipv4Addr)> {
         let (first, last) = (fields::address(first)?, fields::address(last)?);
         if !self.subnet.contains(first) || !self.subnet.contains(last) {
             return Err("the range is not within its subnet".into());

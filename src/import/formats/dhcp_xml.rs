@@ -3,7 +3,7 @@
 use super::dhcp_options::LEASE;
 use super::fields;
 use super::fields::{address, number};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{DhcpServerFact, Export, OptionFacts};
 use roxmltree::{Document, Node};
 
@@ -28,9 +28,12 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let Some((whole, is_cut)) = export.note(ExportLine::default(), closed(text)) else { return };
+    let Some((whole, is_cut)) = export.ok_or_warn(ExportLine::default(), close_open_tags(text))
+    else {
+        return;
+    };
     if is_cut {
-        export.remark_on_file(Objection::warning("it is cut: its end is missing"));
+        export.warn_on_file(LineIssue::warning("it is cut: its end is missing"));
     }
     match Document::parse(&whole) {
         Ok(document) => {
@@ -46,14 +49,14 @@ pub(super) fn read(text: &str, export: &mut Export) {
             let text =
                 text.lines().nth(number.saturating_sub(1) as usize).unwrap_or_default().trim();
             let line = ExportLine { number, text, is_indented: false };
-            export.remark(line, "the XML is damaged here: nothing of the file was read".into());
+            export.warn(line, "the XML is damaged here: nothing of the file was read".into());
         }
     }
 }
 
 /// Truncates the text after its last end tag and appends any missing end tags. The flag is `true`
 /// if any were missing.
-fn closed(text: &str) -> Understood<(String, bool)> {
+fn close_open_tags(text: &str) -> LineResult<(String, bool)> {
     let (mut open, mut kept, mut at) = (Vec::new(), (0, Vec::new()), 0);
     while let Some(start) = text[at..].find('<') {
         let rest = &text[at + start + 1..];
@@ -108,11 +111,11 @@ impl DhcpXml<'_> {
             let text = format!("<{}>{}", child.tag_name().name(), field(child, "OptionId"));
             let line = ExportLine { number, text: &text, is_indented: false };
             let outcome = self.element(line, child, options);
-            self.export.note(line, outcome);
+            self.export.ok_or_warn(line, outcome);
         }
     }
 
-    fn element(&mut self, line: ExportLine, node: Node, options: &mut OptionFacts) -> Understood {
+    fn element(&mut self, line: ExportLine, node: Node, options: &mut OptionFacts) -> LineResult {
         let at = self.export.cite(line);
         match node.tag_name().name() {
             "Scope" => self.scope(line, node)?,
@@ -137,28 +140,28 @@ impl DhcpXml<'_> {
                     .excluded
                     .push(scope.range(field(node, "StartRange"), field(node, "EndRange"))?);
             }
-            "Lease" => return Err(Objection::left_out("leases are given anew in the simulation")),
+            "Lease" => return Err(LineIssue::left_out("leases are given anew in the simulation")),
             name if fields::is_among(name, LISTS) => self.children(node, options),
             name if fields::is_among(name, FIELDS) => {}
-            _ => return Err(Objection::NO_BEARING),
+            _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
     }
 
-    fn scope(&mut self, line: ExportLine, node: Node) -> Understood {
+    fn scope(&mut self, line: ExportLine, node: Node) -> LineResult {
         let subnet = fields::subnet(address(field(node, "ScopeId"))?, field(node, "SubnetMask"))?;
         let scope = self.server.add_scope(self.export.cite(line), subnet)?;
         scope.name = texts(node, "Name").next().map(str::to_string);
         scope.active = !fields::is_among(field(node, "State"), "Inactive");
         let range = scope.range(field(node, "StartRange"), field(node, "EndRange"));
-        scope.ranges.extend(self.export.note(line, range));
+        scope.ranges.extend(self.export.ok_or_warn(line, range));
         let mut options = OptionFacts::default();
         if let Some(span) = texts(node, "LeaseDuration").next() {
             // The format is `8.00:00:00`. An infinite lease is written as the maximum span, the
             // only one with a fraction.
             let units = span.replacen('.', "d", 1).replacen(':', "h", 1).replacen(':', "m", 1);
             let lease = if units.contains('.') { "infinite" } else { &units };
-            self.export.note(line, options.set("", LEASE, &[lease]));
+            self.export.ok_or_warn(line, options.set("", LEASE, &[lease]));
         }
         self.children(node, &mut options);
         self.server.scope_of(subnet.network())?.options = options;

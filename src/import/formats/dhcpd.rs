@@ -3,9 +3,9 @@
 //! Statements end in `;` and blocks are enclosed in braces. A block's options apply to everything
 //! in it, regardless of their position.
 
-use super::dhcp_options::FOR_SOME;
+use super::dhcp_options::CLASS_OPTION_IGNORED;
 use super::fields::{address, before_comment, is_among, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood, lines};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use super::{dhcp_options as code, fields};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,14 +76,14 @@ pub(super) fn read(text: &str, export: &mut Export) {
     };
     let mut whole = DhcpdBlock::default();
     while let Some(line) = conf.fill(&mut whole, 0) {
-        conf.export.remark(line, "this brace closes nothing".into());
+        conf.export.warn(line, "this brace closes nothing".into());
     }
     for (line, first, last) in conf.ranges {
         let outcome = address(&first).and_then(|within| {
             let scope = conf.server.scope_of(within)?;
             scope.range(&first, &last).map(|range| scope.ranges.push(range))
         });
-        conf.export.note(line, outcome);
+        conf.export.ok_or_warn(line, outcome);
     }
     conf.export.dhcp.push(DhcpServerFact { options: whole.options, ..conf.server });
 }
@@ -126,7 +126,7 @@ impl<'a> DhcpdConf<'a> {
                 Some(';') => self.statement(line, &words, block),
                 _ => Err("no semicolon ends it".into()),
             };
-            self.export.note(line, outcome);
+            self.export.ok_or_warn(line, outcome);
             if end == Some('}') {
                 return Some(line);
             }
@@ -134,7 +134,7 @@ impl<'a> DhcpdConf<'a> {
     }
 
     /// Skips the rest of a block, and returns `why` as the error.
-    fn skip(&mut self, why: Objection) -> Understood {
+    fn skip(&mut self, why: LineIssue) -> LineResult {
         let mut depth = 1;
         while depth > 0
             && let Some(DhcpdStatement { end, .. }) = self.ahead.next()
@@ -150,7 +150,7 @@ impl<'a> DhcpdConf<'a> {
         head: &[&str],
         outer: &mut DhcpdBlock,
         depth: usize,
-    ) -> Understood {
+    ) -> LineResult {
         let (scopes, reservations) = (self.server.scopes.len(), self.server.reservations.len());
         let kind = head.first().unwrap_or(&"").to_lowercase();
         let mut block = DhcpdBlock { is_for_windows: names_windows(head), ..Default::default() };
@@ -168,33 +168,33 @@ impl<'a> DhcpdConf<'a> {
             ("host", [_, name]) => block.host = name.to_string(),
             _ if is_among(&kind, "shared-network group pool class subclass if elsif else") => {}
             _ if is_among(&kind, "key zone failover on subnet6") => {
-                return self.skip(Objection::NO_BEARING);
+                return self.skip(LineIssue::IRRELEVANT);
             }
             _ => return self.skip("no known block of dhcpd.conf: nothing in it was read".into()),
         }
         if self.fill(&mut block, depth).is_none() {
             self.export
-                .remark(line, Objection::warning("the block is not closed: the file may be cut"));
+                .warn(line, LineIssue::warning("the block is not closed: the file may be cut"));
         }
         if is_among(&kind, "subnet host shared-network group") {
-            return self.hand_down(head, &block.options, scopes, reservations);
+            return self.inherit_options(head, &block.options, scopes, reservations);
         } else if block.options == OptionFacts::default() {
             return Ok(());
         } else if kind != "pool" && !block.is_for_windows {
-            return Err(FOR_SOME);
+            return Err(CLASS_OPTION_IGNORED);
         }
         outer.options = block.options.or(&outer.options);
-        Err(Objection::guessed("its options are taken to hold for all clients around it"))
+        Err(LineIssue::guessed("its options are taken to hold for all clients around it"))
     }
 
     /// Passes a block's options down to the scopes and reservations from the given indices on.
-    fn hand_down(
+    fn inherit_options(
         &mut self,
         head: &[&str],
         options: &OptionFacts,
         scopes: usize,
         reservations: usize,
-    ) -> Understood {
+    ) -> LineResult {
         let scopes = &mut self.server.scopes[scopes..];
         let reservations = &mut self.server.reservations[reservations..];
         for scope in scopes.iter_mut() {
@@ -203,10 +203,10 @@ impl<'a> DhcpdConf<'a> {
         match (head, scopes) {
             (["shared-network", name], [only]) => only.name = Some(name.to_string()),
             (["shared-network", ..], [_, _, ..]) => {
-                return Err(code::ONE_WIRE);
+                return Err(code::SHARED_NETWORK_SPLIT);
             }
             (_, []) if reservations.is_empty() && *options != OptionFacts::default() => {
-                return Err(FOR_SOME);
+                return Err(CLASS_OPTION_IGNORED);
             }
             // Only without a scope; otherwise the reservations inherit the options through it.
             (_, []) => {
@@ -222,7 +222,7 @@ impl<'a> DhcpdConf<'a> {
         line: ExportLine<'a>,
         words: &[&str],
         block: &mut DhcpdBlock,
-    ) -> Understood {
+    ) -> LineResult {
         let first = words[0].to_lowercase();
         match (first.as_str(), &words[1..]) {
             ("option", [name, "code", code, ..]) => {
@@ -231,12 +231,12 @@ impl<'a> DhcpdConf<'a> {
             ("option", [name, values @ ..]) => {
                 let code = match self.codes.get(&name.to_lowercase()) {
                     None if name.starts_with("netbios-n") => return Err("no known option".into()),
-                    code => *code.ok_or(Objection::NO_BEARING)?,
+                    code => *code.ok_or(LineIssue::IRRELEVANT)?,
                 };
                 let vendor = match name.split_once('.') {
                     None => "",
                     Some((space, _)) if self.sent.contains(space) && values == ["2"] => "MSFT",
-                    Some(_) => return Err(Objection::NO_BEARING),
+                    Some(_) => return Err(LineIssue::IRRELEVANT),
                 };
                 block.options.set(vendor, code, values)?;
             }
@@ -256,9 +256,9 @@ impl<'a> DhcpdConf<'a> {
                 self.server.server = MachineRef::of(own)
             }
             ("match", condition) if names_windows(condition) => block.is_for_windows = true,
-            ("include", _) => return Err(Objection::INCLUDE),
+            ("include", _) => return Err(LineIssue::INCLUDE),
             _ if first.split('-').take(1).any(|part| is_among(part, OTHERS)) => {
-                return Err(Objection::NO_BEARING);
+                return Err(LineIssue::IRRELEVANT);
             }
             _ => return Err("no known statement of dhcpd.conf".into()),
         }

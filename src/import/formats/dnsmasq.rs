@@ -4,9 +4,9 @@
 //! last.
 
 use super::fields::{address, before_comment, is_among, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{dhcp_options as code, fields};
-use crate::facts::{Cite, DhcpServerFact, Export, MachineRef, OptionFacts};
+use crate::facts::{Citation, DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
@@ -52,7 +52,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
         Ok(())
     });
     for (line, parts) in options {
-        export.note(line, conf.option(&parts));
+        export.ok_or_warn(line, conf.option(&parts));
     }
     export.dhcp.push(conf.server);
 }
@@ -67,7 +67,7 @@ fn is_lease(part: &str) -> bool {
 }
 
 impl<'a> DnsmasqConf<'a> {
-    fn setting(&mut self, at: Cite, key: &str, parts: &[&'a str]) -> Understood {
+    fn setting(&mut self, at: Citation, key: &str, parts: &[&'a str]) -> LineResult {
         match (key, parts) {
             ("dhcp-range", _) if !parts.iter().any(|part| part.contains("::")) => {
                 self.range(at, parts)?
@@ -77,16 +77,16 @@ impl<'a> DnsmasqConf<'a> {
                 self.windows.insert(tag(set));
             }
             ("domain", [_]) => self.server.options.set("", code::DOMAIN, parts)?,
-            ("domain", _) => return Err(code::FOR_SOME),
+            ("domain", _) => return Err(code::CLASS_OPTION_IGNORED),
             ("listen-address", _) if self.server.server.is_none() => {
                 let mut own = parts.iter().filter(|part| address(part).is_ok());
                 self.server.server = own.find_map(|part| MachineRef::of(part));
             }
             _ if is_among(key, "conf-file conf-dir dhcp-hostsfile dhcp-optsfile") => {
-                return Err(Objection::INCLUDE);
+                return Err(LineIssue::INCLUDE);
             }
             _ if is_among(key, "address host-record cname addn-hosts") => {
-                return Err(Objection::warning(
+                return Err(LineIssue::warning(
                     "the DNS side of dnsmasq is not read: import a zone file",
                 ));
             }
@@ -95,17 +95,17 @@ impl<'a> DnsmasqConf<'a> {
             {
                 return Err("no setting of dnsmasq".into());
             }
-            _ => return Err(Objection::NO_BEARING),
+            _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
     }
 
     /// Parses a `dhcp-range` value: `[tags,]first,last or mode[,mask[,broadcast]][,lease]`.
-    fn range(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
+    fn range(&mut self, at: Citation, parts: &[&'a str]) -> LineResult {
         let (tags, rest) = parts.split_at(parts.iter().take_while(|p| address(p).is_err()).count());
         let [first, last, rest @ ..] = rest else { return Err("a range has two addresses".into()) };
         if *last == "proxy" {
-            return Err(Objection::NO_BEARING);
+            return Err(LineIssue::IRRELEVANT);
         }
         let (low, mask) = (address(first)?, rest.first().filter(|mask| address(mask).is_ok()));
         let high = if *last == "static" { low } else { address(last)? };
@@ -133,14 +133,14 @@ impl<'a> DnsmasqConf<'a> {
         let lease = rest.last().filter(|part| address(part).is_err()).unwrap_or(&"1h");
         scope.options.set("", code::LEASE, &[lease])?;
         mask.map(drop)
-            .ok_or(Objection::guessed("no mask is given: 24 bits, or as few as the range needs"))
+            .ok_or(LineIssue::guessed("no mask is given: 24 bits, or as few as the range needs"))
     }
 
     /// Parses a `dhcp-host` value: hardware addresses, tags, an address, a name and a lease time,
     /// in any order.
-    fn host(&mut self, at: Cite, parts: &[&'a str]) -> Understood {
+    fn host(&mut self, at: Citation, parts: &[&'a str]) -> LineResult {
         let reserved = parts.iter().find_map(|part| address(part).ok());
-        let reserved = reserved.ok_or(Objection::left_out("a host without a fixed address"))?;
+        let reserved = reserved.ok_or(LineIssue::left_out("a host without a fixed address"))?;
         for &set in parts.iter().filter(|part| starts_with_any(part, &["set:", "net:"])) {
             self.reservations.entry(tag(set)).or_default().insert(self.server.reservations.len());
         }
@@ -151,12 +151,12 @@ impl<'a> DnsmasqConf<'a> {
     }
 
     /// Parses a `dhcp-option` value: `[tags,][vendor:class,]number or option:name[,values]`.
-    fn option(&mut self, parts: &[&str]) -> Understood {
+    fn option(&mut self, parts: &[&str]) -> LineResult {
         let is_option = |part: &&str| part.parse::<u16>().is_ok() || part.starts_with("option");
         let place = parts.iter().position(is_option).ok_or("it names no option")?;
         let named =
             OPTIONS.iter().find(|(name, _)| is_among(parts[place], name)).map(|known| known.1);
-        let code = named.or(parts[place].parse().ok()).ok_or(Objection::NO_BEARING)?;
+        let code = named.or(parts[place].parse().ok()).ok_or(LineIssue::IRRELEVANT)?;
         let is_vendor = |part: &&str| starts_with_any(part, &["vendor:", "encap:", "vi-encap:"]);
         let (vendors, mut tags): (Vec<&str>, Vec<&str>) =
             parts[..place].iter().copied().partition(is_vendor);
@@ -173,13 +173,13 @@ impl<'a> DnsmasqConf<'a> {
         said.set(vendors.first().unwrap_or(&""), code, &bare.collect::<Vec<_>>())?;
         match tags[..] {
             [] => self.server.options = said.or(&self.server.options),
-            [asked] => self.give(tag(asked), &said)?,
-            _ => return Err(code::FOR_SOME),
+            [asked] => self.apply_to_tag(tag(asked), &said)?,
+            _ => return Err(code::CLASS_OPTION_IGNORED),
         }
         if given.contains(&THIS_MACHINE) { guess } else { Ok(()) }
     }
 
-    fn give(&mut self, tag: &str, said: &OptionFacts) -> Understood {
+    fn apply_to_tag(&mut self, tag: &str, said: &OptionFacts) -> LineResult {
         let (scopes, reservations) = (self.scopes.get(tag), self.reservations.get(tag));
         for &place in scopes.into_iter().flatten() {
             self.server.scopes[place].options = said.or(&self.server.scopes[place].options);
@@ -188,22 +188,22 @@ impl<'a> DnsmasqConf<'a> {
             self.server.reservations[place].options =
                 said.or(&self.server.reservations[place].options);
         }
-        scopes.or(reservations).map(drop).ok_or(code::FOR_SOME)
+        scopes.or(reservations).map(drop).ok_or(code::CLASS_OPTION_IGNORED)
     }
 
     /// Returns the address of the host running dnsmasq, and the warning to report wherever it is
     /// used.
-    fn own_address(&self) -> (String, Understood) {
+    fn own_address(&self) -> (String, LineResult) {
         match (&self.server.server, self.server.scopes.first()) {
             (Some(MachineRef::Address(own)), _) => (own.to_string(), Ok(())),
             (_, Some(scope)) => {
                 let own = Ipv4Addr::from(u32::from(scope.subnet.network()) + 1);
                 let why = "it means dnsmasq's own machine: taken as the first address of the first subnet";
-                (own.to_string(), Err(Objection::guessed(why)))
+                (own.to_string(), Err(LineIssue::guessed(why)))
             }
             _ => {
                 let why = "it means dnsmasq's own machine, which no `listen-address` names";
-                (THIS_MACHINE.to_string(), Err(Objection::warning(why)))
+                (THIS_MACHINE.to_string(), Err(LineIssue::warning(why)))
             }
         }
     }

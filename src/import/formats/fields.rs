@@ -1,6 +1,6 @@
 //! Parsers for fields that several formats share: words, numbers, addresses, names and states.
 
-use super::lines::Understood;
+use super::lines::LineResult;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, WallTime};
 use winstorm_netbios::wins::RecordState;
@@ -50,30 +50,30 @@ pub(super) fn is_among(word: &str, list: &str) -> bool {
 }
 
 /// Parses a decimal number, or a hexadecimal one with the prefix `0x`.
-pub(super) fn number<T: TryFrom<u64>>(word: &str) -> Understood<T> {
+pub(super) fn number<T: TryFrom<u64>>(word: &str) -> LineResult<T> {
     match word.trim().strip_prefix("0x") {
         Some(digits) => number_in(digits, 16),
         None => number_in(word, 10),
     }
 }
 
-pub(super) fn number_in<T: TryFrom<u64>>(word: &str, radix: u32) -> Understood<T> {
+pub(super) fn number_in<T: TryFrom<u64>>(word: &str, radix: u32) -> LineResult<T> {
     let number = u64::from_str_radix(word.trim(), radix).map_err(|_| "a number was expected")?;
     T::try_from(number).map_err(|_| "a number is too large".into())
 }
 
 /// Parses a two-bit code, such as a record type, state or node type.
-pub(super) fn two_bits(word: &str) -> Understood<u8> {
+pub(super) fn two_bits(word: &str) -> LineResult<u8> {
     number(word).ok().filter(|code| *code < 4).ok_or("a code from 0 to 3 was expected".into())
 }
 
 /// Parses a version ID from its high and low 32-bit halves.
-pub(super) fn version(high: &str, low: &str, radix: u32) -> Understood<u64> {
+pub(super) fn version(high: &str, low: &str, radix: u32) -> LineResult<u64> {
     Ok(u64::from(number_in::<u32>(high, radix)?) << 32 | u64::from(number_in::<u32>(low, radix)?))
 }
 
 /// Parses a duration given in seconds or with units, such as `1h30m`.
-pub(super) fn duration(word: &str) -> Understood<SimDuration> {
+pub(super) fn duration(word: &str) -> LineResult<SimDuration> {
     const UNITS: [(char, u32); 5] =
         [('s', 1), ('m', 60), ('h', 3600), ('d', 86400), ('w', 604_800)];
     let mut sum = None::<u32>;
@@ -93,11 +93,11 @@ pub(super) fn stamp(seconds: i64) -> Option<WallTime> {
     Some(WallTime(SimDuration::from_secs(seconds.into()).nanos()))
 }
 
-pub(super) fn address(word: &str) -> Understood<Ipv4Addr> {
+pub(super) fn address(word: &str) -> LineResult<Ipv4Addr> {
     word.trim().parse().map_err(|_| "an IPv4 address was expected".into())
 }
 
-pub(super) fn addresses<T: AsRef<str>>(words: &[T]) -> Understood<Vec<Ipv4Addr>> {
+pub(super) fn addresses<T: AsRef<str>>(words: &[T]) -> LineResult<Vec<Ipv4Addr>> {
     words.iter().map(|word| address(word.as_ref())).collect()
 }
 
@@ -107,7 +107,7 @@ pub(super) fn addresses_in(text: &str) -> impl Iterator<Item = Ipv4Addr> {
 }
 
 /// Returns the subnet that contains `within`, given a mask or a prefix length.
-pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> Understood<Prefix> {
+pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> LineResult<Prefix> {
     let bits = match address(mask).map(u32::from) {
         Ok(mask) => (mask.leading_ones() == mask.count_ones()).then_some(mask.count_ones() as u8),
         Err(_) => number(mask).ok(),
@@ -117,17 +117,18 @@ pub(super) fn subnet(within: Ipv4Addr, mask: &str) -> Understood<Prefix> {
 }
 
 /// Builds a name from exactly these characters. Names that look malformed are valid (Q194338).
-pub(super) fn name(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
+pub(super) fn name(text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
     raw_name(&oem(text.trim_end_matches(' '))?, suffix)
 }
 
 /// Builds a name in upper case, as its server would store it.
-pub(super) fn name_in_capitals(text: &str, suffix: Suffix) -> Understood<NetbiosName> {
-    let capitals = name(text, suffix)?.as_bytes().map(|byte| CodePage::current().upper(byte));
+pub(super) fn name_in_capitals(text: &str, suffix: Suffix) -> LineResult<NetbiosName> {
+    let capitals =
+        name(text, suffix)?.as_bytes().map(|byte| CodePage::current().to_uppercase(byte));
     Ok(NetbiosName::from_bytes(capitals).with_suffix(suffix))
 }
 
-pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> Understood<NetbiosName> {
+pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> LineResult<NetbiosName> {
     if !(1..=15).contains(&bytes.len()) {
         return Err("a name has 1 to 15 characters".into());
     }
@@ -140,13 +141,13 @@ pub(super) fn raw_name(bytes: &[u8], suffix: Suffix) -> Understood<NetbiosName> 
     Ok(NetbiosName::from_bytes(padded).with_suffix(suffix))
 }
 
-fn oem(text: &str) -> Understood<Vec<u8>> {
+fn oem(text: &str) -> LineResult<Vec<u8>> {
     let bytes: Option<Vec<u8>> = text.chars().map(|c| CodePage::current().encode(c)).collect();
     bytes.ok_or("a letter is not in the OEM code page: name the right one with --code-page".into())
 }
 
 /// Builds a NetBIOS scope from exactly these characters.
-pub(super) fn scope(text: &str) -> Understood<ScopeId> {
+pub(super) fn scope(text: &str) -> LineResult<ScopeId> {
     ScopeId::new(&oem(text)?).map_err(|_| "this is no NetBIOS scope".into())
 }
 
@@ -160,7 +161,7 @@ pub(super) fn at_bracket(text: &str) -> Option<(&str, Suffix, &str)> {
     })
 }
 
-pub(super) fn state_by_code(word: &str) -> Understood<RecordState> {
+pub(super) fn state_by_code(word: &str) -> LineResult<RecordState> {
     RecordState::from_code(number(word)?).ok_or("a state from 0 to 2 was expected".into())
 }
 
@@ -177,7 +178,7 @@ pub(super) fn state_by_word(word: &str) -> Option<RecordState> {
 }
 
 /// Parses a DNS name into lower case without a trailing dot.
-pub(super) fn dns_name(text: &str) -> Understood<String> {
+pub(super) fn dns_name(text: &str) -> LineResult<String> {
     let name = text.trim().trim_end_matches('.').to_lowercase();
     let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     let is_label = |label: &str| (1..=63).contains(&label.len()) && label.bytes().all(is_letter);

@@ -6,9 +6,9 @@
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{addresses_in, contains_any, dns_name, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{ClientFact, Export, MachineRef};
-use winstorm_wire::is_a_host;
+use winstorm_wire::is_host_address;
 use winstorm_wire::name_service::NodeType;
 
 #[derive(Copy, Clone, PartialEq)]
@@ -77,7 +77,7 @@ fn is_on(value: &str) -> bool {
 }
 
 impl IpconfigPage {
-    fn line(&mut self, line: ExportLine, export: &mut Export) -> Understood {
+    fn line(&mut self, line: ExportLine, export: &mut Export) -> LineResult {
         let small = line.text.to_lowercase() + " ";
         let is_label = |label: &str| line.is_indented || label.contains(". .");
         let value = match small.split_once(": ").filter(|(label, _)| is_label(label)) {
@@ -109,9 +109,9 @@ impl IpconfigPage {
         }
     }
 
-    fn value(&mut self, label: IpconfigLabel, value: &str, machine: &mut ClientFact) -> Understood {
-        let host = addresses_in(value).find(|&host| is_a_host(host) && !host.is_link_local());
-        let host = host.ok_or(Objection::left_out("no IPv4 address of a host"));
+    fn value(&mut self, label: IpconfigLabel, value: &str, machine: &mut ClientFact) -> LineResult {
+        let host = addresses_in(value).find(|&host| is_host_address(host) && !host.is_link_local());
+        let host = host.ok_or(LineIssue::left_out("no IPv4 address of a host"));
         let options = &mut machine.options;
         match label {
             IpconfigLabel::HostName => {
@@ -157,13 +157,13 @@ impl IpconfigPage {
                     *subnet = Some(fields::subnet(*own, value)?);
                 }
             }
-            _ => return Err(Objection::NO_BEARING),
+            _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
     }
 }
 
-fn node_type(value: &str) -> Understood<NodeType> {
+fn node_type(value: &str) -> LineResult<NodeType> {
     let words: [(NodeType, &[&str]); 4] = [
         (NodeType::H, &["brid"]),
         (NodeType::B, &["broadcast", "diffusion", "difusi"]),
@@ -171,5 +171,5 @@ fn node_type(value: &str) -> Understood<NodeType> {
         (NodeType::M, &["mix", "gemischt"]),
     ];
     let known = words.iter().find(|known| contains_any(value, known.1));
-    known.map(|known| known.0).ok_or(Objection::guessed("no known node type: the default is taken"))
+    known.map(|known| known.0).ok_or(LineIssue::guessed("no known node type: the default is taken"))
 }

@@ -3,13 +3,13 @@
 
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any, two_bits};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, MachineRef, RecordFact, SettingValue};
 use chrono::NaiveDateTime;
 use std::collections::BTreeMap;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{Suffix, is_a_host};
+use winstorm_wire::{Suffix, is_host_address};
 
 /// The bits of a partner's `type` attribute.
 const PULL: u8 = 1;
@@ -39,7 +39,7 @@ impl LdbEntry {
         self.0.get(attribute).and_then(|values| Some(&values.first()?[..])).or_else(in_dn)
     }
 
-    fn get<T>(&self, attribute: &str, read: fn(&str) -> Understood<T>) -> Understood<Option<T>> {
+    fn get<T>(&self, attribute: &str, read: fn(&str) -> LineResult<T>) -> LineResult<Option<T>> {
         self.bytes(attribute).map(|value| read(String::from_utf8_lossy(value).trim())).transpose()
     }
 }
@@ -54,7 +54,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let close = |open: Option<(ExportLine, LdbEntry)>, export: &mut Export| {
         if let Some((line, entry)) = open {
             let outcome = add(line, &entry, export);
-            export.note(line, outcome);
+            export.ok_or_warn(line, outcome);
         }
     };
     let mut all = text.lines().zip(1..).peekable();
@@ -69,12 +69,12 @@ pub(super) fn read(text: &str, export: &mut Export) {
             close(open.replace((line, LdbEntry::default())), export);
         }
         let outcome = attribute(&whole, open.as_mut().map(|(_, entry)| entry));
-        export.note(line, outcome);
+        export.ok_or_warn(line, outcome);
     }
     close(open, export);
 }
 
-fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> Understood {
+fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> LineResult {
     let split = line.split_once(':').filter(|(name, _)| !name.contains(' '));
     let (name, value) = split.ok_or("no attribute of LDIF")?;
     let value = match value.strip_prefix(':').map(|coded| coded.trim().as_bytes()) {
@@ -86,7 +86,7 @@ fn attribute(line: &str, entry: Option<&mut LdbEntry>) -> Understood {
 }
 
 /// Adds the facts from an entry to `export`.
-pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understood {
+pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
     let is = |class| entry.texts("objectclass").any(|known| is_among(known, class));
     if is("wreplPartner") {
         partner(line, entry, export)
@@ -103,7 +103,7 @@ pub(super) fn add(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Un
     }
 }
 
-fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understood {
+fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
     let suffix = Suffix(entry.get("type", number)?.ok_or("it has no `type`")?);
     let name = fields::raw_name(entry.bytes("name").ok_or("it has no `name`")?, suffix)?;
     let members = entry.texts("address").filter_map(|member| member.split(';').next());
@@ -116,19 +116,19 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understood
         kind: NameKind::from_code(entry.get("recordtype", two_bits)?.unwrap_or(0)),
         state: entry.get("recordstate", fields::state_by_code)?.unwrap_or(RecordState::Active),
         is_static: entry.get("isstatic", number::<u8>)?.is_some_and(|flag| flag != 0),
-        addresses: members.map(address).collect::<Understood<_>>()?,
+        addresses: members.map(address).collect::<LineResult<_>>()?,
         node_type: entry.get("nodetype", two_bits)?.map(NodeType::from_bits),
-        owner: entry.get("winsowner", address)?.filter(|&owner| is_a_host(owner)),
+        owner: entry.get("winsowner", address)?.filter(|&owner| is_host_address(owner)),
         version: entry.get("versionid", number)?,
         expires: expires.and_then(|at| fields::stamp(at.and_utc().timestamp())),
     })
 }
 
-fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understood {
+fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
     let other = MachineRef::Address(entry.get("address", address)?.ok_or("it has no `address`")?);
     let ways = entry.get("type", number::<u8>)?.unwrap_or(PULL | PUSH);
     if ways & (PULL | PUSH) == 0 {
-        return Err(Objection::left_out("a partner that is neither pulled from nor notified"));
+        return Err(LineIssue::left_out("a partner that is neither pulled from nor notified"));
     }
     let interval = entry.get("pullinterval", fields::duration)?.filter(|time| !time.is_zero());
     let changes = entry.get("pushchangecount", number::<u64>)?.filter(|&count| count > 0);
@@ -138,7 +138,8 @@ fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> Understoo
     }
     let (at, server) = (export.cite(line), &mut export.servers[0]);
     server.is_samba = true;
-    server.address = server.address.or(entry.get("ouraddress", address)?.filter(|&a| is_a_host(a)));
+    server.address =
+        server.address.or(entry.get("ouraddress", address)?.filter(|&a| is_host_address(a)));
     let partner = server.partner(at, other, (ways & PULL != 0, ways & PUSH != 0))?;
     if let Some(pull) = &mut partner.pull {
         pull.extend(interval.map(|time| ("interval", SettingValue::Time(time))));

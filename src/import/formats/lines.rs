@@ -1,11 +1,12 @@
 //! Numbered lines, and the helpers with which parsers record facts and warnings.
 
 use crate::facts::{
-    Cite, Export, ExportRemark, MachineRef, PartnerFact, RecordFact, RemarkKind, WinsServerFact,
+    Citation, Export, ExportWarning, ExportWarningKind, MachineRef, PartnerFact, RecordFact,
+    WinsServerFact,
 };
-use winstorm_base::visible;
+use winstorm_base::escape_controls;
 use winstorm_netbios::wins::{NameKind, RecordState};
-use winstorm_wire::is_a_host;
+use winstorm_wire::is_host_address;
 
 /// The maximum number of characters of a line that a warning quotes.
 const QUOTED_MAX: usize = 160;
@@ -26,10 +27,10 @@ pub(super) struct ExportLine<'a> {
 
 /// The reason why a line produced no fact, or only an uncertain one.
 #[derive(Copy, Clone)]
-pub(super) struct Objection(RemarkKind, &'static str);
+pub(super) struct LineIssue(ExportWarningKind, &'static str);
 
 /// The result of parsing a line or a field.
-pub(super) type Understood<T = ()> = Result<T, Objection>;
+pub(super) type LineResult<T = ()> = Result<T, LineIssue>;
 
 /// Returns the non-empty lines of `text`. Byte order marks are stripped from every line, because
 /// concatenated files have them in the middle.
@@ -43,11 +44,11 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = ExportLine<'_>> {
 }
 
 /// Returns the index of the server that matches `is_it`, appending one from `new` if there is none.
-pub(super) fn place_of<T>(
+pub(super) fn find_or_insert<T>(
     servers: &mut Vec<T>,
     is_it: impl Fn(&T) -> bool,
     new: impl FnOnce() -> T,
-) -> Understood<usize> {
+) -> LineResult<usize> {
     if let Some(place) = servers.iter().position(is_it) {
         return Ok(place);
     } else if servers.len() == SERVERS_MAX {
@@ -57,30 +58,30 @@ pub(super) fn place_of<T>(
     Ok(servers.len() - 1)
 }
 
-impl Objection {
+impl LineIssue {
     /// The issue for a setting that does not affect name resolution, as is true of most.
-    pub const NO_BEARING: Objection = Objection::left_out("no bearing on how names are found");
+    pub const IRRELEVANT: LineIssue = LineIssue::left_out("no bearing on how names are found");
     /// The issue for a line that includes another file.
-    pub const INCLUDE: Objection =
-        Objection::warning("the file that it names is not followed: import that too");
+    pub const INCLUDE: LineIssue =
+        LineIssue::warning("the file that it names is not followed: import that too");
 
-    pub const fn guessed(why: &'static str) -> Objection {
-        Objection(RemarkKind::Guessed, why)
+    pub const fn guessed(why: &'static str) -> LineIssue {
+        LineIssue(ExportWarningKind::Guessed, why)
     }
 
-    pub const fn warning(why: &'static str) -> Objection {
-        Objection(RemarkKind::Warning, why)
+    pub const fn warning(why: &'static str) -> LineIssue {
+        LineIssue(ExportWarningKind::Warning, why)
     }
 
-    pub const fn left_out(why: &'static str) -> Objection {
-        Objection(RemarkKind::LeftOut, why)
+    pub const fn left_out(why: &'static str) -> LineIssue {
+        LineIssue(ExportWarningKind::LeftOut, why)
     }
 }
 
-impl From<&'static str> for Objection {
+impl From<&'static str> for LineIssue {
     /// Creates a "not understood" issue with the given reason.
-    fn from(why: &'static str) -> Objection {
-        Objection(RemarkKind::NotUnderstood, why)
+    fn from(why: &'static str) -> LineIssue {
+        LineIssue(ExportWarningKind::NotUnderstood, why)
     }
 }
 
@@ -91,32 +92,32 @@ impl Export {
         &mut self,
         text: &'a str,
         comments: &[char],
-        mut read: impl FnMut(ExportLine<'a>, &mut Export) -> Understood,
+        mut read: impl FnMut(ExportLine<'a>, &mut Export) -> LineResult,
     ) {
         for line in lines(text).filter(|line| !line.text.starts_with(comments)) {
             let outcome = read(line, self);
-            self.note(line, outcome);
+            self.ok_or_warn(line, outcome);
         }
     }
 
     /// Returns the value of `outcome`, or records its issue as a warning and returns `None`.
-    pub(super) fn note<T>(&mut self, line: ExportLine, outcome: Understood<T>) -> Option<T> {
-        outcome.map_err(|objection| self.remark(line, objection)).ok()
+    pub(super) fn ok_or_warn<T>(&mut self, line: ExportLine, outcome: LineResult<T>) -> Option<T> {
+        outcome.map_err(|objection| self.warn(line, objection)).ok()
     }
 
-    pub(super) fn remark(&mut self, line: ExportLine, Objection(kind, why): Objection) {
+    pub(super) fn warn(&mut self, line: ExportLine, LineIssue(kind, why): LineIssue) {
         let blank = |letter: char| if letter.is_whitespace() { ' ' } else { letter };
         let text: String = line.text.chars().take(QUOTED_MAX).map(blank).collect();
-        let text = visible(&text).into_owned();
-        self.remarks.push(ExportRemark { at: self.cite(line), kind, why, text });
+        let text = escape_controls(&text).into_owned();
+        self.warnings.push(ExportWarning { at: self.cite(line), kind, why, text });
     }
 
-    pub(super) fn remark_on_file(&mut self, objection: Objection) {
-        self.remark(ExportLine::default(), objection);
+    pub(super) fn warn_on_file(&mut self, objection: LineIssue) {
+        self.warn(ExportLine::default(), objection);
     }
 
-    pub(super) fn cite(&self, line: ExportLine) -> Cite {
-        Cite { file: self.file.clone(), line: line.number }
+    pub(super) fn cite(&self, line: ExportLine) -> Citation {
+        Citation { file: self.file.clone(), line: line.number }
     }
 
     /// Returns the file name without directories, in lower case.
@@ -125,9 +126,9 @@ impl Export {
     }
 
     /// Adds a record, dropping its placeholder addresses.
-    pub(super) fn add_record(&mut self, mut record: RecordFact) -> Understood {
-        record.addresses.retain(|&address| is_a_host(address));
-        let is_held = record.kind.is_held() && record.state == RecordState::Active;
+    pub(super) fn add_record(&mut self, mut record: RecordFact) -> LineResult {
+        record.addresses.retain(|&address| is_host_address(address));
+        let is_held = record.kind.has_single_holder() && record.state == RecordState::Active;
         if is_held && record.addresses.is_empty() {
             return Err("a record without the address of a host".into());
         }
@@ -144,7 +145,7 @@ impl Export {
         &mut self,
         line: ExportLine,
         machine: Option<&MachineRef>,
-    ) -> Understood<usize> {
+    ) -> LineResult<usize> {
         let (name, address) = match machine {
             Some(MachineRef::Address(address)) => (None, Some(*address)),
             other => (other.cloned().and_then(MachineRef::name), None),
@@ -155,7 +156,7 @@ impl Export {
             None => known.name == name && (name.is_some() || known.address.is_none()),
         };
         let new = || WinsServerFact { at, name: name.clone(), address, ..Default::default() };
-        place_of(&mut self.servers, is_it, new)
+        find_or_insert(&mut self.servers, is_it, new)
     }
 }
 
@@ -164,12 +165,12 @@ impl WinsServerFact {
     /// requested. Existing roles are kept.
     pub(super) fn partner(
         &mut self,
-        at: Cite,
+        at: Citation,
         partner: MachineRef,
         (pull, push): (bool, bool),
-    ) -> Understood<&mut PartnerFact> {
+    ) -> LineResult<&mut PartnerFact> {
         let new = || PartnerFact { at, partner: partner.clone(), pull: None, push: None };
-        let place = place_of(&mut self.partners, |known| known.partner == partner, new)?;
+        let place = find_or_insert(&mut self.partners, |known| known.partner == partner, new)?;
         let entry = &mut self.partners[place];
         if pull {
             entry.pull.get_or_insert_default();

@@ -4,10 +4,10 @@
 //! be a Windows file.
 
 use super::fields::{address, contains_any};
-use super::lines::{ExportLine, Objection, Understood, lines};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::facts::Export;
 use winstorm_netbios::wire::lmhosts::{
-    LmhostsLine, LmhostsMistake, LmhostsSkip, misread, read_lines,
+    LmhostsErrorKind, LmhostsLine, LmhostsSkip, lint_line, read_lines,
 };
 use winstorm_wire::Suffix;
 
@@ -25,9 +25,9 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let of_windows = lines(text).filter(is_said).any(|line| contains_any(line.text, &KEYWORDS));
     export.each_line(text, &[], |line, export| {
         entry(line, of_windows, export)?;
-        match misread(line.text, true) {
+        match lint_line(line.text, true) {
             None => Ok(()),
-            Some(_) => Err(Objection::warning(
+            Some(_) => Err(LineIssue::warning(
                 "Windows does not read this as it is meant: keywords need capitals, and a suffix \
                  needs exactly 15 characters before it (Q150800)",
             )),
@@ -39,21 +39,21 @@ fn parsed(line: &str) -> Option<Result<LmhostsLine, LmhostsSkip>> {
     Some(read_lines(line.as_bytes()).ok()?.pop()?.1)
 }
 
-fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> Understood {
+fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> LineResult {
     let mut read = parsed(line.text);
     if let Some(Err(LmhostsSkip::Other(error))) = &read
-        && matches!(error.mistake, LmhostsMistake::Trailing(_))
+        && matches!(error.kind, LmhostsErrorKind::Trailing(_))
         && !line.text.contains(['"', '\''])
     {
         let mut words = line.text.split_whitespace();
         let mut kept: Vec<&str> = words.by_ref().take(2).collect();
         kept.extend(words.skip_while(|word| !word.starts_with('#')));
         read = parsed(&kept.join(" "));
-        export.remark(line, Objection::warning("only the first word is the name"));
+        export.warn(line, LineIssue::warning("only the first word is the name"));
     }
     let mut mapping = match read {
         None | Some(Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate)) => return Ok(()),
-        Some(Ok(LmhostsLine::Include(_))) => return Err(Objection::INCLUDE),
+        Some(Ok(LmhostsLine::Include(_))) => return Err(LineIssue::INCLUDE),
         Some(Ok(LmhostsLine::Mapping(mapping))) => mapping,
         Some(Err(LmhostsSkip::Address { .. })) => return Err("it begins with no address".into()),
         Some(Err(_)) => {
@@ -65,7 +65,7 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> Understood 
         }
     };
     if mapping.address.is_loopback() {
-        return Err(Objection::NO_BEARING);
+        return Err(LineIssue::IRRELEVANT);
     }
     let is_quoted = line.text.split_whitespace().nth(1).is_some_and(|name| name.starts_with('"'));
     if mapping.exact && of_windows && !is_quoted {
@@ -73,7 +73,7 @@ fn entry(line: ExportLine, of_windows: bool, export: &mut Export) -> Understood 
         mapping.keywords = Default::default();
         let why =
             "by its keywords the file is one of Windows, where `#` after a name begins a comment";
-        export.remark(line, Objection::guessed(why));
+        export.warn(line, LineIssue::guessed(why));
     }
     export.lmhosts.push((export.cite(line), mapping));
     Ok(())

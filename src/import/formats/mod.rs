@@ -27,4 +27,4 @@ mod wins_dat;
 mod winsdmp;
 mod zone;
 
-pub use detect::{Unreadable, read};
+pub use detect::{FormatError, read};

@@ -8,9 +8,9 @@
 //! Any context that a line omits is inherited from the previous line.
 
 use super::fields::{at_bracket, contains_any, is_among, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood};
-use super::netsh_dhcp::ShownOptions;
-use super::netsh_show::ShownWins;
+use super::lines::{ExportLine, LineIssue, LineResult};
+use super::netsh_dhcp::OptionOutputParser;
+use super::netsh_show::WinsOutputParser;
 use super::netsh_wins::WinsScript;
 use super::{fields, netsh_dhcp};
 use crate::facts::{Export, MachineRef};
@@ -43,8 +43,8 @@ struct NetshContext {
     server: Option<MachineRef>,
     scope: Option<Ipv4Addr>,
     script: WinsScript,
-    shown: ShownWins,
-    options: ShownOptions,
+    shown: WinsOutputParser,
+    options: OptionOutputParser,
 }
 
 pub(super) fn is_typical(line: &str) -> bool {
@@ -82,7 +82,7 @@ fn without_prompt(line: &str) -> &str {
 }
 
 impl NetshContext {
-    fn line(&mut self, line: ExportLine, export: &mut Export) -> Understood {
+    fn line(&mut self, line: ExportLine, export: &mut Export) -> LineResult {
         let text = without_prompt(line.text);
         let small = text.to_lowercase();
         let is_record = at_bracket(text).is_some();
@@ -90,7 +90,7 @@ impl NetshContext {
         if !is_record && (is_frame || !text.contains(char::is_alphanumeric)) {
             return Ok(());
         } else if finds_no_service(&small) {
-            return Err(Objection::warning(
+            return Err(LineIssue::warning(
                 "no WINS here: the service did not run where netsh asked",
             ));
         }
@@ -142,12 +142,12 @@ impl NetshContext {
         Some(words)
     }
 
-    fn command(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> Understood {
+    fn command(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> LineResult {
         let (verb, object, arguments) = match words {
             [] => return Ok(()),
             [verb, ..] if is_among(verb, "show dump init initiate check reset v6 mscope") => {
-                self.options = ShownOptions::default();
-                return Err(Objection::NO_BEARING);
+                self.options = OptionOutputParser::default();
+                return Err(LineIssue::IRRELEVANT);
             }
             [verb, object, arguments @ ..] => (verb, object, arguments),
             [_] => return Err("the command is not complete".into()),

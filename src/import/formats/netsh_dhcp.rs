@@ -2,7 +2,7 @@
 
 use super::fields;
 use super::fields::{address, is_among, number, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts};
 use std::net::Ipv4Addr;
 
@@ -21,7 +21,7 @@ pub(super) fn command(
     command: &str,
     arguments: &[&str],
     export: &mut Export,
-) -> Understood {
+) -> LineResult {
     let (at, server) = (export.cite(line), export.dhcp_server(line, machine)?);
     let named = scope.ok_or("it names no scope");
     match (command, arguments) {
@@ -52,10 +52,10 @@ pub(super) fn command(
             option(rest, &mut known.ok_or("the file has no such reservation")?.options)?;
         }
         ("set superscope", _) => {
-            return Err(super::dhcp_options::ONE_WIRE);
+            return Err(super::dhcp_options::SHARED_NETWORK_SPLIT);
         }
         _ if command.split(' ').any(|word| is_among(word, OTHER_OBJECTS)) => {
-            return Err(Objection::NO_BEARING);
+            return Err(LineIssue::IRRELEVANT);
         }
         _ => return Err("no known command of `netsh dhcp`, or not its arguments".into()),
     }
@@ -65,7 +65,7 @@ pub(super) fn command(
 fn options_of(
     server: &mut DhcpServerFact,
     scope: Option<Ipv4Addr>,
-) -> Understood<&mut OptionFacts> {
+) -> LineResult<&mut OptionFacts> {
     Ok(match scope {
         Some(scope) => &mut server.scope_of(scope)?.options,
         None => &mut server.options,
@@ -73,7 +73,7 @@ fn options_of(
 }
 
 /// Parses option arguments such as `44 IPADDRESS [user=..] [vendor=..] value..`.
-fn option(arguments: &[&str], options: &mut OptionFacts) -> Understood {
+fn option(arguments: &[&str], options: &mut OptionFacts) -> LineResult {
     let (mut vendor, mut user, mut others) = ("", "", Vec::new());
     for &argument in arguments {
         match argument.split_once('=') {
@@ -91,7 +91,7 @@ fn option(arguments: &[&str], options: &mut OptionFacts) -> Understood {
 
 /// The parser state for a block of `show optionvalue` output.
 #[derive(Default)]
-pub(super) struct ShownOptions {
+pub(super) struct OptionOutputParser {
     scope: Option<Ipv4Addr>,
     vendor: String,
     is_of_users: bool,
@@ -99,7 +99,7 @@ pub(super) struct ShownOptions {
     values: Vec<String>,
 }
 
-impl ShownOptions {
+impl OptionOutputParser {
     /// Parses a line of `show optionvalue` output. Returns `None` if the line is not part of such
     /// output.
     pub fn line(
@@ -108,12 +108,14 @@ impl ShownOptions {
         machine: Option<&MachineRef>,
         scope: Option<Ipv4Addr>,
         export: &mut Export,
-    ) -> Option<Understood> {
+    ) -> Option<LineResult> {
         let small = line.text.to_lowercase();
         let value = small.split_once([':', '=']).map_or("", |(_, value)| value.trim());
         if small.starts_with("options for scope") {
-            *self =
-                ShownOptions { scope: fields::addresses_in(&small).next(), ..Default::default() };
+            *self = OptionOutputParser {
+                scope: fields::addresses_in(&small).next(),
+                ..Default::default()
+            };
         } else if starts_with_any(&small, &["dhcp standard option", "for vendor class"]) {
             self.vendor = small.split_once('[').map_or("", |(_, class)| class).to_string();
             self.is_of_users = false;
@@ -139,7 +141,7 @@ impl ShownOptions {
         machine: Option<&MachineRef>,
         scope: Option<Ipv4Addr>,
         export: &mut Export,
-    ) -> Understood {
+    ) -> LineResult {
         let code = self.code.ok_or("no OptionId stands before it")?;
         let values: Vec<&str> = self.values.iter().map(String::as_str).collect();
         if self.is_of_users {
@@ -150,7 +152,7 @@ impl ShownOptions {
             let bits = (32 - u32::from(new).trailing_zeros()).max(24);
             server.add_scope(at, fields::subnet(new, &bits.to_string())?)?;
             let why = "the scope's mask is not shown: 24 bits, or as many as its address needs";
-            export.remark(line, Objection::guessed(why));
+            export.warn(line, LineIssue::guessed(why));
         }
         options_of(export.dhcp_server(line, machine)?, scope)?.set(&self.vendor, code, &values)
     }

@@ -6,7 +6,7 @@
 
 use super::fields;
 use super::fields::{address, addresses_in, at_bracket, contains_any, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use crate::facts::{Export, MachineRef, RecordFact};
 use std::net::Ipv4Addr;
 use winstorm_netbios::wins::{NameKind, RecordState};
@@ -33,20 +33,20 @@ const COUNTS_AND_TITLES: [&str; 14] = [
 
 /// The parser state for `netsh wins server show` output.
 #[derive(Default)]
-pub(super) struct ShownWins {
+pub(super) struct WinsOutputParser {
     /// The record that following lines may extend, with the text of its first line.
     open: Option<(RecordFact, String)>,
     /// Whether the open record is shown with one line per field.
     is_block: bool,
 }
 
-impl ShownWins {
+impl WinsOutputParser {
     pub fn line(
         &mut self,
         line: ExportLine,
         server: Option<&MachineRef>,
         export: &mut Export,
-    ) -> Understood {
+    ) -> LineResult {
         if let Some((before, suffix, rest)) = at_bracket(line.text) {
             self.close(export);
             export.database_of = export.database_of.take().or(server.cloned());
@@ -89,7 +89,7 @@ impl ShownWins {
                 Ok(())
             }
             _ if is_title || small.contains(" = ") => {
-                Err(Objection::left_out("a title or a counter"))
+                Err(LineIssue::left_out("a title or a counter"))
             }
             _ => Err("neither a command of netsh nor a known line of its output".into()),
         }
@@ -100,7 +100,7 @@ impl ShownWins {
         if let Some((record, text)) = self.open.take() {
             let line = ExportLine { number: record.at.line, text: &text, is_indented: false };
             let outcome = export.add_record(record);
-            export.note(line, outcome);
+            export.ok_or_warn(line, outcome);
         }
     }
 
@@ -111,7 +111,7 @@ impl ShownWins {
         suffix: Suffix,
         rest: &str,
         export: &Export,
-    ) -> Understood {
+    ) -> LineResult {
         let labelled = before.split_once(':').filter(|_| addresses_in(rest).next().is_none());
         let name = labelled.map_or(before, |(_, name)| name).trim();
         let mut record = RecordFact::new(export.cite(line), fields::name(name, suffix)?);
@@ -128,13 +128,13 @@ impl ShownWins {
     }
 }
 
-fn other_server(line: ExportLine, address: Ipv4Addr, export: &mut Export) -> Understood {
+fn other_server(line: ExportLine, address: Ipv4Addr, export: &mut Export) -> LineResult {
     export.wins_server(line, Some(&MachineRef::Address(address))).map(drop)
 }
 
 /// Parses a table row such as `-D-A- 1f3 -U- 10.0.0.5 - date`. Cells are matched by position,
 /// because `A` and `D` are also valid versions.
-fn row(rest: &str, record: &mut RecordFact) -> Understood {
+fn row(rest: &str, record: &mut RecordFact) -> LineResult {
     const LAYOUT: &str = "expected after the name: D or S, A or R or T, version, type, address";
     let rest = rest.to_uppercase();
     let cells = rest.split(['-', ' ', '\t']).filter(|cell| !cell.is_empty());
@@ -162,7 +162,7 @@ fn row(rest: &str, record: &mut RecordFact) -> Understood {
 }
 
 /// Parses one lower-case line of `show name` output.
-fn field(label: &str, value: &str, record: &mut RecordFact) -> Understood {
+fn field(label: &str, value: &str, record: &mut RecordFact) -> LineResult {
     let halves = value.split_once(' ').and_then(|(high, low)| fields::version(high, low, 16).ok());
     let kinds: [(NameKind, &[&str]); 4] = [
         (NameKind::Unique, &["unique", "eindeutig"]),
@@ -176,7 +176,7 @@ fn field(label: &str, value: &str, record: &mut RecordFact) -> Understood {
             false => record.addresses.push(address),
         }
     } else if contains_any(label, &["expir", "no. of", "number of"]) || value.contains(':') {
-        return Err(Objection::left_out("a date in regional form, or a counter"));
+        return Err(LineIssue::left_out("a date in regional form, or a counter"));
     } else if label.starts_with("scope") {
         record.scope = fields::scope(&value.to_uppercase())?;
     } else if let (Ok(bits), None) = (fields::two_bits(value), record.node_type) {

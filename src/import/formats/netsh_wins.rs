@@ -2,8 +2,8 @@
 
 use super::fields;
 use super::fields::number;
-use super::lines::{ExportLine, Objection, Understood};
-use crate::facts::{Cite, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
+use super::lines::{ExportLine, LineIssue, LineResult};
+use crate::facts::{Citation, Export, MachineRef, RecordFact, SettingValue, WinsServerFact};
 use std::collections::BTreeMap;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
@@ -34,7 +34,7 @@ const TAGS: [(&str, &str); 18] = [
 /// A command, one of its tags, the matching scenario key, and the parser of its value. A parser
 /// returns `None` to keep the default.
 type TagMeaning =
-    (&'static str, &'static str, &'static str, fn(&str) -> Understood<Option<SettingValue>>);
+    (&'static str, &'static str, &'static str, fn(&str) -> LineResult<Option<SettingValue>>);
 
 const OF_SERVER: [TagMeaning; 18] = [
     ("set namerecord", "renew", "renewal_interval", seconds),
@@ -86,7 +86,7 @@ impl WinsScript {
         command: &str,
         arguments: &[&str],
         export: &mut Export,
-    ) -> Understood {
+    ) -> LineResult {
         let tags = by_tag(command, arguments)?;
         let place = export.wins_server(line, machine)?;
         let is_off = |tag: &str| tags.get(tag) == Some(&"0");
@@ -95,17 +95,17 @@ impl WinsScript {
         let (at, server) = (export.cite(line), &mut export.servers[place]);
         match command {
             "add name" => return add_name(line, machine, &tags, export),
-            "set backuppath" => return Err(Objection::NO_BEARING),
+            "set backuppath" => return Err(LineIssue::IRRELEVANT),
             "set periodicdbchecking" | "set autopartnerconfig" | "set pgmode"
                 if is_off("state") || is_off("mode") =>
             {
-                return Err(Objection::left_out("switched off, as it is by default"));
+                return Err(LineIssue::left_out("switched off, as it is by default"));
             }
             "set autopartnerconfig" => {
-                return Err(Objection::warning("partners found by multicast are not in the file"));
+                return Err(LineIssue::warning("partners found by multicast are not in the file"));
             }
             "set pgmode" | "add pgserver" => {
-                return Err(Objection::warning(
+                return Err(LineIssue::warning(
                     "a list of the only accepted owners is not simulated",
                 ));
             }
@@ -139,7 +139,7 @@ impl WinsScript {
     }
 }
 
-fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> Understood<ByTag<'a>> {
+fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> LineResult<ByTag<'a>> {
     let known = TAGS.iter().find(|(known, _)| *known == command);
     let tags =
         known.ok_or("no command of `netsh wins` that is known to set something")?.1.split(' ');
@@ -161,7 +161,7 @@ fn by_tag<'a>(command: &str, arguments: &[&'a str]) -> Understood<ByTag<'a>> {
     if found.is_empty() { Err("an argument is missing".into()) } else { Ok(found) }
 }
 
-fn by_key(meanings: &[TagMeaning], command: &str, tags: &ByTag) -> Understood<ByKey> {
+fn by_key(meanings: &[TagMeaning], command: &str, tags: &ByTag) -> LineResult<ByKey> {
     let mut found = ByKey::new();
     for (_, tag, key, read) in meanings.iter().filter(|meaning| meaning.0 == command) {
         if let Some(word) = tags.get(tag) {
@@ -171,7 +171,7 @@ fn by_key(meanings: &[TagMeaning], command: &str, tags: &ByTag) -> Understood<By
     Ok(found)
 }
 
-fn needed<'a>(tags: &ByTag<'a>, tag: &str) -> Understood<&'a str> {
+fn needed<'a>(tags: &ByTag<'a>, tag: &str) -> LineResult<&'a str> {
     tags.get(tag).copied().ok_or("an argument is missing".into())
 }
 
@@ -180,32 +180,32 @@ fn list(word: &str) -> Vec<&str> {
     word.split(['{', '}', ',', ' ', '\\']).filter(|member| !member.is_empty()).collect()
 }
 
-fn seconds(word: &str) -> Understood<Option<SettingValue>> {
+fn seconds(word: &str) -> LineResult<Option<SettingValue>> {
     Ok(Some(fields::duration(word)?)
         .filter(|&time| time > SimDuration::ZERO)
         .map(SettingValue::Time))
 }
 
-fn count(word: &str) -> Understood<Option<SettingValue>> {
+fn count(word: &str) -> LineResult<Option<SettingValue>> {
     Ok(Some(u64::from(number::<u32>(word)?)).filter(|&count| count > 0).map(SettingValue::Number))
 }
 
-fn flag(word: &str) -> Understood<Option<SettingValue>> {
+fn flag(word: &str) -> LineResult<Option<SettingValue>> {
     Ok(Some(SettingValue::Flag(number::<u8>(word)? != 0)))
 }
 
-fn version(word: &str) -> Understood<Option<SettingValue>> {
+fn version(word: &str) -> LineResult<Option<SettingValue>> {
     let [high, low] = list(word)[..] else { return Err("a version is {high,low}".into()) };
     Ok(Some(fields::version(high, low, 16)?).filter(|&id| id > 0).map(SettingValue::Number))
 }
 
 fn partner(
-    at: Cite,
+    at: Citation,
     command: &str,
     tags: &ByTag,
     settings: ByKey,
     server: &mut WinsServerFact,
-) -> Understood {
+) -> LineResult {
     let ways = match (command, tags.get("type").copied()) {
         ("set pullpartnerconfig", _) | (_, Some("0")) => (true, false),
         ("set pushpartnerconfig", _) | (_, Some("1")) => (false, true),
@@ -224,7 +224,7 @@ fn add_name(
     machine: Option<&MachineRef>,
     tags: &ByTag,
     export: &mut Export,
-) -> Understood {
+) -> LineResult {
     let (kind, usual): (NameKind, &[Suffix]) = match tags.get("group").copied().unwrap_or("0") {
         "0" => (NameKind::Unique, &Suffix::OF_COMPUTER),
         "1" => (NameKind::Multihomed, &Suffix::OF_COMPUTER),
@@ -250,7 +250,7 @@ fn add_name(
     export.database_of = export.database_of.take().or(machine.cloned());
     if kind != NameKind::Unique {
         let why = "groups are read as 1 multihomed, 2 group, 3 internet group, 4 domain name";
-        export.remark(line, Objection::guessed(why));
+        export.warn(line, LineIssue::guessed(why));
     }
-    rectype.map(drop).ok_or(Objection::guessed("without `rectype` the name is taken as static"))
+    rectype.map(drop).ok_or(LineIssue::guessed("without `rectype` the name is taken as static"))
 }

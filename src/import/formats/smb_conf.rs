@@ -3,8 +3,8 @@
 use super::dhcp_options::NETBIOS_SCOPE;
 use super::fields;
 use super::fields::{address, is_among, starts_with_any};
-use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::facts::{Cite, ClientFact, Export, SettingValue, WinsServerFact};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
+use crate::facts::{Citation, ClientFact, Export, SettingValue, WinsServerFact};
 use winstorm_wire::name_service::NodeType;
 
 /// The prefixes of the lines that `testparm` prints before the settings.
@@ -15,8 +15,8 @@ const FRAME: [&str; 5] =
 struct SmbConf {
     machine: ClientFact,
     /// The line that sets `wins support = yes`, if any.
-    serves: Option<Cite>,
-    lifetime: Option<(Cite, SettingValue)>,
+    serves: Option<Citation>,
+    lifetime: Option<(Citation, SettingValue)>,
     has_support: bool,
     is_in_share: bool,
 }
@@ -42,7 +42,7 @@ pub(super) fn read(text: &str, export: &mut Export) {
             whole.extend([" ", more.text]);
         }
         let outcome = conf.line(export.cite(line), &whole);
-        export.note(line, outcome);
+        export.ok_or_warn(line, outcome);
     }
     let at = export.cite(ExportLine::default());
     let mut machine = ClientFact { at, is_samba: true, ..conf.machine };
@@ -65,7 +65,7 @@ fn key_of(text: &str) -> String {
     text.replace([' ', '\t'], "").to_lowercase()
 }
 
-fn flag(value: &str) -> Understood<bool> {
+fn flag(value: &str) -> LineResult<bool> {
     let is_on = is_among(value, "yes true on 1");
     (is_on || is_among(value, "no false off 0"))
         .then_some(is_on)
@@ -73,7 +73,7 @@ fn flag(value: &str) -> Understood<bool> {
 }
 
 impl SmbConf {
-    fn line(&mut self, at: Cite, text: &str) -> Understood {
+    fn line(&mut self, at: Citation, text: &str) -> LineResult {
         if text.starts_with('[') {
             self.is_in_share = !key_of(text).starts_with("[global]");
             return Ok(());
@@ -83,19 +83,19 @@ impl SmbConf {
         let (key, value) = text.split_once('=').ok_or("neither `key = value` nor a section")?;
         let value = value.trim().trim_matches('"');
         if self.is_in_share || value.is_empty() {
-            return Err(Objection::NO_BEARING);
+            return Err(LineIssue::IRRELEVANT);
         }
         self.setting(at, &key_of(key), value)
     }
 
-    fn setting(&mut self, at: Cite, key: &str, value: &str) -> Understood {
+    fn setting(&mut self, at: Citation, key: &str, value: &str) -> LineResult {
         let list: Vec<&str> =
             value.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
         let (machine, unsimulated) =
-            (&mut self.machine, Objection::warning("this is not simulated"));
+            (&mut self.machine, LineIssue::warning("this is not simulated"));
         match key {
             "dnsproxy" | "winshook" | "minwinsttl" | "maxwinsttl" if !self.has_support => {
-                return Err(Objection::left_out("only a WINS server minds it"));
+                return Err(LineIssue::left_out("only a WINS server minds it"));
             }
             "netbiosname" if value.contains('%') => {
                 return Err("a variable: use `testparm -sv`".into());
@@ -112,7 +112,7 @@ impl SmbConf {
                     list.iter().filter_map(|one| one.rsplit(':').next()).collect();
                 machine.options.wins = Some(fields::addresses(&untagged)?);
                 if untagged != list {
-                    return Err(Objection::warning("tags are dropped: the servers are one list"));
+                    return Err(LineIssue::warning("tags are dropped: the servers are one list"));
                 }
             }
             "maxwinsttl" => {
@@ -129,28 +129,28 @@ impl SmbConf {
                 });
                 if place("host hosts").is_none() {
                     machine.options.dns = Some(Vec::new());
-                    return Err(Objection::warning(
+                    return Err(LineIssue::warning(
                         "without `host` Samba does not ask DNS: here it has no DNS server, unless by a lease",
                     ));
                 }
             }
             "interfaces" => interfaces(&list, machine)?,
             "dnsproxy" if flag(value)? => {
-                return Err(Objection::warning(
+                return Err(LineIssue::warning(
                     "a server that asks DNS for unknown names is not simulated",
                 ));
             }
             "winshook" => {
-                return Err(Objection::warning("whatever this program feeds depends on WINS too"));
+                return Err(LineIssue::warning("whatever this program feeds depends on WINS too"));
             }
             "remoteannounce" | "remotebrowsesync" | "minwinsttl" | "netbiosaliases" => {
                 return Err(unsimulated);
             }
             "include" | "configfile" => {
-                return Err(Objection::warning("not followed: import what `testparm -s` prints"));
+                return Err(LineIssue::warning("not followed: import what `testparm -s` prints"));
             }
             _ if key.starts_with("wins") && !key.contains(':') => return Err("no known key".into()),
-            _ => return Err(Objection::NO_BEARING),
+            _ => return Err(LineIssue::IRRELEVANT),
         }
         Ok(())
     }
@@ -158,7 +158,7 @@ impl SmbConf {
 
 /// Reads the host's addresses from `interfaces`, ignoring the device names and subnets that the
 /// list may also hold.
-fn interfaces(list: &[&str], machine: &mut ClientFact) -> Understood {
+fn interfaces(list: &[&str], machine: &mut ClientFact) -> LineResult {
     for (own, mask) in list.iter().map(|&entry| entry.split_once('/').unwrap_or((entry, ""))) {
         let Ok(own) = address(own) else { continue };
         let subnet = fields::subnet(own, mask).ok();
@@ -170,5 +170,5 @@ fn interfaces(list: &[&str], machine: &mut ClientFact) -> Understood {
         .addresses
         .first()
         .map(drop)
-        .ok_or(Objection::left_out("it has no address of the machine"))
+        .ok_or(LineIssue::left_out("it has no address of the machine"))
 }

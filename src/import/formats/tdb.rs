@@ -11,7 +11,7 @@
 //! file, because free space still holds old records.
 
 use super::ldb::LdbEntry;
-use super::lines::{ExportLine, Objection, Understood};
+use super::lines::{ExportLine, LineIssue, LineResult};
 use super::{fields, ldb, wins_dat};
 use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,12 +20,12 @@ use winstorm_netbios::wins::RecordState;
 use winstorm_wire::Suffix;
 
 pub(super) const SIGNATURE: &[u8] = b"TDB file\n";
-const CHAIN_COUNT_AT: usize = 36;
-const CHAINS_AT: usize = 172;
+const CHAIN_COUNT_OFFSET: usize = 36;
+const CHAIN_TABLE_OFFSET: usize = 172;
 /// Magic number of a record that has not been deleted.
-const LIVE: u32 = 0x2601_1999;
+const LIVE_RECORD_MAGIC: u32 = 0x2601_1999;
 /// Magic number at the start of a packed LDB entry.
-const PACKED: u32 = 0x2601_1967;
+const PACKED_ENTRY_MAGIC: u32 = 0x2601_1967;
 /// Length of an nmbd record's key: 64 bytes of name followed by the suffix.
 const NMBD_KEY_LEN: usize = 65;
 /// Value of nmbd's source field for the built-in names `*` and `__SAMBA__`.
@@ -34,7 +34,7 @@ const NMBD_BUILT_IN: u8 = 5;
 /// Reads a TDB file into `export`. Returns `None` if the file is not a WINS database.
 pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
     export.format = "database of Samba";
-    let (pairs, is_whole) = pairs(bytes)?;
+    let (pairs, is_whole) = read_pairs(bytes)?;
     let mut is_of_wins = false;
     for (key, value) in pairs {
         let text = String::from_utf8_lossy(key.split(|&byte| byte == 0).next().unwrap_or(key));
@@ -43,15 +43,15 @@ pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
         let outcome = match unpack(value) {
             Some(entry) => ldb::add(line, &entry, export),
             None if key.len() == NMBD_KEY_LEN => {
-                of_nmbd(line, key[NMBD_KEY_LEN - 1], value, export)
+                read_nmbd_record(line, key[NMBD_KEY_LEN - 1], value, export)
             }
             None if text == "WINSDB_VERSION" => Ok(()),
             None => Err("a damaged entry".into()),
         };
-        export.note(line, outcome);
+        export.ok_or_warn(line, outcome);
     }
     if !is_whole {
-        export.remark_on_file(Objection::warning("it is cut or damaged: entries are missing"));
+        export.warn_on_file(LineIssue::warning("it is cut or damaged: entries are missing"));
     }
     (is_of_wins || !is_whole || !export.records.is_empty() || !export.servers.is_empty())
         .then_some(())
@@ -59,7 +59,7 @@ pub(super) fn read(bytes: &[u8], export: &mut Export) -> Option<()> {
 
 /// Returns the live key-value pairs, and whether every hash chain could be followed to its end.
 /// Returns `None` if the header is truncated.
-fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
+fn read_pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
     let from = |at: usize| bytes.get(at..).map(LittleEndian::new);
     let (mut found, mut seen, mut room) = (BTreeMap::new(), BTreeSet::new(), bytes.len());
     let mut follow = |mut next: u32| {
@@ -71,12 +71,12 @@ fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
             // Limit the total size, because overlapping records could make a small file yield
             // unbounded data.
             room = room.checked_sub(key.len() + value.len())?;
-            found.extend((mark? == LIVE).then_some((key, value)));
+            found.extend((mark? == LIVE_RECORD_MAGIC).then_some((key, value)));
             next = after?;
         }
         Some(())
     };
-    let (count, mut table) = (from(CHAIN_COUNT_AT)?.u32().ok()?, from(CHAINS_AT)?);
+    let (count, mut table) = (from(CHAIN_COUNT_OFFSET)?.u32().ok()?, from(CHAIN_TABLE_OFFSET)?);
     let whole = (0..count).map_while(|_| table.u32().ok()).filter_map(&mut follow).count();
     Some((found, whole == count as usize))
 }
@@ -86,16 +86,16 @@ fn pairs(bytes: &[u8]) -> Option<(BTreeMap<&[u8], &[u8]>, bool)> {
 /// The layout is a magic number, the attribute count and the DN; then, for each attribute, its
 /// name, a value count and the length-prefixed values. Every name and value ends with a NUL byte.
 fn unpack(value: &[u8]) -> Option<LdbEntry> {
-    fn ended<'a>(bytes: &mut LittleEndian<'a>) -> Option<&'a [u8]> {
-        let length = bytes.ahead().iter().position(|&byte| byte == 0)?;
+    fn read_nul_terminated<'a>(bytes: &mut LittleEndian<'a>) -> Option<&'a [u8]> {
+        let length = bytes.peek_rest().iter().position(|&byte| byte == 0)?;
         bytes.take(length + 1).ok()?.get(..length)
     }
     let (mut bytes, mut entry) = (LittleEndian::new(value), LdbEntry::default());
-    bytes.u32().ok().filter(|&mark| mark == PACKED)?;
+    bytes.u32().ok().filter(|&mark| mark == PACKED_ENTRY_MAGIC)?;
     let count = bytes.u32().ok()?;
-    entry.values_of("dn").push(ended(&mut bytes)?.to_vec());
+    entry.values_of("dn").push(read_nul_terminated(&mut bytes)?.to_vec());
     for _ in 0..count {
-        let values = entry.values_of(std::str::from_utf8(ended(&mut bytes)?).ok()?);
+        let values = entry.values_of(std::str::from_utf8(read_nul_terminated(&mut bytes)?).ok()?);
         for _ in 0..bytes.u32().ok()? {
             let length = bytes.u32().ok()?;
             values.push(bytes.take(length as usize).ok()?.to_vec());
@@ -109,16 +109,16 @@ fn unpack(value: &[u8]) -> Option<LdbEntry> {
 ///
 /// The layout is: flags (16 bits), source (8 bits), expiry time, refresh time, version (64 bits),
 /// owner, WINS flags including the state, and the addresses.
-fn of_nmbd(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> Understood {
-    let cut = |_| Objection::from("a damaged entry");
+fn read_nmbd_record(line: ExportLine, suffix: u8, value: &[u8], export: &mut Export) -> LineResult {
+    let cut = |_| LineIssue::from("a damaged entry");
     let mut record = RecordFact::new(export.cite(line), fields::name(line.text, Suffix(suffix))?);
     let mut bytes = LittleEndian::new(value);
     let [flags, _, source] = bytes.array().map_err(cut)?;
     if source == NMBD_BUILT_IN {
-        return Err(Objection::left_out("a name that every nmbd has"));
+        return Err(LineIssue::left_out("a name that every nmbd has"));
     }
     let [death, _, _, _, _, bits, count] = [(); 7].map(|()| bytes.u32().map_err(cut));
     record.state = RecordState::from_code((bits? >> 2 & 3) as u8).ok_or("a damaged entry")?;
-    record.addresses = (0..count?).map(|_| bytes.ipv4().map_err(cut)).collect::<Understood<_>>()?;
+    record.addresses = (0..count?).map(|_| bytes.ipv4().map_err(cut)).collect::<LineResult<_>>()?;
     wins_dat::add(record, flags, death?.into(), export)
 }

@@ -6,7 +6,7 @@
 
 use super::fields;
 use super::fields::{number, number_in};
-use super::lines::{ExportLine, Objection, Understood, lines};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::facts::{Export, MachineRef, RecordFact};
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::NameKind;
@@ -33,9 +33,9 @@ pub(super) fn read(text: &str, export: &mut Export) {
     let written = deaths.get(deaths.len() / 2).map_or(0, |at| at - LIFETIME_MAX.secs() as i64);
     export.each_line(text, &['#'], |line, export| match line.text.starts_with("VERSION ") {
         true => Ok(()),
-        false => record(line, written, export),
+        false => read_record(line, written, export),
     });
-    export.remark_on_file(Objection::warning(
+    export.warn_on_file(LineIssue::warning(
         "wins.dat has no scopes, and shows released names like live ones: some machines may be gone",
     ));
 }
@@ -47,31 +47,31 @@ fn split(line: &str) -> Option<(&str, Vec<&str>)> {
     Some((name, rest.split_whitespace().collect()))
 }
 
-fn record(line: ExportLine, written: i64, export: &mut Export) -> Understood {
+fn read_record(line: ExportLine, written: i64, export: &mut Export) -> LineResult {
     let (name, rest) = split(line.text).ok_or("no record of wins.dat")?;
     let [death, addresses @ .., flags] = &rest[..] else { return Err("fields are missing".into()) };
     let flags =
         number_in(flags.trim_end_matches(['R', 'S']), 16).map_err(|_| "flags are missing")?;
     let (name, suffix) = name.rsplit_once('#').unwrap_or((name, "00"));
     if name.trim_end().chars().count() > 15 {
-        return Err(Objection::warning("dropped, as nmbd does: more than 15 characters"));
+        return Err(LineIssue::warning("dropped, as nmbd does: more than 15 characters"));
     }
     let name = fields::name_in_capitals(name, Suffix(number_in(suffix, 16)?))?;
     let (death, addresses) = (number(death)?, fields::addresses(addresses)?);
     if death != 0 && death < written {
-        return Err(Objection::warning("dropped, as nmbd does: it expired long before the others"));
+        return Err(LineIssue::warning("dropped, as nmbd does: it expired long before the others"));
     }
     add(RecordFact { addresses, ..RecordFact::new(export.cite(line), name) }, flags, death, export)
 }
 
-/// Adds `record` to `export`, given its nmbd `flags` and its expiry time `death` (0 for a static
+/// Adds `read_record` to `export`, given its nmbd `flags` and its expiry time `death` (0 for a static
 /// record). The server's own names are used to identify the server.
 pub(super) fn add(
     mut record: RecordFact,
     flags: u8,
     death: i64,
     export: &mut Export,
-) -> Understood {
+) -> LineResult {
     let (nb_flags, is_own) = (NbFlags(u16::from(flags) << 8), flags & PERMANENT != 0);
     record.kind = match (nb_flags.is_group(), record.name.suffix()) {
         (false, _) => NameKind::Unique,

@@ -7,7 +7,7 @@
 
 use super::fields;
 use super::fields::{address, number, number_in};
-use super::lines::{ExportLine, Objection, Understood, lines};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
 use crate::facts::{Export, RecordFact};
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
@@ -20,8 +20,8 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let radixes = radixes(text, export);
-    export.each_line(text, &['#'], |line, export| record(line, radixes, export));
+    let radixes = infer_radixes(text, export);
+    export.each_line(text, &['#'], |line, export| read_record(line, radixes, export));
 }
 
 /// Splits a line into the owner, the name and the remaining fields. The name may contain commas and
@@ -34,7 +34,7 @@ fn split(line: &str) -> Option<(&str, &str, Vec<&str>)> {
 
 /// Returns the radix of the suffixes and the radix of the version numbers. Neither is documented,
 /// so both are inferred from the file.
-fn radixes(text: &str, export: &mut Export) -> (u32, u32) {
+fn infer_radixes(text: &str, export: &mut Export) -> (u32, u32) {
     let has_letter =
         |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
     let (mut decimal, mut hexadecimal, mut matters, mut lettered_version) = (0, 0, false, false);
@@ -47,13 +47,17 @@ fn radixes(text: &str, export: &mut Export) -> (u32, u32) {
     }
     let is_open = decimal == hexadecimal;
     if is_open && matters && !lettered_version {
-        export.remark_on_file(Objection::guessed("suffixes and versions are read as decimal"));
+        export.warn_on_file(LineIssue::guessed("suffixes and versions are read as decimal"));
     }
     let suffixes = if hexadecimal > decimal || is_open && lettered_version { 16 } else { 10 };
     (suffixes, if lettered_version { 16 } else { suffixes })
 }
 
-fn record(line: ExportLine, (suffixes, versions): (u32, u32), export: &mut Export) -> Understood {
+fn read_record(
+    line: ExportLine,
+    (suffixes, versions): (u32, u32),
+    export: &mut Export,
+) -> LineResult {
     let (owner, name, rest) = split(line.text).ok_or("no record of WINSDMP")?;
     let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
     else {
@@ -64,7 +68,7 @@ fn record(line: ExportLine, (suffixes, versions): (u32, u32), export: &mut Expor
     let has_members = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
     if has_members && count > 0 && count.checked_mul(2) == Some(addresses.len()) {
         addresses = addresses.into_iter().skip(1).step_by(2).collect();
-        export.remark(line, Objection::guessed("addresses are read as pairs of owner and member"));
+        export.warn(line, LineIssue::guessed("addresses are read as pairs of owner and member"));
     } else if addresses.len() < count || addresses.len() > count.max(1) {
         return Err("it has not as many addresses as it says".into());
     }
@@ -81,7 +85,7 @@ fn record(line: ExportLine, (suffixes, versions): (u32, u32), export: &mut Expor
         ..RecordFact::new(export.cite(line), name)
     })?;
     if has_scope {
-        return Err(Objection::warning("by its length the name has a scope, which is not shown"));
+        return Err(LineIssue::warning("by its length the name has a scope, which is not shown"));
     }
     Ok(())
 }

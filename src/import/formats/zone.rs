@@ -5,19 +5,19 @@
 //! record's line number.
 
 use super::fields::{address, before_comment, dns_name, duration, is_among};
-use super::lines::{ExportLine, Objection, Understood, lines};
-use crate::facts::{Cite, Export, WinsLookupFact, ZoneFact};
+use super::lines::{ExportLine, LineIssue, LineResult, lines};
+use crate::facts::{Citation, Export, WinsLookupFact, ZoneFact};
 use winstorm_base::{BigEndian, SimDuration};
 use winstorm_dns::CONTROLLERS;
 
 const OTHER_TYPES: &str = "AAAA MX TXT SRV PTR HINFO SPF CAA DHCID DNAME DS DNSKEY RRSIG NSEC NSEC3 \
     NSEC3PARAM SSHFP TLSA NAPTR RP LOC WKS AFSDB HTTPS SVCB";
 /// Zone name used when none can be determined (RFC 2606).
-const UNNAMED: &str = "zone.example";
+const FALLBACK_ZONE_NAME: &str = "zone.example";
 
 /// Parser state carried from one line of a zone file to the next.
 #[derive(Default)]
-struct ZoneFile {
+struct ZoneParser {
     origin: Option<String>,
     /// Fully qualified owner name of the previous record.
     owner: Option<String>,
@@ -36,11 +36,11 @@ pub(super) fn is_typical(line: &str) -> bool {
 }
 
 pub(super) fn read(text: &str, export: &mut Export) {
-    let (mut file, mut all) = (ZoneFile::default(), lines(text));
+    let (mut file, mut all) = (ZoneParser::default(), lines(text));
     while let Some(line) = all.next() {
         let mut entry = before_comment(line.text, ';').to_string();
         if entry.is_empty() {
-            file.origin = named_in(line.text).or(file.origin);
+            file.origin = zone_name_from_comment(line.text).or(file.origin);
             continue;
         }
         let has = |text: &str, bracket| before_comment(text, bracket).len() < text.len();
@@ -51,12 +51,11 @@ pub(super) fn read(text: &str, export: &mut Export) {
             entry.extend([" ", more]);
         }
         if is_open {
-            export
-                .remark(line, Objection::warning("the bracket is not closed: the file may be cut"));
+            export.warn(line, LineIssue::warning("the bracket is not closed: the file may be cut"));
         }
         let entry = entry.replace(['(', ')'], " ").to_lowercase();
-        let outcome = file.entry(line, &entry.split_whitespace().collect::<Vec<_>>(), export);
-        export.note(line, outcome);
+        let outcome = file.read_entry(line, &entry.split_whitespace().collect::<Vec<_>>(), export);
+        export.ok_or_warn(line, outcome);
     }
     export.zones.retain(|zone| !is_reverse(&zone.name));
 }
@@ -66,7 +65,7 @@ fn is_reverse(zone: &str) -> bool {
 }
 
 /// Extracts the zone name from the comment that Windows writes at the top of a zone file.
-fn named_in(comment: &str) -> Option<String> {
+fn zone_name_from_comment(comment: &str) -> Option<String> {
     match comment.trim_start_matches(';').split_whitespace().collect::<Vec<_>>()[..] {
         ["Database", "file", .., "in", "zone", name]
         | ["Database", "file", .., "for", name, "zone."]
@@ -77,7 +76,7 @@ fn named_in(comment: &str) -> Option<String> {
 
 /// Guesses the zone name from the file name (`corp.example.dns`, `db.corp.example`), or else from
 /// the domain of the `primary` server.
-fn guessed_name(file: &str, primary: Option<&str>) -> String {
+fn guess_zone_name(file: &str, primary: Option<&str>) -> String {
     let mut stem = file.trim_start_matches("db.");
     for ending in [".txt", ".bak", ".dns", ".zone", ".db", ".hosts"] {
         stem = stem.trim_end_matches(ending);
@@ -85,11 +84,11 @@ fn guessed_name(file: &str, primary: Option<&str>) -> String {
     let by_file = Some(stem).filter(|stem| stem.contains('.') || *stem == "globalnames");
     let by_server = primary.and_then(|name| Some(name.split_once('.')?.1));
     let mut names = by_file.into_iter().chain(by_server);
-    names.find_map(|name| dns_name(name).ok()).unwrap_or(UNNAMED.to_string())
+    names.find_map(|name| dns_name(name).ok()).unwrap_or(FALLBACK_ZONE_NAME.to_string())
 }
 
-impl ZoneFile {
-    fn full(&self, name: &str) -> String {
+impl ZoneParser {
+    fn qualify(&self, name: &str) -> String {
         match (name.strip_suffix('.'), self.origin.as_deref().unwrap_or_default()) {
             (Some(full), _) => full.to_string(),
             (_, origin) if name == "@" => origin.to_string(),
@@ -98,15 +97,15 @@ impl ZoneFile {
         }
     }
 
-    fn entry(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> Understood {
+    fn read_entry(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> LineResult {
         let (owner, rest) = match words {
             ["$origin", name] => {
                 self.origin =
-                    Some(if *name == "." { String::new() } else { dns_name(&self.full(name))? });
+                    Some(if *name == "." { String::new() } else { dns_name(&self.qualify(name))? });
                 return Ok(());
             }
-            ["$ttl", _] => return Err(Objection::left_out("times to live are not imported")),
-            ["$include", ..] => return Err(Objection::INCLUDE),
+            ["$ttl", _] => return Err(LineIssue::left_out("times to live are not imported")),
+            ["$include", ..] => return Err(LineIssue::INCLUDE),
             [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
             _ => (None, words),
         };
@@ -121,71 +120,75 @@ impl ZoneFile {
             self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
                 let why =
                     "the zone's name is from the name of the file or its server, or else made up";
-                export.remark(line, Objection::guessed(why));
-                guessed_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
+                export.warn(line, LineIssue::guessed(why));
+                guess_zone_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
             }));
         }
         let owner =
-            owner.map(|name| self.full(name)).or(self.owner.take()).unwrap_or(self.full("@"));
+            owner.map(|name| self.qualify(name)).or(self.owner.take()).unwrap_or(self.qualify("@"));
         self.owner = Some(owner.clone());
         let at = export.cite(line);
         // A zone transfer ends by repeating its SOA record, which must not start a new zone.
         if export.zones.last().is_none_or(|zone| is_soa && zone.name != owner) {
-            let name = dns_name(&if is_soa { owner.clone() } else { self.full("@") })?;
+            let name = dns_name(&if is_soa { owner.clone() } else { self.qualify("@") })?;
             export.zones.push(ZoneFact { at: at.clone(), name, ..Default::default() });
         }
         let zone = export.zones.last_mut().ok_or("it is of no zone")?;
         zone.dynamic_update |= rest.iter().any(|word| is_age(word));
-        self.record(at, &owner, kind, data, zone)
+        self.read_record(at, &owner, kind, data, zone)
     }
 
-    fn record(
+    fn read_record(
         &self,
-        at: Cite,
+        at: Citation,
         owner: &str,
         kind: &str,
         data: &[&str],
         zone: &mut ZoneFact,
-    ) -> Understood {
+    ) -> LineResult {
         let is_top = owner == zone.name;
         let within = owner.strip_suffix(&zone.name).and_then(|within| within.strip_suffix('.'));
-        let within = within.ok_or(Objection::left_out("no name below the zone")).and_then(dns_name);
+        let within = within.ok_or(LineIssue::left_out("no name below the zone")).and_then(dns_name);
         match (kind, data) {
             ("winsr" | "wins-r" | "type65282", _) => {
-                return Err(Objection::warning(
+                return Err(LineIssue::warning(
                     "reverse look-ups ask the host itself by NetBIOS, not WINS (Q154553): not simulated",
                 ));
             }
             ("srv", [.., target]) if owner.starts_with(CONTROLLERS) => {
-                zone.controller.get_or_insert(dns_name(&self.full(target))?);
+                zone.controller.get_or_insert(dns_name(&self.qualify(target))?);
             }
             _ if is_reverse(&zone.name) || is_among(kind, OTHER_TYPES) => {
-                return Err(Objection::left_out(
+                return Err(LineIssue::left_out(
                     "only A, CNAME, WINS and the SRV of controllers count",
                 ));
             }
             _ if owner.starts_with('*') => {
-                return Err(Objection::warning("wildcards are not simulated"));
+                return Err(LineIssue::warning("wildcards are not simulated"));
             }
             ("soa" | "ns", [server, ..]) if is_top => {
-                let server = dns_name(&self.full(server))?;
+                let server = dns_name(&self.qualify(server))?;
                 if !zone.servers.contains(&server) {
                     zone.servers.push(server);
                 }
             }
             ("ns", [_]) => {
-                return Err(Objection::left_out("a delegation: that zone has its own file"));
+                return Err(LineIssue::left_out("a delegation: that zone has its own file"));
             }
             ("a", [host]) => zone.addresses.push((at, within?, address(host)?)),
-            ("cname", [target]) => zone.aliases.push((at, within?, dns_name(&self.full(target))?)),
+            ("cname", [target]) => {
+                zone.aliases.push((at, within?, dns_name(&self.qualify(target))?))
+            }
             ("wins" | "type65281", _) if is_top => {
-                zone.wins = Some(wins(at, data).ok_or("a WINS record without usable servers")?);
-                return Err(Objection::warning(
+                zone.wins = Some(
+                    parse_wins_record(at, data).ok_or("a WINS record without usable servers")?,
+                );
+                return Err(LineIssue::warning(
                     "this zone asks WINS for names that it lacks: clients of DNS depend on WINS too",
                 ));
             }
             ("wins", _) => {
-                return Err(Objection::warning("a WINS record acts only at a zone's top"));
+                return Err(LineIssue::warning("a WINS record acts only at a zone's top"));
             }
             _ => return Err("no known record of a zone file".into()),
         }
@@ -195,7 +198,7 @@ impl ZoneFile {
 
 /// Parses the data of a WINS record: `[LOCAL] L2 C900 address..`, the same form with bare numbers,
 /// or raw bytes (RFC 3597 5). Returns `None` if the data is malformed or lists no server.
-fn wins(at: Cite, data: &[&str]) -> Option<WinsLookupFact> {
+fn parse_wins_record(at: Citation, data: &[&str]) -> Option<WinsLookupFact> {
     let mut fact = WinsLookupFact { at, servers: Vec::new(), timeout: None, cache: None };
     if let [r"\#", _, digits @ ..] = data {
         // The layout is flags, two times, a count and the addresses. Each time is read in whichever

@@ -15,8 +15,8 @@ use winstorm_wire::{NetbiosName, Suffix};
 const SERVERS_MAX: usize = 12;
 /// Server profiles that support every service and zone a scenario can configure. The first is used
 /// when the version is guessed.
-const LATER_SERVERS: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
-const EARLY_SERVERS: [&str; 3] = ["nt40", "w2k", "w2k3"];
+const MODERN_SERVER_PROFILES: [&str; 6] = ["w2019", "w2008", "w2012", "w2016", "w2022", "w2025"];
+const LEGACY_SERVER_PROFILES: [&str; 3] = ["nt40", "w2k", "w2k3"];
 const ACCENTED: [(&str, char); 8] = [
     ("äàáâåã", 'a'),
     ("ç", 'c'),
@@ -28,9 +28,9 @@ const ACCENTED: [(&str, char); 8] = [
     ("üùúû", 'u'),
 ];
 /// Name of the placeholder host that clients look up when no source provides a name.
-pub(super) const STAND_IN: &str = "MADE-UP-SERVER";
+pub(super) const PLACEHOLDER_SERVER: &str = "MADE-UP-SERVER";
 /// Identifiers that have another meaning in the scenario file and cannot name a host or subnet.
-const RESERVED: [&str; 10] = [
+const RESERVED_IDS: [&str; 10] = [
     "core",
     "hosts",
     "clients",
@@ -46,7 +46,7 @@ const RESERVED: [&str; 10] = [
 impl ImportedNetwork {
     /// Adds placeholder hosts: a client for each DHCP scope without a known client, a client if the
     /// network has none at all, and a server if WINS has no name to resolve.
-    pub(super) fn add_stand_ins(&mut self, exports: &[Export]) {
+    pub(super) fn add_placeholders(&mut self, exports: &[Export]) {
         let servers = self.infrastructure();
         let scopes = self.scopes().map(|(.., scope)| scope);
         let empty = scopes
@@ -63,23 +63,26 @@ impl ImportedNetwork {
             machine.guessed.insert("on", "it stands for the unknown clients there");
         }
         if self.machines.len() == servers.len() {
-            self.invent("client");
+            self.add_placeholder_host("client");
         }
         let has_names = !self.records.is_empty()
             || exports
                 .iter()
                 .any(|it| it.lookups.iter().any(|it| it.asks_wins) || it.is_database());
         if !has_names && self.live_servers().next().is_some() {
-            self.add_client(&ClientFact { name: Some(STAND_IN.into()), ..ClientFact::default() });
+            self.add_client(&ClientFact {
+                name: Some(PLACEHOLDER_SERVER.into()),
+                ..ClientFact::default()
+            });
         }
     }
 
-    pub(super) fn set_clients_up(&mut self) {
+    pub(super) fn configure_clients(&mut self) {
         let mut subnets = std::mem::take(&mut self.subnets);
         subnets
             .values_mut()
             .flat_map(|it| &mut it.dhcp)
-            .for_each(|(_, scope)| self.tidy(&mut scope.options));
+            .for_each(|(_, scope)| self.normalize_options(&mut scope.options));
         self.subnets = subnets;
         let (servers, dhcp) = (self.infrastructure(), self.dhcp_servers());
         let zone = self
@@ -90,17 +93,18 @@ impl ImportedNetwork {
             .map(|(name, _)| name.clone());
         let mut machines = std::mem::take(&mut self.machines);
         for (&address, machine) in &mut machines {
-            self.tidy(&mut machine.options);
+            self.normalize_options(&mut machine.options);
             machine.owner =
-                machine.owner.filter(|&it| is_usable(it)).map(|it| self.first_address(it));
-            let lease = self.lease_of(address, machine).filter(|_| !servers.contains(&address));
+                machine.owner.filter(|&it| is_usable(it)).map(|it| self.primary_address(it));
+            let lease =
+                self.lease_options(address, machine).filter(|_| !servers.contains(&address));
             if lease.is_some() && machine.by_dhcp.is_none() {
                 machine.guessed.insert("dhcp", "the address is in a scope's range");
             }
             machine.by_dhcp = Some(lease.is_some());
             let lease = lease.cloned().unwrap_or_default();
-            self.set_netbios_up(address, machine, &lease);
-            self.set_dns_up(machine, &lease, zone.as_ref());
+            self.configure_netbios(address, machine, &lease);
+            self.configure_dns(machine, &lease, zone.as_ref());
             self.choose_profile(
                 address,
                 machine,
@@ -111,10 +115,10 @@ impl ImportedNetwork {
         self.machines = machines;
     }
 
-    fn tidy(&self, options: &mut OptionFacts) {
+    fn normalize_options(&self, options: &mut OptionFacts) {
         for list in options.wins.iter_mut().chain(&mut options.dns) {
             let (all, mut seen) = (
-                list.iter().filter(|it| is_usable(**it)).map(|&it| self.first_address(it)),
+                list.iter().filter(|it| is_usable(**it)).map(|&it| self.primary_address(it)),
                 BTreeSet::new(),
             );
             *list = all.filter(|it| seen.insert(*it)).take(SERVERS_MAX).collect();
@@ -126,21 +130,27 @@ impl ImportedNetwork {
 
     /// Returns the DHCP options that a host receives, or `None` if its address or its records show
     /// that it does not use DHCP.
-    fn lease_of(&self, address: Ipv4Addr, machine: &ImportedHost) -> Option<&OptionFacts> {
-        let scope = self.scope_at(address).filter(|_| machine.more_addresses.is_empty())?;
+    fn lease_options(&self, address: Ipv4Addr, machine: &ImportedHost) -> Option<&OptionFacts> {
+        let scope = self.scope_at(address).filter(|_| machine.extra_addresses.is_empty())?;
         let is_in_range =
             scope.ranges.iter().any(|&(first, last)| (first..=last).contains(&address));
         let is_muted = scope.options.netbios == Some(false)
             && (machine.owner.is_some()
-                || machine.asks_wins
+                || machine.queries_wins
                 || machine.options.netbios == Some(true));
-        (machine.by_dhcp.unwrap_or(is_in_range && machine.controls().is_none()) && !is_muted)
+        (machine.by_dhcp.unwrap_or(is_in_range && machine.controlled_domain().is_none())
+            && !is_muted)
             .then_some(&scope.options)
     }
 
-    fn set_netbios_up(&self, address: Ipv4Addr, machine: &mut ImportedHost, lease: &OptionFacts) {
+    fn configure_netbios(
+        &self,
+        address: Ipv4Addr,
+        machine: &mut ImportedHost,
+        lease: &OptionFacts,
+    ) {
         let (own, is_server) = (&mut machine.options, self.servers.contains_key(&address));
-        if is_server || machine.owner.is_some() || machine.asks_wins {
+        if is_server || machine.owner.is_some() || machine.queries_wins {
             own.netbios = None;
             // The host uses WINS, whatever node type it reports.
             if own.node_type.or(lease.node_type) == Some(NodeType::B) {
@@ -165,7 +175,7 @@ impl ImportedNetwork {
             .owner
             .or(is_server.then_some(address))
             .or_else(|| self.live_servers().next().filter(|_| is_made_up));
-        own.wins = beside(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
+        own.wins = manual_servers(own.wins.take().or(likely.map(|it| vec![it])), &lease.wins);
         if is_guessed && own.wins.is_some() && !is_server {
             let why = if is_made_up {
                 "the first there is"
@@ -187,10 +197,15 @@ impl ImportedNetwork {
         own.netbios_scope = (!is_as_told).then(|| machine.scope.clone());
     }
 
-    fn set_dns_up(&self, machine: &mut ImportedHost, lease: &OptionFacts, zone: Option<&String>) {
+    fn configure_dns(
+        &self,
+        machine: &mut ImportedHost,
+        lease: &OptionFacts,
+        zone: Option<&String>,
+    ) {
         let own = &mut machine.options;
         machine.search.retain(|it| is_dns_name(it));
-        own.dns = beside(own.dns.take(), &lease.dns);
+        own.dns = manual_servers(own.dns.take(), &lease.dns);
         own.domain.take_if(|it| Some(&*it) == lease.domain.as_ref());
         let Some((&server, zone)) = self.dns_servers.first().zip(zone) else { return };
         if own.domain.is_none() && lease.domain.is_none() && machine.search.is_empty() {
@@ -213,13 +228,18 @@ impl ImportedNetwork {
         let has_global_names =
             !self.global_names.is_empty() && self.dns_servers.first() == Some(&address);
         let can_serve = |it| {
-            LATER_SERVERS.contains(&it)
-                || !has_global_names && (EARLY_SERVERS.contains(&it) || it == "samba" && !has_dhcp)
+            MODERN_SERVER_PROFILES.contains(&it)
+                || !has_global_names
+                    && (LEGACY_SERVER_PROFILES.contains(&it) || it == "samba" && !has_dhcp)
         };
         let (profile, why) = match machine.profile {
             Some(known) if !serves || can_serve(known) => return,
-            Some(_) => (LATER_SERVERS[0], "its own system is not simulated with these services"),
-            None if serves || machine.controls().is_some() => (LATER_SERVERS[0], ""),
+            Some(_) => {
+                (MODERN_SERVER_PROFILES[0], "its own system is not simulated with these services")
+            }
+            None if serves || machine.controlled_domain().is_some() => {
+                (MODERN_SERVER_PROFILES[0], "")
+            }
             None if machine.has_suffix(Suffix::MESSENGER) => {
                 ("xp", "suffix 03 means Samba, or Windows before Vista")
             }
@@ -234,22 +254,22 @@ impl ImportedNetwork {
         self.dns_servers
             .first()
             .and_then(|it| self.machines[it].profile)
-            .is_some_and(|it| LATER_SERVERS.contains(&it))
+            .is_some_and(|it| MODERN_SERVER_PROFILES.contains(&it))
     }
 
     /// Assigns the identifiers that hosts and subnets have in the scenario file.
     ///
     /// Hosts whose computer name is usable as an identifier without change are served first. A host
     /// without a computer name must not receive the name of a record.
-    pub(super) fn give_ids(&mut self) {
+    pub(super) fn assign_ids(&mut self) {
         let mut ids =
-            IdSupply { taken: RESERVED.map(String::from).into(), counts: BTreeMap::new() };
+            IdAllocator { taken: RESERVED_IDS.map(String::from).into(), counts: BTreeMap::new() };
         let mut named = Vec::from_iter(
             self.machines.values_mut().filter_map(|it| Some((it.computer?.text(), it))),
         );
-        named.sort_by_cached_key(|(name, _)| plain(name).to_uppercase() != *name);
+        named.sort_by_cached_key(|(name, _)| slugify(name).to_uppercase() != *name);
         for (name, machine) in named {
-            machine.id = ids.like(&plain(&name));
+            machine.id = ids.allocate(&slugify(&name));
         }
         ids.taken.extend(
             self.records
@@ -258,7 +278,7 @@ impl ImportedNetwork {
                 .map(|(name, _)| name.text().to_lowercase()),
         );
         for machine in self.machines.values_mut().filter(|it| it.computer.is_none()) {
-            machine.id = ids.numbered(machine.purpose.unwrap_or("host"));
+            machine.id = ids.allocate_numbered(machine.purpose.unwrap_or("host"));
         }
         for (network, subnet) in &mut self.subnets {
             let name = subnet.dhcp.as_ref().and_then(|(_, scope)| scope.name.clone());
@@ -272,19 +292,22 @@ impl ImportedNetwork {
                     format!("net-{}", network.to_string().trim_end_matches(".0"))
                 }
             };
-            subnet.id = ids.like(&plain(&name.unwrap_or_else(numbered)));
+            subnet.id = ids.allocate(&slugify(&name.unwrap_or_else(numbered)));
         }
     }
 }
 
 /// Returns the servers to configure manually, or `None` if the lease already supplies all of `own`.
-fn beside(own: Option<Vec<Ipv4Addr>>, lease: &Option<Vec<Ipv4Addr>>) -> Option<Vec<Ipv4Addr>> {
+fn manual_servers(
+    own: Option<Vec<Ipv4Addr>>,
+    lease: &Option<Vec<Ipv4Addr>>,
+) -> Option<Vec<Ipv4Addr>> {
     own.filter(|own| lease.as_ref().is_none_or(|told| own.iter().any(|it| !told.contains(it))))
 }
 
 /// Converts `text` to an identifier without characters that are special in TOML, templates or
 /// paths.
-fn plain(text: &str) -> String {
+fn slugify(text: &str) -> String {
     let bare =
         |c: char| ACCENTED.iter().find(|(all, _)| all.contains(c)).map_or(c, |(_, bare)| *bare);
     let text = String::from_iter(text.to_lowercase().chars().map(bare));
@@ -294,17 +317,21 @@ fn plain(text: &str) -> String {
     if plain.is_empty() { "odd".into() } else { plain }
 }
 
-struct IdSupply {
+struct IdAllocator {
     taken: BTreeSet<String>,
     counts: BTreeMap<String, u32>,
 }
 
-impl IdSupply {
-    fn like(&mut self, wanted: &str) -> String {
-        if self.taken.insert(wanted.into()) { wanted.into() } else { self.numbered(wanted) }
+impl IdAllocator {
+    fn allocate(&mut self, wanted: &str) -> String {
+        if self.taken.insert(wanted.into()) {
+            wanted.into()
+        } else {
+            self.allocate_numbered(wanted)
+        }
     }
 
-    fn numbered(&mut self, stem: &str) -> String {
+    fn allocate_numbered(&mut self, stem: &str) -> String {
         let count = self.counts.entry(stem.into()).or_default();
         loop {
             *count += 1;

@@ -10,8 +10,9 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 /// Permitted intervals between two lookups of a name, in minutes. More frequent lookups would only
 /// hit the cache; less frequent ones would not show up in a run.
-const PACES: [u64; 5] = [1, 2, 5, 10, 30];
-const SLOWEST: SimDuration = SimDuration::from_mins(PACES[PACES.len() - 1]);
+const LOOKUP_INTERVALS_MINS: [u64; 5] = [1, 2, 5, 10, 30];
+const LONGEST_INTERVAL: SimDuration =
+    SimDuration::from_mins(LOOKUP_INTERVALS_MINS[LOOKUP_INTERVALS_MINS.len() - 1]);
 /// Maximum number of names of each kind in a guessed workload.
 const GUESSED_MAX: usize = 4;
 
@@ -23,19 +24,21 @@ impl ImportedNetwork {
         // Queries from a DNS server represent its clients, unless clients were seen looking up the
         // name themselves.
         for lookup in lookups().filter(|it| !it.is_for_dns || !direct.contains(&it.name)) {
-            let client = self.first_address(lookup.client);
+            let client = self.primary_address(lookup.client);
             let is_other = |own: NetbiosName| own.base() != lookup.name.base();
             if self
                 .machines
                 .get(&client)
                 .is_some_and(|it| it.has_netbios() && it.computer.is_none_or(is_other))
             {
-                let pace = PACES
+                let pace = LOOKUP_INTERVALS_MINS
                     .map(SimDuration::from_mins)
                     .into_iter()
                     .min_by_key(|it| it.nanos().abs_diff(lookup.every.nanos()));
-                let how =
-                    (pace.unwrap_or(SLOWEST), self.goes_past_dns(lookup).then_some("netbios"));
+                let how = (
+                    pace.unwrap_or(LONGEST_INTERVAL),
+                    self.must_bypass_dns(lookup).then_some("netbios"),
+                );
                 by_name.entry((how, lookup.name)).or_default().insert(client, lookup.every);
             }
         }
@@ -48,7 +51,13 @@ impl ImportedNetwork {
         }
         for ((hosts, (every, by)), (names, gaps)) in alike {
             let seen = gaps.first().copied().zip(gaps.last().copied());
-            self.demands.push(ImportedDemand { hosts, names, every, by, seen });
+            self.demands.push(ImportedDemand {
+                hosts,
+                names,
+                interval: every,
+                application: by,
+                observed_intervals: seen,
+            });
         }
         self.demands.sort_by_key(|it| std::cmp::Reverse(it.hosts.len()));
         let lacks_wins = self.live_servers().next().is_some()
@@ -59,14 +68,14 @@ impl ImportedNetwork {
                 true => "nobody asks for anything: no source has names to ask for",
                 false => "who asks for what: all clients for a few likely names",
             };
-            self.doubts.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
+            self.uncertainties.guesses.insert(0, format!("{what}. Add a capture with look-ups"));
         } else if self.has_database {
             // A capture shows neither the clients of other servers nor clients that were idle while
             // it ran.
             let captures = exports.iter().filter(|it| it.format == Export::CAPTURE);
             let shown = captures.flat_map(|it| &it.clients).flat_map(|it| &it.addresses);
             let shown = shown.map(|it| it.0).chain(lookups().map(|it| it.client));
-            let shown = BTreeSet::from_iter(shown.map(|it| self.first_address(it)));
+            let shown = BTreeSet::from_iter(shown.map(|it| self.primary_address(it)));
             self.guess_demand(|address, it| it.owner.is_some() && !shown.contains(address));
         }
     }
@@ -74,8 +83,9 @@ impl ImportedNetwork {
     /// Adds a guessed workload for the hosts selected by `is_unknown`, whose real lookups are not
     /// known.
     fn guess_demand(&mut self, is_unknown: impl Fn(&Ipv4Addr, &ImportedHost) -> bool) {
-        let domains =
-            BTreeSet::from_iter(self.in_usual_scope().filter_map(|(_, it)| it.controls()));
+        let domains = BTreeSet::from_iter(
+            self.hosts_in_default_scope().filter_map(|(_, it)| it.controlled_domain()),
+        );
         let servers = self.infrastructure();
         let mut domains = Vec::from_iter(domains);
         // Domain membership is unknown. If DNS lists domain controllers, prefer those domains.
@@ -99,17 +109,23 @@ impl ImportedNetwork {
                         .iter()
                         .any(|name| it.computer.is_none_or(|own| own.base() != name.base()))
             };
-            let clients = self.in_usual_scope().filter(|(address, it)| {
+            let clients = self.hosts_in_default_scope().filter(|(address, it)| {
                 !servers.contains(address) && is_unknown(address, it) && asks(it)
             });
             let hosts = Vec::from_iter(clients.map(|it| *it.0));
             if !hosts.is_empty() {
-                self.demands.push(ImportedDemand { hosts, names, every: SLOWEST, by, seen: None });
+                self.demands.push(ImportedDemand {
+                    hosts,
+                    names,
+                    interval: LONGEST_INTERVAL,
+                    application: by,
+                    observed_intervals: None,
+                });
             }
         }
     }
 
-    fn in_usual_scope(&self) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {
+    fn hosts_in_default_scope(&self) -> impl Iterator<Item = (&Ipv4Addr, &ImportedHost)> {
         self.machines.iter().filter(|(address, it)| {
             self.options_at(**address).netbios != Some(false) && it.scope.is_none()
         })
@@ -133,10 +149,12 @@ impl ImportedNetwork {
         statics.retain(|it| bases.insert(it.with_suffix(Suffix::SERVER)));
         let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
         let mut alike: BTreeMap<String, usize> = BTreeMap::new();
-        self.in_usual_scope().for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
+        self.hosts_in_default_scope()
+            .for_each(|(_, it)| *alike.entry(stem(&it.id)).or_default() += 1);
         let servers = self.infrastructure();
-        let mut sharing =
-            Vec::from_iter(self.in_usual_scope().filter(|(_, it)| it.has_suffix(Suffix::SERVER)));
+        let mut sharing = Vec::from_iter(
+            self.hosts_in_default_scope().filter(|(_, it)| it.has_suffix(Suffix::SERVER)),
+        );
         sharing.sort_by_cached_key(|(address, it)| {
             (!it.is_server, it.is_leased(), alike[&stem(&it.id)], servers.contains(address))
         });

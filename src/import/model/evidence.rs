@@ -3,31 +3,31 @@
 //!
 //! Where the scenario cannot reproduce an observation, a caveat is printed with the result.
 
-use super::clients::STAND_IN;
-use super::network::{ImportedName, ImportedNetwork, joined};
-use crate::facts::{Cite, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
+use super::clients::PLACEHOLDER_SERVER;
+use super::network::{ImportedName, ImportedNetwork, comma_list};
+use crate::facts::{Citation, ClientFact, Export, LookupFact, NEVER_ANSWERED, OptionFacts};
 use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl ImportedNetwork {
     /// Marks every host that was seen querying WINS as a WINS client. A name for which no response
     /// was captured is assumed to exist.
-    pub(super) fn heed_questions(&mut self, exports: &[Export]) {
+    pub(super) fn apply_observed_queries(&mut self, exports: &[Export]) {
         let mut made_up = BTreeSet::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.asks_wins) {
-            let (client, name) = (self.first_address(lookup.client), lookup.name);
+            let (client, name) = (self.primary_address(lookup.client), lookup.name);
             let scope = self.scope_at(client).map(|it| (it.options.clone(), it.at.clone()));
             let Some(machine) = self.machines.get_mut(&client) else { continue };
-            machine.asks_wins = true;
+            machine.queries_wins = true;
             let forbids =
                 |it: &OptionFacts| it.netbios == Some(false) || it.node_type == Some(NodeType::B);
             let own = machine.settings_at.clone().map(|at| (machine.options.clone(), at));
             for (_, by) in scope.into_iter().chain(own).filter(|it| forbids(&it.0)) {
-                self.doubts.contradict(
+                self.uncertainties.add_contradiction(
                     client,
                     (&"asks WINS", &lookup.at),
                     (&"is told not to", &by),
@@ -47,9 +47,10 @@ impl ImportedNetwork {
             }
         }
         if !made_up.is_empty() {
-            self.doubts
-                .caveats
-                .push(format!("no answer was captured for {}: taken to exist", some_of(made_up)));
+            self.uncertainties.caveats.push(format!(
+                "no answer was captured for {}: taken to exist",
+                abbreviate_list(made_up)
+            ));
         }
     }
 
@@ -64,9 +65,9 @@ impl ImportedNetwork {
     }
 
     /// Returns the record with which the scenario's DNS would answer `lookup`, if any.
-    fn in_dns(&self, lookup: &LookupFact) -> Option<&ImportedName> {
+    fn dns_answer(&self, lookup: &LookupFact) -> Option<&ImportedName> {
         let (client, label) =
-            (self.first_address(lookup.client), lookup.name.text().to_lowercase());
+            (self.primary_address(lookup.client), lookup.name.text().to_lowercase());
         let machine = self.machines.get(&client).filter(|_| is_host_name(&lookup.name))?;
         let domain = self.options_at(client).domain;
         let mut zones = machine.search.iter().chain(&domain).filter_map(|it| self.zones.get(it));
@@ -75,11 +76,15 @@ impl ImportedNetwork {
 
     /// Returns `true` if `lookup` must bypass DNS to reproduce the observed result. Records a
     /// contradiction if DNS was seen to deny a name that the imported zones contain.
-    pub(super) fn goes_past_dns(&mut self, lookup: &LookupFact) -> bool {
+    pub(super) fn must_bypass_dns(&mut self, lookup: &LookupFact) -> bool {
         let LookupFact { at, client, name, .. } = lookup;
-        if let Some((by, data)) = self.in_dns(lookup).filter(|_| lookup.dns_denied).cloned() {
+        if let Some((by, data)) = self.dns_answer(lookup).filter(|_| lookup.dns_denied).cloned() {
             let what = format_args!("{} in DNS, for {client}", name.text());
-            self.doubts.contradict(what, (&"no such name", at), (&joined(&data), &by));
+            self.uncertainties.add_contradiction(
+                what,
+                (&"no such name", at),
+                (&comma_list(&data), &by),
+            );
             return true;
         }
         lookup.skips_dns && !lookup.is_for_dns
@@ -87,7 +92,7 @@ impl ImportedNetwork {
 
     /// Returns the NetBIOS address of each computer name and static mapping, with its source. Keys
     /// are in lowercase.
-    fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Cite)> {
+    fn host_names(&self) -> BTreeMap<String, (Ipv4Addr, &Citation)> {
         let records = self.records.values().filter(|it| it.is_active() && !it.is_group());
         let records = records.filter_map(|it| Some((it.name, (*it.addresses.first()?, &it.at))));
         let held = self.holders.iter().map(|((name, _), (address, at))| (*name, (*address, at)));
@@ -96,7 +101,7 @@ impl ImportedNetwork {
     }
 
     /// Returns the DNS records for a single-label name, from every zone.
-    fn labelled(&self, label: &str) -> impl Iterator<Item = &ImportedName> {
+    fn dns_records_for_label(&self, label: &str) -> impl Iterator<Item = &ImportedName> {
         let zones = self.zones.values().map(|it| &it.records).chain([&self.global_names]);
         zones.filter_map(move |records| records.get(label))
     }
@@ -106,26 +111,30 @@ impl ImportedNetwork {
     pub(super) fn find_stale_records(&mut self) {
         let mut stale = Vec::new();
         for (label, (address, at)) in self.host_names() {
-            let holder = self.first_address(address);
+            let holder = self.primary_address(address);
             let is_other =
-                |it: &String| it.parse().is_ok_and(|it| self.first_address(it) != holder);
-            for (by, data) in self.labelled(&label).filter(|it| it.1.iter().all(is_other)) {
-                let (name, data) = (label.to_uppercase(), joined(data));
+                |it: &String| it.parse().is_ok_and(|it| self.primary_address(it) != holder);
+            for (by, data) in
+                self.dns_records_for_label(&label).filter(|it| it.1.iter().all(is_other))
+            {
+                let (name, data) = (label.to_uppercase(), comma_list(data));
                 stale.push(format!(
                     "{name} is {address} in NetBIOS by {at}, but {data} in DNS by {by}; both are kept"
                 ));
             }
         }
-        self.doubts.contradictions.extend(stale);
+        self.uncertainties.contradictions.extend(stale);
     }
 
     /// Returns the names that only WINS knows and that no workload looks up. Static mappings come
     /// first, because each shows that the name was needed at some point.
-    fn unjudged_names(&self) -> Vec<String> {
+    fn unevaluated_names(&self) -> Vec<String> {
         let asked = self.demands.iter().flat_map(|it| &it.names);
         let asked = BTreeSet::from_iter(asked.map(|it| it.text().to_lowercase()));
         let mut all = self.host_names();
-        all.retain(|label, _| !asked.contains(label) && self.labelled(label).next().is_none());
+        all.retain(|label, _| {
+            !asked.contains(label) && self.dns_records_for_label(label).next().is_none()
+        });
         let statics = self.records.values().filter(|it| it.is_static);
         let statics = BTreeSet::from_iter(statics.map(|it| it.name.text().to_lowercase()));
         let mut all = Vec::from_iter(all);
@@ -136,8 +145,8 @@ impl ImportedNetwork {
 
     /// Returns the reason why the simulation may hide that `lookup` depends on WINS, although only
     /// WINS was seen to answer it.
-    fn hides_dependence(&self, lookup: &LookupFact) -> Option<&'static str> {
-        let client = self.first_address(lookup.client);
+    fn hidden_dependency_reason(&self, lookup: &LookupFact) -> Option<&'static str> {
+        let client = self.primary_address(lookup.client);
         let subnet = |address| self.subnet_of(address).map(|it| it.prefix);
         match self.holder_of(lookup.name) {
             _ if !self.machines.contains_key(&client)
@@ -145,7 +154,7 @@ impl ImportedNetwork {
             {
                 Some("the asker has no WINS server")
             }
-            _ if !lookup.skips_dns && !lookup.dns_denied && self.in_dns(lookup).is_some() => {
+            _ if !lookup.skips_dns && !lookup.dns_denied && self.dns_answer(lookup).is_some() => {
                 Some("DNS has it")
             }
             Some(holder) if self.servers.contains_key(&holder) => {
@@ -161,21 +170,21 @@ impl ImportedNetwork {
     pub(super) fn add_caveats(&mut self, exports: &[Export]) {
         let mut hidden: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for lookup in exports.iter().flat_map(|it| &it.lookups).filter(|it| it.needs_wins) {
-            if let Some(why) = self.hides_dependence(lookup) {
+            if let Some(why) = self.hidden_dependency_reason(lookup) {
                 hidden.entry(why).or_default().insert(lookup.name);
             }
         }
-        let counted = |n: usize, what| (n > 0).then(|| so_many(n as u64, what));
+        let counted = |n: usize, what| (n > 0).then(|| pluralize(n as u64, what));
         let versions =
             self.machines.values().filter(|it| it.guessed.contains_key("profile")).count();
         let masks = self.subnets.values().filter(|it| it.at.is_none()).count();
         let has_zone_file = exports.iter().flat_map(|it| &it.zones).any(|it| it.at.line > 0);
-        let guessed = self.demands.iter().filter(|it| it.seen.is_none());
+        let guessed = self.demands.iter().filter(|it| it.observed_intervals.is_none());
         let guessed = BTreeSet::from_iter(guessed.flat_map(|it| &it.hosts)).len();
         let has_capture = exports.iter().flat_map(|it| &it.lookups).any(|it| it.asks_wins);
-        let unjudged = Some(self.unjudged_names()).filter(|it| !it.is_empty());
+        let unjudged = Some(self.unevaluated_names()).filter(|it| !it.is_empty());
         let is_doubted =
-            exports.iter().flat_map(|it| &it.remarks).any(|it| it.why == NEVER_ANSWERED);
+            exports.iter().flat_map(|it| &it.warnings).any(|it| it.why == NEVER_ANSWERED);
         let all = [
             counted(guessed, "machine").map(|it| match has_capture {
                 true => format!("who asks for what is guessed for {it} that no capture shows"),
@@ -186,23 +195,23 @@ impl ImportedNetwork {
             unjudged.map(|it| {
                 format!(
                     "not in DNS, and not judged since nobody asks for them here: {}",
-                    some_of(it)
+                    abbreviate_list(it)
                 )
             }),
             is_doubted.then(|| "a WINS server that never answered is taken to run".into()),
-            self.address_of(STAND_IN)
-                .map(|_| format!("{STAND_IN} stands for all that WINS may know")),
+            self.address_of(PLACEHOLDER_SERVER)
+                .map(|_| format!("{PLACEHOLDER_SERVER} stands for all that WINS may know")),
             self.dns_servers.is_empty().then(|| "no source shows DNS, so hosts have none".into()),
             (!self.dns_servers.is_empty() && !has_zone_file)
                 .then(|| "DNS knows only what it was seen to answer: import a zone file".into()),
             counted(versions, "machine").map(|it| format!("the version is guessed for {it}")),
             counted(masks, "subnet").map(|it| format!("the mask is guessed for {it}")),
-            counted(self.doubts.contradictions.len(), "contradiction")
+            counted(self.uncertainties.contradictions.len(), "contradiction")
                 .map(|it| format!("{it} between sources: see the end of the file")),
         ];
         let hidden = hidden.into_iter().map(|(why, names)| {
-            format!("only WINS was seen to answer for {}, but here {why}", some_of(names))
+            format!("only WINS was seen to answer for {}, but here {why}", abbreviate_list(names))
         });
-        self.doubts.caveats.extend(hidden.chain(all.into_iter().flatten()));
+        self.uncertainties.caveats.extend(hidden.chain(all.into_iter().flatten()));
     }
 }

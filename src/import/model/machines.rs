@@ -1,8 +1,8 @@
 //! Determines which hosts exist and which names each of them owns.
 
-use super::network::{ImportedNetwork, ScopedName, is_usable, joined};
+use super::network::{ImportedNetwork, ScopedName, comma_list, is_usable};
 use super::records::can_be_written;
-use crate::facts::{Cite, ClientFact, MachineRef, RecordFact, ReservationFact};
+use crate::facts::{Citation, ClientFact, MachineRef, RecordFact, ReservationFact};
 use crate::traffic::is_host_name;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -16,7 +16,7 @@ const HOST_NAMES_MAX: usize = 64;
 /// Maximum number of additional adapters per host.
 const ADAPTERS_MAX: usize = 8;
 const NODE_TYPE: &str = "node type";
-const SERVES: ServerType = ServerType::NT_SERVER
+const SERVER_ROLES: ServerType = ServerType::NT_SERVER
     .with(ServerType::SQL_SERVER)
     .with(ServerType::PRINT_QUEUE)
     .with(ServerType::PDC)
@@ -42,11 +42,11 @@ impl ImportedNetwork {
         match record.kind {
             NameKind::Group => return,
             // Locating a domain succeeds only if a host exists at the address.
-            _ if record.is_static && (record.is_group() || record.name.suffix().is_of_domain()) => {
-            }
+            _ if record.is_static
+                && (record.is_group() || record.name.suffix().is_domain_suffix()) => {}
             _ if record.is_static => return,
             NameKind::InternetGroup => {}
-            _ => addresses = Vec::from_iter(self.join_adapters(&addresses)),
+            _ => addresses = Vec::from_iter(self.merge_adapters(&addresses)),
         }
         for address in addresses {
             if self.claim_name(address, record.key(), record.is_group(), &record.at)
@@ -57,7 +57,9 @@ impl ImportedNetwork {
                 let node_type = record.node_type.filter(|_| !record.is_group());
                 if let Some(node_type) = node_type.filter(|_| machine.options.node_type.is_none()) {
                     machine.options.node_type = Some(node_type);
-                    machine.said.insert(NODE_TYPE, (format!("{node_type:?}"), record.at.clone()));
+                    machine
+                        .stated_settings
+                        .insert(NODE_TYPE, (format!("{node_type:?}"), record.at.clone()));
                 }
             }
         }
@@ -79,7 +81,7 @@ impl ImportedNetwork {
         };
         for record in Vec::from_iter(self.records.values().filter(is_open).cloned()) {
             let last =
-                record.addresses.iter().chain(&record.owner).map(|&it| self.first_address(it));
+                record.addresses.iter().chain(&record.owner).map(|&it| self.primary_address(it));
             let fits = |it: &Ipv4Addr| {
                 self.machines.get(it).is_some_and(|it| it.scope == record.scope)
                     && self.server_of(*it).is_some()
@@ -95,14 +97,14 @@ impl ImportedNetwork {
 
     /// Combines the unassigned `addresses` into one multihomed host and returns its primary
     /// address, or `None` if `addresses` is empty.
-    fn join_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
+    fn merge_adapters(&mut self, addresses: &[Ipv4Addr]) -> Option<Ipv4Addr> {
         let known = addresses.iter().find(|&&it| self.is_taken(it));
-        let first = self.first_address(*known.or(addresses.first())?);
+        let first = self.primary_address(*known.or(addresses.first())?);
         for &other in addresses {
-            let has_room = self.machine(first).more_addresses.len() < ADAPTERS_MAX;
+            let has_room = self.machine(first).extra_addresses.len() < ADAPTERS_MAX;
             if has_room && !self.is_taken(other) {
                 self.adapters.insert(other, first);
-                self.machine(first).more_addresses.push(other);
+                self.machine(first).extra_addresses.push(other);
             }
         }
         Some(first)
@@ -114,9 +116,9 @@ impl ImportedNetwork {
         address: Ipv4Addr,
         key: ScopedName,
         is_group: bool,
-        at: &Cite,
+        at: &Citation,
     ) -> bool {
-        let (address, name) = (self.first_address(address), key.0);
+        let (address, name) = (self.primary_address(address), key.0);
         let record = self.records.get(&key).filter(|it| it.is_active());
         // Registration builds a member list only for groups with the suffix `<1C>`.
         let group = if name.suffix() == Suffix::DOMAIN_CONTROLLERS {
@@ -131,13 +133,13 @@ impl ImportedNetwork {
             return false;
         }
         let elsewhere = record.filter(|it| {
-            !is_group && it.addresses.iter().all(|&it| self.first_address(it) != address)
+            !is_group && it.addresses.iter().all(|&it| self.primary_address(it) != address)
         });
         let holder = elsewhere.and_then(|it| Some((*it.addresses.first()?, it.at.clone())));
         if let Some((holder, by)) =
             holder.or(self.holders.get(&key).cloned()).filter(|(it, _)| *it != address)
         {
-            self.doubts.contradict(name.text(), (&holder, &by), (&address, at));
+            self.uncertainties.add_contradiction(name.text(), (&holder, &by), (&address, at));
             return false;
         }
         let machine = self.machine(address);
@@ -156,7 +158,7 @@ impl ImportedNetwork {
 
     /// Chooses a computer name for each host that lacks one: the name that the host registers with
     /// the most suffixes.
-    pub(super) fn name_computers(&mut self) {
+    pub(super) fn choose_computer_names(&mut self) {
         for (&address, machine) in self.machines.iter_mut().filter(|(_, it)| it.computer.is_none())
         {
             let own =
@@ -186,7 +188,7 @@ impl ImportedNetwork {
                 if let Some((by, _)) =
                     origin(*name).filter(|(by, other)| by.file != at.file || *other != owner)
                 {
-                    self.doubts.contradictions.insert(format!(
+                    self.uncertainties.contradictions.insert(format!(
                         "{address} is {} by {at}, but {} by {by}; one host has both names here. If two subnets \
                          have the same addresses, import each site alone", computer.text(), name.text()));
                 }
@@ -203,14 +205,15 @@ impl ImportedNetwork {
     ) -> Ipv4Addr {
         let address = match machine {
             Some(MachineRef::Address(address)) if is_usable(*address) => {
-                self.first_address(*address)
+                self.primary_address(*address)
             }
             Some(MachineRef::Name(name)) => {
-                let address = self.address_of(name).unwrap_or_else(|| self.invent(purpose));
-                self.call(address, name);
+                let address =
+                    self.address_of(name).unwrap_or_else(|| self.add_placeholder_host(purpose));
+                self.set_computer_name(address, name);
                 address
             }
-            _ => self.invent(purpose),
+            _ => self.add_placeholder_host(purpose),
         };
         self.machine(address).purpose.get_or_insert(purpose);
         address
@@ -227,13 +230,13 @@ impl ImportedNetwork {
         let in_dns = zones.flat_map(|(_, data)| data).filter_map(|it| it.parse().ok());
         let mut all =
             self.computers.get(&computer).into_iter().chain(in_wins).copied().chain(in_dns);
-        all.find(|&it| is_usable(it)).map(|it| self.first_address(it))
+        all.find(|&it| is_usable(it)).map(|it| self.primary_address(it))
     }
 
     /// Sets a host's computer name, unless the host already has one or the name belongs to another
     /// host.
-    pub(super) fn call(&mut self, address: Ipv4Addr, name: &str) {
-        let address = self.first_address(address);
+    pub(super) fn set_computer_name(&mut self, address: Ipv4Addr, name: &str) {
+        let address = self.primary_address(address);
         let is_free = |name: &NetbiosName| {
             let key = (name.with_suffix(Suffix::SERVER), ScopeId::none());
             !self.computers.contains_key(name)
@@ -255,7 +258,7 @@ impl ImportedNetwork {
             Vec::from_iter(client.addresses.iter().map(|it| it.0).filter(|&it| is_usable(it)));
         let named = client.name.clone().map(MachineRef::Name);
         let address =
-            self.join_adapters(&addresses).unwrap_or_else(|| self.locate(named.as_ref(), "host"));
+            self.merge_adapters(&addresses).unwrap_or_else(|| self.locate(named.as_ref(), "host"));
         let scope = client.options.netbios_scope.clone().unwrap_or_default();
         let computer = client.name.as_deref().and_then(computer_name);
         let mut names = client.names.clone();
@@ -287,8 +290,8 @@ impl ImportedNetwork {
         for (name, is_group) in names {
             self.claim_name(address, (name, scope.clone()), is_group, &client.at);
         }
-        client.name.iter().for_each(|name| self.call(address, name));
-        self.machine(address).is_server |= roles.intersects(SERVES);
+        client.name.iter().for_each(|name| self.set_computer_name(address, name));
+        self.machine(address).is_server |= roles.intersects(SERVER_ROLES);
         self.add_settings(address, client);
     }
 
@@ -297,10 +300,10 @@ impl ImportedNetwork {
         if let Some(said) = &client.options.wins {
             match machine.options.wins.as_ref().zip(machine.settings_at.as_ref()) {
                 Some((known, by)) if said.iter().any(|it| !known.contains(it)) => {
-                    self.doubts.contradict(
+                    self.uncertainties.add_contradiction(
                         format_args!("WINS servers of {address}"),
-                        (&joined(known), by),
-                        (&joined(said), &client.at),
+                        (&comma_list(known), by),
+                        (&comma_list(said), &client.at),
                     )
                 }
                 None if client.at.line > 0 => {
@@ -313,7 +316,7 @@ impl ImportedNetwork {
         let (options, on) = (&client.options, |on| String::from(if on { "on" } else { "off" }));
         let settings = [
             (NODE_TYPE, options.node_type.map(|it| format!("{it:?}"))),
-            ("DNS servers", options.dns.as_ref().map(joined)),
+            ("DNS servers", options.dns.as_ref().map(comma_list)),
             ("DNS domain", options.domain.clone()),
             ("NetBIOS", options.netbios.map(on)),
             ("DHCP", client.by_dhcp.map(on)),
@@ -321,10 +324,11 @@ impl ImportedNetwork {
         // Skip captures (which have no line numbers), because they show only part of each setting.
         for (what, said) in settings.into_iter().filter(|_| client.at.line > 0) {
             let Some(said) = said else { continue };
-            let (taken, by) = machine.said.entry(what).or_insert((said.clone(), client.at.clone()));
+            let (taken, by) =
+                machine.stated_settings.entry(what).or_insert((said.clone(), client.at.clone()));
             if *taken != said {
                 let what = format_args!("{what} of {address}");
-                self.doubts.contradict(what, (taken, by), (&said, &client.at));
+                self.uncertainties.add_contradiction(what, (taken, by), (&said, &client.at));
             }
         }
         machine.options = machine.options.or(&client.options);
@@ -344,10 +348,10 @@ impl ImportedNetwork {
             Some(known)
                 if known.is_group()
                     || answer.addresses.iter().any(|it| known.addresses.contains(it)) => {}
-            Some(known) => self.doubts.contradict(
+            Some(known) => self.uncertainties.add_contradiction(
                 answer.name.text(),
-                (&known.answer(), &known.at),
-                (&answer.answer(), &answer.at),
+                (&known.describe_answer(), &known.at),
+                (&answer.describe_answer(), &answer.at),
             ),
         }
     }

@@ -12,14 +12,14 @@ mod subnets;
 mod zones;
 
 pub(super) use network::*;
-pub(super) use subnets::{runs, without};
+pub(super) use subnets::{merge_ranges, subtract_ranges};
 
 use super::facts::{Export, MachineRef};
 
 impl ImportedNetwork {
     /// Builds the network that `exports` describe. If sources contradict each other, the earlier
     /// one wins.
-    pub fn of(exports: &[Export]) -> ImportedNetwork {
+    pub fn from_exports(exports: &[Export]) -> ImportedNetwork {
         let mut network = ImportedNetwork::default();
         network.has_database = exports.iter().any(Export::is_database);
         exports.iter().flat_map(|it| &it.records).for_each(|it| network.merge_record(it.clone()));
@@ -31,15 +31,15 @@ impl ImportedNetwork {
         network.add_known_subnets(exports);
         network.add_servers(exports);
         network.add_dns_servers(exports);
-        network.heed_questions(exports);
-        network.add_stand_ins(exports);
+        network.apply_observed_queries(exports);
+        network.add_placeholders(exports);
         network.add_other_subnets();
         network.drop_second_adapters();
-        network.set_clients_up();
+        network.configure_clients();
         network.add_group_members();
         network.account_for_records();
-        network.call_as_dns_does();
-        network.give_ids();
+        network.name_hosts_from_dns();
+        network.assign_ids();
         network.add_demands(exports);
         network.find_stale_records();
         network.add_caveats(exports);
@@ -53,11 +53,11 @@ impl ImportedNetwork {
             .filter(|it| matches!(it, MachineRef::Address(_)))
             .for_each(|it| _ = self.locate(Some(it), "wins"));
         self.add_registrants();
-        self.name_computers();
+        self.choose_computer_names();
         let clients = || exports.iter().flat_map(|it| &it.clients);
         clients().filter(|it| !it.addresses.is_empty()).for_each(|it| self.add_client(it));
         exports.iter().flat_map(|it| &it.answers).for_each(|it| self.add_answer(it));
-        self.name_computers();
+        self.choose_computer_names();
         let reservations = exports.iter().flat_map(|it| &it.dhcp).flat_map(|it| &it.reservations);
         reservations.for_each(|it| self.add_reservation(it));
         // Clients without an address are matched by name.

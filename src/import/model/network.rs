@@ -7,11 +7,11 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ScopeId, Suffix, is_a_host};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix, is_host_address};
 
 /// First address given to hosts whose real address is unknown. The range is reserved for testing
 /// (RFC 2544).
-const INVENTED_FROM: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
+const FIRST_PLACEHOLDER_ADDRESS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 10);
 
 pub type ScopedName = (NetbiosName, ScopeId);
 pub type PartnerSettings = BTreeMap<&'static str, SettingValue>;
@@ -28,7 +28,7 @@ pub struct ImportedNetwork {
     /// Maps each additional address of a multihomed host to its primary address.
     pub adapters: BTreeMap<Ipv4Addr, Ipv4Addr>,
     /// The holder of each unique name, with the source of that fact.
-    pub holders: BTreeMap<ScopedName, (Ipv4Addr, Cite)>,
+    pub holders: BTreeMap<ScopedName, (Ipv4Addr, Citation)>,
     /// Host addresses by computer name (suffix `<00>`).
     pub computers: BTreeMap<NetbiosName, Ipv4Addr>,
     pub servers: BTreeMap<Ipv4Addr, ImportedServer>,
@@ -39,8 +39,8 @@ pub struct ImportedNetwork {
     pub zones: BTreeMap<String, ImportedZone>,
     pub global_names: BTreeMap<String, ImportedName>,
     pub demands: Vec<ImportedDemand>,
-    pub doubts: ImportDoubts,
-    invented: u32,
+    pub uncertainties: ImportUncertainties,
+    placeholder_count: u32,
 }
 
 #[derive(Default)]
@@ -52,23 +52,23 @@ pub struct ImportedHost {
     /// The names that the host registers. The value is `true` for a group name.
     pub names: BTreeMap<NetbiosName, bool>,
     pub scope: ScopeId,
-    pub more_addresses: Vec<Ipv4Addr>,
+    pub extra_addresses: Vec<Ipv4Addr>,
     /// The WINS server that owns the host's records.
     pub owner: Option<Ipv4Addr>,
     /// Initially, all known settings of the host. Once the model is complete, only the manually
     /// configured settings, without those supplied by DHCP.
     pub options: OptionFacts,
     /// The source that lists the host's WINS servers.
-    pub settings_at: Option<Cite>,
+    pub settings_at: Option<Citation>,
     /// The host's other settings as stated in files: each value as text, with the first source that
     /// states it.
-    pub said: BTreeMap<&'static str, (String, Cite)>,
+    pub stated_settings: BTreeMap<&'static str, (String, Citation)>,
     pub search: Vec<String>,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
     pub is_proxy: bool,
     /// Whether the host was seen querying WINS.
-    pub asks_wins: bool,
+    pub queries_wins: bool,
     /// Whether the host announces a server role, as opposed to being a plain workstation.
     pub is_server: bool,
     /// The host's role, used to build its identifier if it has no computer name.
@@ -80,7 +80,7 @@ pub struct ImportedHost {
 
 #[derive(Default)]
 pub struct ImportedServer {
-    pub settings: BTreeMap<&'static str, (Cite, SettingValue)>,
+    pub settings: BTreeMap<&'static str, (Citation, SettingValue)>,
     pub pull_from: BTreeMap<Ipv4Addr, PartnerSettings>,
     pub push_to: BTreeMap<Ipv4Addr, PartnerSettings>,
     pub persona_non_grata: BTreeSet<Ipv4Addr>,
@@ -88,7 +88,7 @@ pub struct ImportedServer {
     /// The record owners in this server's database, or `None` if the database was not imported.
     pub owners: Option<BTreeSet<Ipv4Addr>>,
     /// The source that lists this server's replication partners.
-    pub partners_at: Option<Cite>,
+    pub partners_at: Option<Citation>,
     pub is_silent: bool,
 }
 
@@ -96,7 +96,7 @@ pub struct ImportedSubnet {
     pub id: String,
     pub prefix: Prefix,
     /// The source that defines the subnet, or `None` if the subnet is guessed.
-    pub at: Option<Cite>,
+    pub at: Option<Citation>,
     pub router: Option<Ipv4Addr>,
     /// The subnet's DHCP server and scope. The scope contains all effective options, and exclusions
     /// have been removed from its ranges.
@@ -110,23 +110,23 @@ pub struct ImportedZone {
 }
 
 /// A DNS record's source and data. The data is a set of addresses or one fully qualified name.
-pub type ImportedName = (Cite, BTreeSet<String>);
+pub type ImportedName = (Citation, BTreeSet<String>);
 
 /// A lookup workload in which every one of `hosts` looks up every one of `names`.
 pub struct ImportedDemand {
     pub hosts: Vec<Ipv4Addr>,
     pub names: Vec<NetbiosName>,
-    pub every: SimDuration,
+    pub interval: SimDuration,
     /// The kind of application that performs the lookup, or `None` for the suffix's default.
-    pub by: Option<&'static str>,
+    pub application: Option<&'static str>,
     /// The shortest and longest captured interval between two lookups, or `None` if the workload is
     /// guessed.
-    pub seen: Option<(SimDuration, SimDuration)>,
+    pub observed_intervals: Option<(SimDuration, SimDuration)>,
 }
 
 /// Uncertainties that a reader should know about before trusting the scenario.
 #[derive(Default)]
-pub struct ImportDoubts {
+pub struct ImportUncertainties {
     pub contradictions: BTreeSet<String>,
     pub guesses: Vec<String>,
     /// Caveats printed with the result.
@@ -135,13 +135,13 @@ pub struct ImportDoubts {
     pub differences: BTreeMap<&'static str, Vec<String>>,
 }
 
-impl ImportDoubts {
+impl ImportUncertainties {
     /// Records that two sources disagree about `what`. The value in `taken` is the one used.
-    pub fn contradict(
+    pub fn add_contradiction(
         &mut self,
         what: impl Display,
-        taken: (&dyn Display, &Cite),
-        other: (&dyn Display, &Cite),
+        taken: (&dyn Display, &Citation),
+        other: (&dyn Display, &Citation),
     ) {
         self.contradictions.insert(format!(
             "{what}: {} by {} (taken), but {} by {}",
@@ -149,7 +149,7 @@ impl ImportDoubts {
         ));
     }
 
-    pub fn differs(&mut self, (name, scope): &ScopedName, why: &'static str) {
+    pub fn add_difference(&mut self, (name, scope): &ScopedName, why: &'static str) {
         let dot = if scope.is_none() { "" } else { "." };
         self.differences.entry(why).or_default().push(format!("{name}{dot}{}", scope.text()));
     }
@@ -157,13 +157,13 @@ impl ImportDoubts {
 
 impl ImportedNetwork {
     /// Returns the primary address of the host that has `address`.
-    pub fn first_address(&self, address: Ipv4Addr) -> Ipv4Addr {
+    pub fn primary_address(&self, address: Ipv4Addr) -> Ipv4Addr {
         self.adapters.get(&address).copied().unwrap_or(address)
     }
 
     /// Returns a label for a host in messages. Prefers the computer name, because the address may
     /// be a placeholder.
-    pub fn shown(&self, address: Ipv4Addr) -> String {
+    pub fn display_name(&self, address: Ipv4Addr) -> String {
         self.machines
             .get(&address)
             .and_then(|it| it.computer)
@@ -171,19 +171,20 @@ impl ImportedNetwork {
     }
 
     pub fn is_taken(&self, address: Ipv4Addr) -> bool {
-        self.machines.contains_key(&self.first_address(address))
+        self.machines.contains_key(&self.primary_address(address))
     }
 
     /// Returns the host that has `address`, creating it if necessary.
     pub fn machine(&mut self, address: Ipv4Addr) -> &mut ImportedHost {
-        self.machines.entry(self.first_address(address)).or_default()
+        self.machines.entry(self.primary_address(address)).or_default()
     }
 
     /// Creates a required host whose address no source gives, and returns its placeholder address.
-    pub fn invent(&mut self, purpose: &'static str) -> Ipv4Addr {
+    pub fn add_placeholder_host(&mut self, purpose: &'static str) -> Ipv4Addr {
         loop {
-            let address = Ipv4Addr::from_bits(INVENTED_FROM.to_bits() + self.invented);
-            self.invented += 1;
+            let address =
+                Ipv4Addr::from_bits(FIRST_PLACEHOLDER_ADDRESS.to_bits() + self.placeholder_count);
+            self.placeholder_count += 1;
             if !self.is_taken(address) {
                 self.machine(address).purpose = Some(purpose);
                 self.machine(address).guessed.insert("address", "no source gives it");
@@ -249,7 +250,7 @@ impl ImportedNetwork {
     pub fn server_of(&self, address: Ipv4Addr) -> Option<Ipv4Addr> {
         let options = self.options_at(address);
         let asks = options.netbios != Some(false) && options.node_type != Some(NodeType::B);
-        let mut all = options.wins?.into_iter().map(|it| self.first_address(it));
+        let mut all = options.wins?.into_iter().map(|it| self.primary_address(it));
         all.find(|it| asks && self.servers.get(it).is_some_and(|it| !it.is_silent))
     }
 }
@@ -267,7 +268,7 @@ impl ImportedHost {
         matches!(self.profile, Some("wfw" | "w95" | "w98" | "nt35" | "nt351" | "nt40"))
     }
 
-    pub fn has_typed_servers(&self) -> bool {
+    pub fn has_manual_wins_servers(&self) -> bool {
         self.has_netbios() && self.options.wins.iter().any(|it| !it.is_empty())
     }
 
@@ -278,7 +279,7 @@ impl ImportedHost {
 
     /// Returns the `<1C>` name of the domain for which the host is a controller. Ignores the
     /// lowercase `<1C>` group that web servers register.
-    pub fn controls(&self) -> Option<NetbiosName> {
+    pub fn controlled_domain(&self) -> Option<NetbiosName> {
         let groups = self.names.iter().filter(|(_, is_group)| **is_group).map(|(name, _)| *name);
         groups
             .filter(|name| name.suffix() == Suffix::DOMAIN_CONTROLLERS)
@@ -288,12 +289,12 @@ impl ImportedHost {
 
 /// Returns `true` if a host in a scenario can have `address`.
 pub fn is_usable(address: Ipv4Addr) -> bool {
-    is_a_host(address)
+    is_host_address(address)
         && !matches!(address.octets()[0], 0 | 255)
         && Prefix::new(address, 8).is_some_and(|it| it.has_host(address))
 }
 
-pub fn joined(all: impl IntoIterator<Item = impl ToString>) -> String {
+pub fn comma_list(all: impl IntoIterator<Item = impl ToString>) -> String {
     let all = Vec::from_iter(all.into_iter().map(|it| it.to_string()));
     if all.is_empty() { "none".into() } else { all.join(", ") }
 }

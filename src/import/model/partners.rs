@@ -13,7 +13,7 @@ use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 const UPDATE_COUNTS: RangeInclusive<u64> = UPDATE_COUNT as u64..=1_000_000;
 const DAY: SimDuration = SimDuration::from_days(1);
 /// Time by which all hosts have booted and registered their names.
-const START: SimDuration = SimDuration::from_mins(10);
+const STARTUP_TIME: SimDuration = SimDuration::from_mins(10);
 
 impl ImportedNetwork {
     pub(super) fn add_partner(&mut self, own: Ipv4Addr, fact: &PartnerFact) {
@@ -22,7 +22,7 @@ impl ImportedNetwork {
             return;
         }
         self.server(other);
-        let pair = format!("{} for {}", self.shown(own), self.shown(other));
+        let pair = format!("{} for {}", self.display_name(own), self.display_name(other));
         let server = self.servers.entry(own).or_default();
         // A capture shows only some partners, whereas a configuration lists all of them.
         let listed = server.partners_at.clone();
@@ -35,7 +35,7 @@ impl ImportedNetwork {
             for (key, &value) in settings {
                 let taken = *known.entry(key).or_insert(value);
                 if let Some(by) = listed.as_ref().filter(|_| taken != value && fact.at.line > 0) {
-                    self.doubts.contradict(
+                    self.uncertainties.add_contradiction(
                         format_args!("{key} of {pair}"),
                         (&taken, by),
                         (&value, &fact.at),
@@ -67,7 +67,7 @@ impl ImportedNetwork {
         self.mirror_partners();
         let all = Vec::from_iter(self.live_servers());
         for &own in &all {
-            let reached = self.sources_of(own);
+            let reached = self.replication_sources(own);
             for owner in self.servers[&own].owners.clone().into_iter().flatten() {
                 if !reached.contains_key(&owner) && self.servers.contains_key(&owner) {
                     self.guess_pull(own, owner, "one has records of the other");
@@ -91,7 +91,7 @@ impl ImportedNetwork {
 
     /// Applies each server's server-wide replication settings to its partners, then removes
     /// settings that equal the defaults.
-    pub(super) fn settle_partner_settings(&mut self) {
+    pub(super) fn resolve_partner_settings(&mut self) {
         for (address, server) in &mut self.servers {
             let ways = [
                 (
@@ -114,7 +114,7 @@ impl ImportedNetwork {
                         && !UPDATE_COUNTS.contains(count)
                     {
                         let limit = (*count).clamp(*UPDATE_COUNTS.start(), *UPDATE_COUNTS.end());
-                        self.doubts.guesses.push(format!("{address} notifies {other} after {limit} changes, the limit, not {count}"));
+                        self.uncertainties.guesses.push(format!("{address} notifies {other} after {limit} changes, the limit, not {count}"));
                         *count = limit;
                     }
                     how.retain(|own, value| match *value {
@@ -141,7 +141,7 @@ impl ImportedNetwork {
     }
 
     /// Returns the servers whose records reach `own`, each with the worst-case replication delay.
-    fn sources_of(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
+    fn replication_sources(&self, own: Ipv4Addr) -> BTreeMap<Ipv4Addr, SimDuration> {
         let (mut found, mut open) = (BTreeMap::new(), BTreeSet::from([(SimDuration::ZERO, own)]));
         while let Some((time, server)) = open.pop_first() {
             if found.contains_key(&server) {
@@ -162,8 +162,9 @@ impl ImportedNetwork {
 
     /// Returns the time after which replication has converged on every server, rounded up to whole
     /// hours.
-    pub fn settles_in(&self) -> SimDuration {
-        let longest = self.servers.keys().flat_map(|&own| self.sources_of(own).into_values()).max();
-        SimDuration::from_hours((longest.unwrap_or_default() + START).secs().div_ceil(3600))
+    pub fn convergence_time(&self) -> SimDuration {
+        let longest =
+            self.servers.keys().flat_map(|&own| self.replication_sources(own).into_values()).max();
+        SimDuration::from_hours((longest.unwrap_or_default() + STARTUP_TIME).secs().div_ceil(3600))
     }
 }

@@ -1,7 +1,7 @@
 //! Merges the WINS databases, then accounts for every record: a host registers it, it becomes a
 //! static mapping, or it is reported as a difference.
 
-use super::network::{ImportedNetwork, ScopedName, joined};
+use super::network::{ImportedNetwork, ScopedName, comma_list};
 use crate::facts::{Export, RecordFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -23,10 +23,10 @@ impl RecordFact {
     }
 
     /// Describes the response that a query for this record would receive.
-    pub(super) fn answer(&self) -> String {
+    pub(super) fn describe_answer(&self) -> String {
         match (self.state, self.kind) {
             (RecordState::Active, NameKind::Group) => "a group".into(),
-            (RecordState::Active, _) => joined(BTreeSet::from_iter(&self.addresses)),
+            (RecordState::Active, _) => comma_list(BTreeSet::from_iter(&self.addresses)),
             _ => "given up".into(),
         }
     }
@@ -47,9 +47,13 @@ impl ImportedNetwork {
         if is_better {
             std::mem::swap(known, &mut record);
         }
-        let (taken, other) = (known.answer(), record.answer());
+        let (taken, other) = (known.describe_answer(), record.describe_answer());
         if taken != other {
-            self.doubts.contradict(record.name, (&taken, &known.at), (&other, &record.at));
+            self.uncertainties.add_contradiction(
+                record.name,
+                (&taken, &known.at),
+                (&other, &record.at),
+            );
         }
     }
 
@@ -63,11 +67,9 @@ impl ImportedNetwork {
                 let record = own.entry(name).or_insert(new);
                 match record.addresses.first() {
                     _ if record.addresses.contains(&line.address) => {}
-                    Some(first) if record.kind == NameKind::Unique => self.doubts.contradict(
-                        name.text(),
-                        (first, &record.at),
-                        (&line.address, at),
-                    ),
+                    Some(first) if record.kind == NameKind::Unique => self
+                        .uncertainties
+                        .add_contradiction(name.text(), (first, &record.at), (&line.address, at)),
                     _ => record.addresses.push(line.address),
                 }
             }
@@ -76,32 +78,34 @@ impl ImportedNetwork {
             match self.records.get(&record.key()).filter(|known| known.is_active()) {
                 _ if !self.has_database => self.merge_record(record),
                 Some(known) if record.addresses.iter().any(|it| !known.addresses.contains(it)) => {
-                    self.doubts.contradict(
+                    self.uncertainties.add_contradiction(
                         record.name.text(),
-                        (&known.answer(), &known.at),
-                        (&record.answer(), &record.at),
+                        (&known.describe_answer(), &known.at),
+                        (&record.describe_answer(), &record.at),
                     )
                 }
                 _ => {}
             }
         }
         let what = if self.has_database {
-            let user = self.invent("lmhosts");
+            let user = self.add_placeholder_host("lmhosts");
             self.machine(user).lmhosts.extend(export.lmhosts.iter().map(|(_, line)| *line));
             "a made-up client has it"
         } else {
             "its lines are static mappings in WINS"
         };
-        self.doubts.guesses.push(format!("{} does not say whose it is: {what}", export.file));
+        self.uncertainties
+            .guesses
+            .push(format!("{} does not say whose it is: {what}", export.file));
     }
 
     /// Compares the names that the hosts will register with the imported records, and reports the
     /// differences.
     pub(super) fn account_for_records(&mut self) {
-        let mut registered = self.registered();
+        let mut registered = self.expected_registrations();
         let records = std::mem::take(&mut self.records);
         for (key, record) in &records {
-            let owner = record.owner.map(|it| self.first_address(it));
+            let owner = record.owner.map(|it| self.primary_address(it));
             let why = match registered.remove(key) {
                 Some(_) if !record.is_active() => {
                     "released or tombstones, but their machines were seen: active here"
@@ -126,22 +130,28 @@ impl ImportedNetwork {
                         continue;
                     }
                 }
-                _ if !self.enter(record, owner) => "no scenario can hold them: left out",
+                _ if !self.add_static_mapping(record, owner) => {
+                    "no scenario can hold them: left out"
+                }
                 _ if record.is_static => continue,
                 _ => "no host can register them: static here",
             };
-            self.doubts.differs(key, why);
+            self.uncertainties.add_difference(key, why);
         }
         for key in registered.keys().filter(|_| self.has_database) {
-            self.doubts
-                .differs(key, "in no database, but other sources show them: registered here");
+            self.uncertainties.add_difference(
+                key,
+                "in no database, but other sources show them: registered here",
+            );
         }
         self.records = records;
     }
 
     /// Returns, for each name, the servers at which it will be registered and the addresses it will
     /// have.
-    fn registered(&self) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {
+    fn expected_registrations(
+        &self,
+    ) -> BTreeMap<ScopedName, (BTreeSet<Ipv4Addr>, BTreeSet<Ipv4Addr>)> {
         let mut all: BTreeMap<_, (BTreeSet<_>, BTreeSet<_>)> = BTreeMap::new();
         for (&address, machine) in &self.machines {
             let Some(server) = self.server_of(address) else { continue };
@@ -149,7 +159,7 @@ impl ImportedNetwork {
                 let (servers, addresses) = all.entry((*name, machine.scope.clone())).or_default();
                 servers.insert(server);
                 addresses.insert(address);
-                addresses.extend(machine.more_addresses.iter().filter(|_| !is_group));
+                addresses.extend(machine.extra_addresses.iter().filter(|_| !is_group));
             }
         }
         all
@@ -157,7 +167,7 @@ impl ImportedNetwork {
 
     /// Adds `record` as a static mapping. Returns `false` if no server exists or the scenario
     /// cannot express the record.
-    fn enter(&mut self, record: &RecordFact, owner: Option<Ipv4Addr>) -> bool {
+    fn add_static_mapping(&mut self, record: &RecordFact, owner: Option<Ipv4Addr>) -> bool {
         let allowed = match record.kind {
             NameKind::Group => 0..=MEMBERS_MAX,
             NameKind::Unique => 1..=1,

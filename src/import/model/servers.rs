@@ -9,12 +9,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_netbios::wins::model::words::PARAMETERS;
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
-use winstorm_scenario::check::fits;
+use winstorm_scenario::check::check_scalar;
 use winstorm_scenario::document::override_value;
 
 impl ImportedNetwork {
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
-        let named = self.named_servers();
+        let named = self.referenced_servers();
         let facts = || exports.iter().flat_map(|it| &it.servers);
         let known = facts().filter_map(|it| it.address).chain(named.iter().copied());
         let mut candidates = Vec::from_iter(known.filter(|&it| is_usable(it)));
@@ -27,24 +27,24 @@ impl ImportedNetwork {
         }
         let mut configured = BTreeSet::new();
         for fact in facts() {
-            let server = self.server_meant(fact, &candidates, &configured);
+            let server = self.identify_server(fact, &candidates, &configured);
             self.configure(server, fact);
             configured.extend((!fact.partners.is_empty() && fact.at.line > 0).then_some(server));
         }
         self.drop_readers(&named);
         for address in named {
-            if !self.servers.contains_key(&self.first_address(address)) {
+            if !self.servers.contains_key(&self.primary_address(address)) {
                 self.server(address);
                 self.machine(address).guessed.insert("wins", "others name it; does it still run?");
             }
         }
         if self.servers.is_empty() && !self.records.is_empty() {
-            let address = self.invent("wins");
+            let address = self.add_placeholder_host("wins");
             self.server(address);
         }
-        self.give_owners(&homes);
+        self.assign_missing_owners(&homes);
         self.complete_partners();
-        self.settle_partner_settings();
+        self.resolve_partner_settings();
         self.drop_impossible_settings();
     }
 
@@ -52,7 +52,7 @@ impl ImportedNetwork {
     /// usually winstorm itself, and not a WINS server.
     fn drop_readers(&mut self, named: &[Ipv4Addr]) {
         let sources = self.servers.values().flat_map(|it| it.pull_from.keys());
-        let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.first_address(it)));
+        let needed = BTreeSet::from_iter(sources.chain(named).map(|&it| self.primary_address(it)));
         let is_notified =
             |address: &Ipv4Addr| self.servers.values().any(|it| it.push_to.contains_key(address));
         let readers = self.servers.iter().filter(|(address, it)| {
@@ -67,14 +67,14 @@ impl ImportedNetwork {
             self.servers.remove(&address);
             self.servers.values_mut().for_each(|it| _ = it.push_to.remove(&address));
             self.machine(address).purpose = Some("reader");
-            self.doubts
+            self.uncertainties
                 .guesses
                 .push(format!("the partner {address} only reads: it is no WINS server"));
         }
     }
 
     /// Assigns each record without an owner to the server whose export contains it.
-    fn give_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
+    fn assign_missing_owners(&mut self, homes: &BTreeMap<Arc<str>, Ipv4Addr>) {
         for record in self.records.values_mut().filter(|it| it.owner.is_none()) {
             record.owner = homes.get(&record.at.file).copied();
             for address in
@@ -89,12 +89,12 @@ impl ImportedNetwork {
     /// Returns the WINS server at `address`, creating it if necessary.
     pub(super) fn server(&mut self, address: Ipv4Addr) -> &mut ImportedServer {
         self.machine(address).purpose.get_or_insert("wins");
-        self.servers.entry(self.first_address(address)).or_default()
+        self.servers.entry(self.primary_address(address)).or_default()
     }
 
     /// Returns the WINS servers that records, clients, scopes and zones refer to, without
     /// duplicates.
-    fn named_servers(&self) -> Vec<Ipv4Addr> {
+    fn referenced_servers(&self) -> Vec<Ipv4Addr> {
         let scopes = self.scopes().map(|(.., scope)| &scope.options);
         let told =
             scopes.chain(self.machines.values().map(|it| &it.options)).flat_map(|it| &it.wins);
@@ -121,14 +121,14 @@ impl ImportedNetwork {
             .filter_map(|it| it.owner)
             .filter(|&it| is_usable(it))
         {
-            *owners.entry(self.first_address(owner)).or_default() += 1;
+            *owners.entry(self.primary_address(owner)).or_default() += 1;
         }
         let largest = owners.iter().rev().max_by_key(|(_, count)| **count).map(|(owner, _)| owner);
         let likely = largest.or(candidates.first()).copied();
         let home = match (&export.database_of, export.servers.first()) {
             (Some(MachineRef::Address(_)), _) => self.locate(export.database_of.as_ref(), "wins"),
             (_, Some(fact)) if fact.name.is_some() || fact.address.is_some() => {
-                self.server_meant(fact, candidates, &BTreeSet::new())
+                self.identify_server(fact, candidates, &BTreeSet::new())
             }
             (Some(MachineRef::Name(name)), _)
                 if self.address_of(name).is_some() || likely.is_none() =>
@@ -136,7 +136,7 @@ impl ImportedNetwork {
                 self.locate(export.database_of.as_ref(), "wins")
             }
             _ => {
-                self.doubts
+                self.uncertainties
                     .guesses
                     .extend(likely.map(|it| format!("{} is the database of {it}", export.file)));
                 self.locate(likely.map(MachineRef::Address).as_ref(), "wins")
@@ -151,7 +151,7 @@ impl ImportedNetwork {
 
     /// Returns the address of the server that a configuration describes. A configuration without an
     /// address is assigned to the first plausible candidate.
-    fn server_meant(
+    fn identify_server(
         &mut self,
         fact: &WinsServerFact,
         candidates: &[Ipv4Addr],
@@ -169,11 +169,11 @@ impl ImportedNetwork {
                 || has_name && fact.name.is_some())
         };
         let likely = candidates.iter().copied().find(may_be).filter(|_| known.is_none());
-        self.doubts
+        self.uncertainties
             .guesses
             .extend(likely.map(|it| format!("{} is about the server {it}", fact.at.file)));
         let address = self.locate(known.or(likely).map(MachineRef::Address).as_ref(), "wins");
-        fact.name.iter().for_each(|name| self.call(address, name));
+        fact.name.iter().for_each(|name| self.set_computer_name(address, name));
         address
     }
 
@@ -189,8 +189,8 @@ impl ImportedNetwork {
             let (by, taken) =
                 self.server(address).settings.entry(key).or_insert((at.clone(), *value)).clone();
             if taken != *value {
-                self.doubts.contradict(
-                    format!("{key} of {}", self.shown(address)),
+                self.uncertainties.add_contradiction(
+                    format!("{key} of {}", self.display_name(address)),
                     (&taken, &by),
                     (value, at),
                 );
@@ -214,7 +214,7 @@ impl ImportedNetwork {
             }
             for (key, (at, value)) in open {
                 server.settings.remove(key);
-                self.doubts.guesses.push(format!(
+                self.uncertainties.guesses.push(format!(
                     "{at}: {key} = {value} is beyond the limits of Windows: the default is used"
                 ));
             }
@@ -227,7 +227,7 @@ fn try_setting(profile: &mut WinsProfile, key: &str, value: SettingValue) -> boo
     let is_allowed = PARAMETERS
         .keys
         .iter()
-        .any(|it| it.name == key && fits(&Default::default(), &node, &it.kind).is_ok());
+        .any(|it| it.name == key && check_scalar(&Default::default(), &node, &it.kind).is_ok());
     let is_good =
         is_allowed && PARAMETERS.set(&mut changed, key, &node) && changed.validate().is_ok();
     if is_good {
@@ -242,7 +242,7 @@ impl fmt::Display for SettingValue {
         match self {
             SettingValue::Flag(on) => write!(f, "{on}"),
             SettingValue::Number(number) => write!(f, "{number}"),
-            SettingValue::Time(time) => write!(f, "\"{}\"", time.exactly()),
+            SettingValue::Time(time) => write!(f, "\"{}\"", time.to_exact_string()),
         }
     }
 }

@@ -1,17 +1,17 @@
 //! Determines the subnets: first those given by DHCP scopes and masks, then guessed ones until
 //! every host has a subnet.
 
-use super::network::{ImportedNetwork, ImportedSubnet, is_usable, joined};
-use crate::facts::{Cite, Export, OptionFacts, ScopeFact};
+use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
+use crate::facts::{Citation, Export, OptionFacts, ScopeFact};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 
 /// Sorted, non-adjacent address ranges, each given by its first and last address.
-pub type AddressRuns = Vec<(Ipv4Addr, Ipv4Addr)>;
+pub type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
-const USUAL_BITS: u8 = 24;
-const TWO_SITES: &str =
+const DEFAULT_PREFIX_LEN: u8 = 24;
+const OVERLAPPING_SITES_HINT: &str =
     "two subnets with the same addresses? A scenario has each address once: import each site alone";
 
 impl ImportedNetwork {
@@ -23,18 +23,20 @@ impl ImportedNetwork {
                 if !self.add_subnet(scope.subnet, &scope.at) {
                     continue;
                 }
-                let (options, ranges) =
-                    (scope.options.or(&fact.options), without(&scope.ranges, &scope.excluded));
+                let (options, ranges) = (
+                    scope.options.or(&fact.options),
+                    subtract_ranges(&scope.ranges, &scope.excluded),
+                );
                 let scope = ScopeFact { options, ranges, excluded: Vec::new(), ..scope.clone() };
                 // A second export of the same server may repeat a scope. Two files that name no
                 // server may come from different, identically configured servers.
                 let whose = fact.server.clone().ok_or(&fact.at.file);
-                let said = (whose, ScopeFact { at: Cite::default(), ..scope.clone() });
+                let said = (whose, ScopeFact { at: Citation::default(), ..scope.clone() });
                 if known.contains(&said) {
                     continue;
                 }
                 known.push(said);
-                if !self.join_scope(&scope) {
+                if !self.merge_scope(&scope) {
                     let server =
                         *server.get_or_insert_with(|| self.locate(fact.server.as_ref(), "dhcp"));
                     self.subnets
@@ -73,24 +75,28 @@ impl ImportedNetwork {
 
     /// Adds a subnet unless it is unusable or overlaps a different one. Returns `true` if the
     /// network now contains exactly this subnet.
-    fn add_subnet(&mut self, prefix: Prefix, at: &Cite) -> bool {
+    fn add_subnet(&mut self, prefix: Prefix, at: &Citation) -> bool {
         let known = self
             .overlapping(prefix)
             .next()
             .map(|it| (it.prefix, it.at.clone().unwrap_or_default()));
         match known {
-            None if !is_usable(next(prefix.network())) => return false,
+            None if !is_usable(next_address(prefix.network())) => return false,
             None => self.put_subnet(prefix, Some(at.clone())),
             Some((other, _)) if other == prefix => {}
             Some((other, by)) => {
-                self.doubts.contradict(TWO_SITES, (&other, &by), (&prefix, at));
+                self.uncertainties.add_contradiction(
+                    OVERLAPPING_SITES_HINT,
+                    (&other, &by),
+                    (&prefix, at),
+                );
                 return false;
             }
         }
         true
     }
 
-    fn put_subnet(&mut self, prefix: Prefix, at: Option<Cite>) {
+    fn put_subnet(&mut self, prefix: Prefix, at: Option<Citation>) {
         self.subnets.insert(
             prefix.network(),
             ImportedSubnet { id: String::new(), prefix, at, router: None, dhcp: None },
@@ -104,7 +110,7 @@ impl ImportedNetwork {
 
     /// Merges `scope` into an earlier scope of the same subnet, because servers often split a range
     /// between them. Returns `false` if there is no earlier scope.
-    fn join_scope(&mut self, scope: &ScopeFact) -> bool {
+    fn merge_scope(&mut self, scope: &ScopeFact) -> bool {
         let subnet = scope.subnet;
         let Some((_, known)) =
             self.subnets.get_mut(&subnet.network()).and_then(|it| it.dhcp.as_mut())
@@ -112,39 +118,39 @@ impl ImportedNetwork {
             return false;
         };
         for ((what, taken), (_, other)) in
-            told(&known.options).into_iter().zip(told(&scope.options))
+            describe_options(&known.options).into_iter().zip(describe_options(&scope.options))
         {
             if let Some((taken, other)) = taken.zip(other).filter(|(a, b)| a != b) {
-                self.doubts.contradict(
+                self.uncertainties.add_contradiction(
                     format_args!("{what} of {subnet}"),
                     (&taken, &known.at),
                     (&other, &scope.at),
                 );
             }
         }
-        let is_shared = without(&scope.ranges, &known.ranges) != scope.ranges;
+        let is_shared = subtract_ranges(&scope.ranges, &known.ranges) != scope.ranges;
         let has_other_router =
             known.options.router.zip(scope.options.router).is_some_and(|(a, b)| a != b);
         if is_shared || has_other_router {
-            self.doubts.contradictions.insert(format!(
-                "{subnet} is given out by {} and by {}: {TWO_SITES}",
+            self.uncertainties.contradictions.insert(format!(
+                "{subnet} is given out by {} and by {}: {OVERLAPPING_SITES_HINT}",
                 known.at, scope.at
             ));
         } else if !scope.ranges.is_empty() {
-            self.doubts.guesses.push(format!(
+            self.uncertainties.guesses.push(format!(
                 "{} and {} split one subnet, {subnet}: one server has both ranges here",
                 known.at, scope.at
             ));
         }
         known.options = known.options.or(&scope.options);
-        known.ranges = runs(known.ranges.iter().chain(&scope.ranges).copied());
+        known.ranges = merge_ranges(known.ranges.iter().chain(&scope.ranges).copied());
         true
     }
 
     pub(super) fn add_other_subnets(&mut self) {
         let taken = BTreeSet::from_iter(self.machines.keys().chain(self.adapters.keys()).copied());
         let free = |prefix: Prefix| {
-            (next(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
+            (next_address(prefix.network())..prefix.broadcast()).find(|it| !taken.contains(it))
         };
         // No host may have the network or broadcast address, and the router needs a free address.
         let holds_all = |prefix: &Prefix| {
@@ -159,7 +165,7 @@ impl ImportedNetwork {
             }
             done = self.subnet_of(address).map(|it| it.prefix).filter(holds_all);
             if done.is_none() {
-                let sizes = (8..=USUAL_BITS).rev().chain(USUAL_BITS + 1..=30);
+                let sizes = (8..=DEFAULT_PREFIX_LEN).rev().chain(DEFAULT_PREFIX_LEN + 1..=30);
                 let mut all = sizes.filter_map(|bits| Prefix::new(address, bits)).filter(holds_all);
                 let swallows =
                     |new: &Prefix| self.overlapping(*new).all(|it| it.prefix.bits() > new.bits());
@@ -183,7 +189,7 @@ impl ImportedNetwork {
                 self.subnets.range(..=*address).next_back().map(|(network, _)| *network)
             };
             let mut seen = BTreeSet::from([subnet(address)]);
-            machine.more_addresses.retain(|it| seen.insert(subnet(it)));
+            machine.extra_addresses.retain(|it| seen.insert(subnet(it)));
         }
     }
 
@@ -193,33 +199,33 @@ impl ImportedNetwork {
             Vec::from_iter(self.overlapping(prefix).map(|it| (it.prefix, it.at.clone())))
         {
             self.subnets.remove(&old.network());
-            self.doubts.contradictions.extend(at.map(|at| format!("{old} by {at} leaves no place for the machine at {address}: {prefix} is taken, without DHCP")));
+            self.uncertainties.contradictions.extend(at.map(|at| format!("{old} by {at} leaves no place for the machine at {address}: {prefix} is taken, without DHCP")));
         }
         self.put_subnet(prefix, None);
     }
 }
 
-fn told(options: &OptionFacts) -> [(&'static str, Option<String>); 6] {
+fn describe_options(options: &OptionFacts) -> [(&'static str, Option<String>); 6] {
     [
-        ("WINS servers", options.wins.as_ref().map(joined)),
+        ("WINS servers", options.wins.as_ref().map(comma_list)),
         ("node type", options.node_type.map(|it| format!("{it:?}"))),
         ("NetBIOS", options.netbios.map(|it| it.to_string())),
         ("router", options.router.map(|it| it.to_string())),
-        ("DNS servers", options.dns.as_ref().map(joined)),
+        ("DNS servers", options.dns.as_ref().map(comma_list)),
         ("DNS domain", options.domain.clone()),
     ]
 }
 
-fn next(address: Ipv4Addr) -> Ipv4Addr {
+fn next_address(address: Ipv4Addr) -> Ipv4Addr {
     Ipv4Addr::from_bits(address.to_bits().saturating_add(1))
 }
 
 /// Merges `ranges` into the smallest number of ranges that cover the same addresses.
-pub fn runs(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRuns {
-    let mut all = AddressRuns::new();
+pub fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRanges {
+    let mut all = AddressRanges::new();
     for (first, last) in BTreeSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
         match all.last_mut() {
-            Some((_, end)) if first <= next(*end) => *end = last.max(*end),
+            Some((_, end)) if first <= next_address(*end) => *end = last.max(*end),
             _ => all.push((first, last)),
         }
     }
@@ -227,15 +233,18 @@ pub fn runs(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRuns {
 }
 
 /// Returns the addresses in `ranges` that are not in any of `holes`.
-pub fn without(ranges: &[(Ipv4Addr, Ipv4Addr)], holes: &[(Ipv4Addr, Ipv4Addr)]) -> AddressRuns {
-    let (holes, mut left) = (runs(holes.iter().copied()), AddressRuns::new());
-    for (mut first, last) in runs(ranges.iter().copied()) {
+pub fn subtract_ranges(
+    ranges: &[(Ipv4Addr, Ipv4Addr)],
+    holes: &[(Ipv4Addr, Ipv4Addr)],
+) -> AddressRanges {
+    let (holes, mut left) = (merge_ranges(holes.iter().copied()), AddressRanges::new());
+    for (mut first, last) in merge_ranges(ranges.iter().copied()) {
         let within = holes[holes.partition_point(|hole| hole.1 < first)..]
             .iter()
             .take_while(|hole| hole.0 <= last);
         for &(from, to) in within {
             left.extend((first < from).then(|| (first, Ipv4Addr::from_bits(from.to_bits() - 1))));
-            first = next(to);
+            first = next_address(to);
         }
         left.extend((first <= last).then_some((first, last)));
     }

@@ -3,8 +3,10 @@
 //! The model contains only what the sources show, so a gap in the sources makes the result
 //! pessimistic, never optimistic.
 
-use super::network::{ImportedNetwork, is_usable, joined};
-use crate::facts::{Cite, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact};
+use super::network::{ImportedNetwork, comma_list, is_usable};
+use crate::facts::{
+    Citation, ClientFact, Export, MachineRef, OptionFacts, WinsLookupFact, ZoneFact,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_dns::{CONTROLLERS, DnsName};
@@ -19,7 +21,7 @@ pub(super) fn is_dns_name(text: &str) -> bool {
 impl ImportedNetwork {
     pub(super) fn add_zone(&mut self, fact: &ZoneFact) {
         let is_global = fact.name == GLOBAL_NAMES;
-        let mut own: BTreeMap<&String, (Cite, BTreeSet<String>)> = BTreeMap::new();
+        let mut own: BTreeMap<&String, (Citation, BTreeSet<String>)> = BTreeMap::new();
         for (at, name, address) in &fact.addresses {
             own.entry(name).or_insert((at.clone(), BTreeSet::new())).1.insert(address.to_string());
         }
@@ -31,10 +33,10 @@ impl ImportedNetwork {
             if let Some((taken, other)) = zone.wins.as_ref().zip(fact.wins.as_ref())
                 && taken.servers != other.servers
             {
-                self.doubts.contradict(
+                self.uncertainties.add_contradiction(
                     format_args!("WINS record of {}", fact.name),
-                    (&joined(&taken.servers), &taken.at),
-                    (&joined(&other.servers), &other.at),
+                    (&comma_list(&taken.servers), &taken.at),
+                    (&comma_list(&other.servers), &other.at),
                 );
             }
             zone.wins = zone.wins.take().or(fact.wins.clone());
@@ -61,7 +63,7 @@ impl ImportedNetwork {
                 !name.ends_with(&format!(".{}", fact.name))
             };
             if !(is_dns_name(&full) && is_within && data.iter().all(is_data)) {
-                self.doubts
+                self.uncertainties
                     .guesses
                     .push(format!("{at}: nobody needs {full}, which a scenario cannot hold"));
                 continue;
@@ -72,7 +74,11 @@ impl ImportedNetwork {
             // A capture shows the address that an alias resolves to, not the alias itself.
             let is_alias = taken.iter().any(|it| it.contains(char::is_alphabetic));
             if taken.is_disjoint(&data) && !(is_alias && at.line == 0) {
-                self.doubts.contradict(full, (&joined(&*taken), by), (&joined(&data), &at));
+                self.uncertainties.add_contradiction(
+                    full,
+                    (&comma_list(&*taken), by),
+                    (&comma_list(&data), &at),
+                );
             }
         }
     }
@@ -83,9 +89,11 @@ impl ImportedNetwork {
         let mut hosts = BTreeMap::new();
         for (label, (at, data)) in self.zones.values().flat_map(|it| &it.records) {
             let address =
-                joined(data).parse().ok().filter(|it| is_usable(*it) && !label.contains('.'));
+                comma_list(data).parse().ok().filter(|it| is_usable(*it) && !label.contains('.'));
             let is_named = |it: &Ipv4Addr| {
-                self.machines.get(&self.first_address(*it)).is_some_and(|it| it.computer.is_some())
+                self.machines
+                    .get(&self.primary_address(*it))
+                    .is_some_and(|it| it.computer.is_some())
             };
             if let Some(address) = address.filter(|it| !is_named(it)) {
                 hosts.entry(address).or_insert_with(|| ClientFact {
@@ -100,10 +108,10 @@ impl ImportedNetwork {
     }
 
     /// Gives hosts that were known only by address their names from DNS.
-    pub(super) fn call_as_dns_does(&mut self) {
+    pub(super) fn name_hosts_from_dns(&mut self) {
         for ClientFact { name, addresses, .. } in self.hosts_of_zones() {
             if let Some(name) = name.filter(|_| self.is_taken(addresses[0].0)) {
-                self.call(addresses[0].0, &name);
+                self.set_computer_name(addresses[0].0, &name);
             }
         }
     }
@@ -146,7 +154,7 @@ impl ImportedNetwork {
             self.dns_servers.extend(seen.insert(address).then_some(address));
         }
         asks_wins.into_iter().for_each(|server| self.guess_wins_record(server));
-        self.doubts.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
+        self.uncertainties.guesses.push(String::from(match facts().any(|it| it.at.line > 0) {
             _ if self.dns_servers.is_empty() => {
                 "nobody has DNS, for no source shows it: the worst case. Add a zone file"
             }
@@ -161,9 +169,13 @@ impl ImportedNetwork {
         if self.zones.values().all(|it| it.wins.is_none())
             && let Some((name, zone)) = self.zones.iter_mut().next()
         {
-            zone.wins =
-                Some(WinsLookupFact { at: Cite::default(), servers, timeout: None, cache: None });
-            self.doubts.guesses.push(format!("{server} asks WINS for the zone {name}"));
+            zone.wins = Some(WinsLookupFact {
+                at: Citation::default(),
+                servers,
+                timeout: None,
+                cache: None,
+            });
+            self.uncertainties.guesses.push(format!("{server} asks WINS for the zone {name}"));
         }
     }
 }

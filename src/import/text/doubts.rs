@@ -2,13 +2,13 @@
 
 use super::plans::fits_microsoft_dns;
 use crate::audit::fits_dns;
-use crate::facts::{Export, ExportRemark, RemarkKind};
-use crate::model::{ImportedNetwork, joined};
+use crate::facts::{Export, ExportWarning, ExportWarningKind};
+use crate::model::{ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A titled list of findings.
-pub struct DoubtList {
+pub struct FindingList {
     pub title: &'static str,
     pub items: Vec<String>,
     /// The number of lines, records or names that the items cover.
@@ -19,35 +19,43 @@ pub struct DoubtList {
 
 impl ImportedNetwork {
     /// Returns the non-empty lists of findings.
-    pub(super) fn doubt_lists(&self, exports: &[Export], notes: &[String]) -> Vec<DoubtList> {
+    pub(super) fn finding_lists(&self, exports: &[Export], notes: &[String]) -> Vec<FindingList> {
         let remarks =
-            |kind| exports.iter().flat_map(|it| &it.remarks).filter(move |it| it.kind == kind);
-        let list = |title, is_urgent, items: Vec<String>| DoubtList {
+            |kind| exports.iter().flat_map(|it| &it.warnings).filter(move |it| it.kind == kind);
+        let list = |title, is_urgent, items: Vec<String>| FindingList {
             title,
             count: items.len(),
             items,
             is_urgent,
         };
-        let differences = &self.doubts.differences;
+        let differences = &self.uncertainties.differences;
         let mut all = vec![
-            list("Contradictions", true, self.doubts.contradictions.iter().cloned().collect()),
+            list(
+                "Contradictions",
+                true,
+                self.uncertainties.contradictions.iter().cloned().collect(),
+            ),
             list(
                 "Not understood",
                 true,
-                remarks(RemarkKind::NotUnderstood).map(one_line).collect(),
+                remarks(ExportWarningKind::NotUnderstood).map(one_line).collect(),
             ),
             list(
                 "Warnings",
                 true,
-                [notes.to_vec(), by_reason(remarks(RemarkKind::Warning))].concat(),
+                [notes.to_vec(), by_reason(remarks(ExportWarningKind::Warning))].concat(),
             ),
             list(
                 "Guessed",
                 true,
-                [self.doubts.guesses.clone(), by_reason(remarks(RemarkKind::Guessed))].concat(),
+                [
+                    self.uncertainties.guesses.clone(),
+                    by_reason(remarks(ExportWarningKind::Guessed)),
+                ]
+                .concat(),
             ),
-            list("Names that cannot move to DNS", false, self.unfit_for_dns()),
-            DoubtList {
+            list("Names that cannot move to DNS", false, self.dns_incompatible_names()),
+            FindingList {
                 count: differences.values().map(Vec::len).sum(),
                 ..list(
                     "Records that differ",
@@ -58,13 +66,13 @@ impl ImportedNetwork {
                         .collect(),
                 )
             },
-            list("Left out", false, by_reason(remarks(RemarkKind::LeftOut))),
+            list("Left out", false, by_reason(remarks(ExportWarningKind::LeftOut))),
         ];
         all.retain(|it| it.count > 0);
         all
     }
 
-    fn unfit_for_dns(&self) -> Vec<String> {
+    fn dns_incompatible_names(&self) -> Vec<String> {
         let records =
             self.records.values().filter(|it| it.is_active() && !it.is_group()).map(|it| it.name);
         let held = records.chain(self.holders.keys().map(|it| it.0)).filter(is_host_name);
@@ -87,7 +95,11 @@ impl ImportedNetwork {
             } else if let Some(zones) =
                 zones.get(&*name.text().to_lowercase()).filter(|it| it.len() > 1)
             {
-                all.insert(format!("{}: it is in several zones, {}", name.text(), joined(zones)));
+                all.insert(format!(
+                    "{}: it is in several zones, {}",
+                    name.text(),
+                    comma_list(zones)
+                ));
             }
         }
         let asked = self.demands.iter().flat_map(|it| &it.names).filter(|it| !is_host_name(it));
@@ -98,17 +110,17 @@ impl ImportedNetwork {
     }
 }
 
-fn one_line(ExportRemark { at, why, text, .. }: &ExportRemark) -> String {
+fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
     let text = Vec::from_iter(text.split_whitespace()).join(" ");
     format!("{at}: {why}{}{text}", if text.is_empty() { "" } else { ": " })
 }
 
-fn by_reason<'a>(remarks: impl Iterator<Item = &'a ExportRemark>) -> Vec<String> {
-    let mut alike: BTreeMap<_, Vec<&ExportRemark>> = BTreeMap::new();
+fn by_reason<'a>(remarks: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
+    let mut alike: BTreeMap<_, Vec<&ExportWarning>> = BTreeMap::new();
     remarks.for_each(|it| alike.entry((&it.at.file, it.why)).or_default().push(it));
     let together = alike.into_iter().map(|((file, why), all)| match all[..] {
         [one] => one_line(one),
-        _ => format!("{file}: {why}: lines {}", joined(all.iter().map(|it| it.at.line))),
+        _ => format!("{file}: {why}: lines {}", comma_list(all.iter().map(|it| it.at.line))),
     });
     together.collect()
 }

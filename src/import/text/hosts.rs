@@ -1,13 +1,13 @@
 //! Writes the host entries. Hosts whose entries would be identical are grouped under a name
 //! template.
 
-use super::page::{TomlPage, address_texts, list, name_text, text};
+use super::page::{TomlWriter, address_texts, name_text, toml_array, toml_string};
 use super::templates::{HostTemplate, templates};
 use crate::audit::fits_dns;
 use crate::model::{ImportedHost, ImportedNetwork};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::name_service::NodeType;
@@ -18,14 +18,14 @@ const USUAL_SERVERS_MAX: usize = 2;
 
 /// The sections of the scenario file that contain hosts, in file order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum HostChapter {
+pub enum HostSection {
     Servers,
-    Odd,
+    Unusual,
     Others,
 }
 
 pub struct HostEntry {
-    pub chapter: HostChapter,
+    pub section: HostSection,
     pub template: HostTemplate,
     pub oddities: Vec<String>,
     /// The TOML text of the keys that the entry's hosts share.
@@ -39,11 +39,13 @@ impl ImportedNetwork {
     /// Returns a quoted reference to the host at `address`: its identifier, or the address itself
     /// if no host has it.
     pub(super) fn reference(&self, address: &Ipv4Addr) -> String {
-        self.machines.get(&self.first_address(*address)).map_or(text(address), |it| text(&it.id))
+        self.machines
+            .get(&self.primary_address(*address))
+            .map_or(toml_string(address), |it| toml_string(&it.id))
     }
 
     pub(super) fn references<'a>(&self, all: impl IntoIterator<Item = &'a Ipv4Addr>) -> String {
-        list(all.into_iter().map(|it| self.reference(it)))
+        toml_array(all.into_iter().map(|it| self.reference(it)))
     }
 
     fn subnet_id(&self, address: Ipv4Addr) -> &str {
@@ -58,7 +60,7 @@ impl ImportedNetwork {
         self.machines
             .values()
             .filter(|it| it.has_netbios())
-            .filter_map(ImportedHost::controls)
+            .filter_map(ImportedHost::controlled_domain)
             .map(id)
             .collect()
     }
@@ -68,12 +70,13 @@ impl ImportedNetwork {
         let mut alike: BTreeMap<_, Vec<Ipv4Addr>> = BTreeMap::new();
         for (&address, machine) in &self.machines {
             let oddities = machine.oddities();
-            let chapter = match servers.contains(&address) || machine.controls().is_some() {
-                true => HostChapter::Servers,
-                false if oddities.is_empty() => HostChapter::Others,
-                false => HostChapter::Odd,
+            let chapter = match servers.contains(&address) || machine.controlled_domain().is_some()
+            {
+                true => HostSection::Servers,
+                false if oddities.is_empty() => HostSection::Others,
+                false => HostSection::Unusual,
             };
-            let apart = (chapter == HostChapter::Servers)
+            let apart = (chapter == HostSection::Servers)
                 .then(|| (!self.servers.contains_key(&address), address));
             let place = (chapter, apart, self.subnet_of(address).map(|it| it.prefix));
             alike.entry((place, oddities, self.body(machine, domains))).or_default().push(address);
@@ -81,7 +84,7 @@ impl ImportedNetwork {
         let mut entries = Vec::new();
         for (((chapter, ..), oddities, body), hosts) in alike {
             let entry = |template| HostEntry {
-                chapter,
+                section: chapter,
                 template,
                 oddities: oddities.clone(),
                 body: body.clone(),
@@ -91,7 +94,7 @@ impl ImportedNetwork {
         entries
     }
 
-    pub(super) fn write_entry(&self, entry: &HostEntry, page: &mut TomlPage) {
+    pub(super) fn write_entry(&self, entry: &HostEntry, page: &mut TomlWriter) {
         let (hosts, key) = (&entry.template.hosts, quoted_key(&entry.template.text));
         let first = &self.machines[&hosts[0]];
         page.line("");
@@ -99,38 +102,37 @@ impl ImportedNetwork {
             page.comment(&entry.oddities.join("; "));
         }
         page.line(format_args!("[host.{key}]"));
-        page.set("on", text(self.subnet_id(hosts[0])));
-        page.guessed(first.guess("on"));
+        page.set("on", toml_string(self.subnet_id(hosts[0])));
+        page.mark_guessed(first.guess("on"));
         match hosts[..] {
             _ if first.is_leased() => {}
-            [one] => page.set("address", text(one)),
+            [one] => page.set("address", toml_string(one)),
             _ => page.list("address", address_texts(hosts)),
         }
-        page.guessed(first.guess("address"));
+        page.mark_guessed(first.guess("address"));
         page.0 += &entry.body;
         for machine in hosts.iter().map(|it| &self.machines[it]).filter(|it| it.has_netbios()) {
-            machine
-                .user()
-                .into_iter()
-                .for_each(|user| page.set(&format!("user.{}", machine.id), text(user.text())));
+            machine.user().into_iter().for_each(|user| {
+                page.set(&format!("user.{}", machine.id), toml_string(user.text()))
+            });
         }
     }
 
     fn body(&self, machine: &ImportedHost, domains: &DomainIds) -> String {
-        let mut page = TomlPage::default();
+        let mut page = TomlWriter::default();
         if machine.is_leased() {
             page.set("dhcp", true);
-            page.guessed(machine.guess("dhcp"));
+            page.mark_guessed(machine.guess("dhcp"));
         }
-        for &address in &machine.more_addresses {
-            page.set(&format!("also_on.{}", self.subnet_id(address)), text(address));
+        for &address in &machine.extra_addresses {
+            page.set(&format!("also_on.{}", self.subnet_id(address)), toml_string(address));
         }
-        page.set("profile", text(machine.profile.unwrap_or_default()));
-        page.guessed(machine.guess("profile"));
+        page.set("profile", toml_string(machine.profile.unwrap_or_default()));
+        page.mark_guessed(machine.guess("profile"));
         if let Some(name) =
             machine.computer.map(|it| it.text()).filter(|it| *it != machine.id.to_uppercase())
         {
-            page.set("computer", text(name));
+            page.set("computer", toml_string(name));
         }
         if machine.has_netbios() {
             self.write_netbios(machine, &mut page);
@@ -142,11 +144,11 @@ impl ImportedNetwork {
         page.0
     }
 
-    fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlPage) {
+    fn write_netbios(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
         if let Some(servers) = options.wins.as_ref().filter(|it| !it.is_empty()) {
             page.set("nbt.servers", self.references(servers));
-            page.guessed(machine.guess("nbt.servers"));
+            page.mark_guessed(machine.guess("nbt.servers"));
             if servers.len() > USUAL_SERVERS_MAX {
                 page.set("nbt.servers_max", servers.len());
             }
@@ -154,9 +156,9 @@ impl ImportedNetwork {
         options
             .node_type
             .iter()
-            .for_each(|it| page.set("nbt.node_type", text(format_args!("{it:?}"))));
+            .for_each(|it| page.set("nbt.node_type", toml_string(format_args!("{it:?}"))));
         if let Some(scope) = options.netbios_scope.as_ref().map(|it| it.text()) {
-            page.set("nbt.scope", text(if scope.is_empty() { "*" } else { &scope }));
+            page.set("nbt.scope", toml_string(if scope.is_empty() { "*" } else { &scope }));
             if scope.contains(char::is_lowercase) {
                 page.set("nbt.capitalizes_scope", false);
             }
@@ -167,14 +169,15 @@ impl ImportedNetwork {
         page.list("nbt.lmhosts", machine.lmhosts.iter().map(lmhosts_line));
     }
 
-    fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlPage) {
+    fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
         let options = &machine.options;
         let servers = options.dns.as_ref().filter(|it| !it.is_empty());
         let keys = [
             servers.map(|it| format!("servers = {}", self.references(it))),
-            options.domain.as_ref().map(|it| format!("domain = {}", text(it))),
-            (!machine.search.is_empty())
-                .then(|| format!("search = {}", list(machine.search.iter().map(text)))),
+            options.domain.as_ref().map(|it| format!("domain = {}", toml_string(it))),
+            (!machine.search.is_empty()).then(|| {
+                format!("search = {}", toml_array(machine.search.iter().map(toml_string)))
+            }),
         ];
         let keys = Vec::from_iter(keys.into_iter().flatten());
         let is_of_use = if machine.is_leased() {
@@ -184,30 +187,30 @@ impl ImportedNetwork {
         };
         if is_of_use {
             page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
-            page.guessed(machine.guess("dns"));
+            page.mark_guessed(machine.guess("dns"));
         } else if !self.dns_servers.is_empty() {
             page.set("dns", true);
         }
     }
 }
 
-fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlPage) {
+fn write_names(machine: &ImportedHost, domains: &DomainIds, page: &mut TomlWriter) {
     let mut left = machine.names.clone();
     machine.user().iter().for_each(|user| _ = left.remove(user));
-    if let Some(domain) = machine.controls() {
+    if let Some(domain) = machine.controlled_domain() {
         let primary = domain.with_suffix(Suffix::DOMAIN_MASTER);
         let is_primary = left.get(&primary) == Some(&false);
         left.retain(|&name, _| name != domain && !(is_primary && name == primary));
-        page.set("nbt.domain", text(&domains[&domain]));
-        page.set("nbt.role", text(if is_primary { "pdc" } else { "bdc" }));
+        page.set("nbt.domain", toml_string(&domains[&domain]));
+        page.set("nbt.role", toml_string(if is_primary { "pdc" } else { "bdc" }));
     }
     let of_kind = |is_group| left.iter().filter(move |it| *it.1 == is_group).map(|it| it.0);
     let (own, others): (Vec<&NetbiosName>, Vec<_>) =
-        of_kind(false).partition(|name| machine.is_called(name));
-    page.set("nbt.suffixes", list(own.iter().map(|it| format!("\"{:02X}\"", it.suffix().0))));
+        of_kind(false).partition(|name| machine.has_computer_name(name));
+    page.set("nbt.suffixes", toml_array(own.iter().map(|it| format!("\"{:02X}\"", it.suffix().0))));
     page.list("names", others.into_iter().map(name_text));
     page.list("group_names", of_kind(true).map(name_text));
-    page.guessed(machine.guess("group_names"));
+    page.mark_guessed(machine.guess("group_names"));
 }
 
 fn lmhosts_line(line: &LmhostsMapping) -> String {
@@ -219,7 +222,7 @@ fn lmhosts_line(line: &LmhostsMapping) -> String {
         line.keywords.domain.map(|it| format!(" #DOM:{}", it.text())),
         line.keywords.group.map(|it| format!(" #SG:{}", it.text())),
     ];
-    text(String::from_iter(words.into_iter().flatten()))
+    toml_string(String::from_iter(words.into_iter().flatten()))
 }
 
 impl ImportedHost {
@@ -227,7 +230,7 @@ impl ImportedHost {
         self.guessed.get(key).copied()
     }
 
-    fn is_called(&self, name: &NetbiosName) -> bool {
+    fn has_computer_name(&self, name: &NetbiosName) -> bool {
         self.computer == Some(name.with_suffix(Suffix::WORKSTATION))
     }
 
@@ -237,7 +240,7 @@ impl ImportedHost {
 
     fn user(&self) -> Option<NetbiosName> {
         self.unique_names()
-            .find(|it| it.suffix() == Suffix::MESSENGER && !self.is_called(it))
+            .find(|it| it.suffix() == Suffix::MESSENGER && !self.has_computer_name(it))
             .copied()
     }
 
@@ -245,13 +248,17 @@ impl ImportedHost {
     fn oddities(&self) -> Vec<String> {
         let is_usual = |it: &NetbiosName| {
             it.suffix() == Suffix::MESSENGER
-                || it.suffix().is_of_domain()
-                || self.is_called(it) && Suffix::OF_COMPUTER.contains(&it.suffix())
+                || it.suffix().is_domain_suffix()
+                || self.has_computer_name(it) && Suffix::OF_COMPUTER.contains(&it.suffix())
         };
         let shown = |it: &NetbiosName| {
-            if self.is_called(it) { format!("<{:02X}>", it.suffix().0) } else { it.to_string() }
+            if self.has_computer_name(it) {
+                format!("<{:02X}>", it.suffix().0)
+            } else {
+                it.to_string()
+            }
         };
-        let more = some_of(self.unique_names().filter(|it| !is_usual(it)).map(shown));
+        let more = abbreviate_list(self.unique_names().filter(|it| !is_usual(it)).map(shown));
         let all = [
             self.profile
                 .filter(|_| self.is_before_2000())
@@ -263,7 +270,7 @@ impl ImportedHost {
                 .then(|| "P-node: never broadcasts".into()),
             (!self.scope.is_none()).then(|| format!("NetBIOS scope {}", self.scope.text())),
             self.is_proxy.then(|| "WINS proxy".into()),
-            (!self.more_addresses.is_empty()).then(|| "several adapters".into()),
+            (!self.extra_addresses.is_empty()).then(|| "several adapters".into()),
             (!more.is_empty()).then(|| format!("also registers {more}")),
         ];
         all.into_iter().flatten().collect()

@@ -9,18 +9,18 @@ mod services;
 mod templates;
 
 use super::facts::Export;
-use super::model::{ImportedNetwork, joined};
-use doubts::DoubtList;
-use hosts::{DomainIds, HostChapter, HostEntry};
-use page::{TomlPage, text};
+use super::model::{ImportedNetwork, comma_list};
+use doubts::FindingList;
+use hosts::{DomainIds, HostEntry, HostSection};
+use page::{TomlWriter, toml_string};
 use plans::PlanTimes;
 use std::collections::BTreeSet;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::document::quoted_key;
 use winstorm_wire::CodePage;
 
 /// Maximum number of items from each list of findings that the summary shows.
-const TOLD_MAX: usize = 5;
+const SUMMARY_ITEMS_MAX: usize = 5;
 
 /// The result of an import.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -37,15 +37,15 @@ impl ImportedScenario {
     ///
     /// `notes` are additional warnings of one sentence each. Names are written in the current code
     /// page.
-    pub fn of(exports: &[Export], notes: &[String]) -> ImportedScenario {
-        let network = ImportedNetwork::of(exports);
+    pub fn from_exports(exports: &[Export], notes: &[String]) -> ImportedScenario {
+        let network = ImportedNetwork::from_exports(exports);
         let (domains, times) = (network.domain_ids(), PlanTimes::of(&network));
-        let (entries, doubts) = (network.entries(&domains), network.doubt_lists(exports, notes));
+        let (entries, doubts) = (network.entries(&domains), network.finding_lists(exports, notes));
         let sources =
             Vec::from_iter(exports.iter().map(|it| format!("{} ({})", it.file, it.format)));
         let mut seen = BTreeSet::new();
         let files = exports.iter().map(|it| &it.file).filter(|file| seen.insert(*file));
-        let mut page = TomlPage::default();
+        let mut page = TomlWriter::default();
         let counts = [
             (network.machines.len(), "machine"),
             (network.subnets.len(), "subnet"),
@@ -53,18 +53,18 @@ impl ImportedScenario {
         ];
         page.comment(&format!(
             "{}; from {}.",
-            joined(counts.map(|(n, what)| so_many(n as u64, what))),
-            some_of(files)
+            comma_list(counts.map(|(n, what)| pluralize(n as u64, what))),
+            abbreviate_list(files)
         ));
         network.write_overview(&entries, &mut page);
         page.comment("");
         let lists = doubts.iter().map(|it| format!("{} ({})", it.title, it.count));
         page.comment(&format!(
             "Lines that no source proves say \"guessed\". At the end of the file: {}.",
-            joined(lists)
+            comma_list(lists)
         ));
         let summary = summary(&page, &doubts);
-        network.write_ground(times, &domains, &mut page);
+        network.write_preamble(times, &domains, &mut page);
         network.write_hosts(&entries, &mut page);
         network.write_scopes(&mut page);
         network.write_zones(&mut page);
@@ -74,62 +74,65 @@ impl ImportedScenario {
             doubts.iter().map(|it| (it.title, &it.items)).chain([("Sources", &sources)])
         {
             page.heading(title);
-            items.iter().for_each(|item| page.hanging("- ", item));
+            items.iter().for_each(|item| page.hanging_comment("- ", item));
         }
         ImportedScenario { toml: page.0, summary }
     }
 }
 
-fn summary(overview: &TomlPage, doubts: &[DoubtList]) -> String {
-    let mut page = TomlPage::default();
+fn summary(overview: &TomlWriter, doubts: &[FindingList]) -> String {
+    let mut page = TomlWriter::default();
     overview.0.lines().for_each(|line| page.line(line.get(2..).unwrap_or_default()));
     for list in doubts.iter().filter(|it| it.is_urgent) {
         page.line(format_args!("\n{}", list.title));
-        list.items.iter().take(TOLD_MAX).for_each(|item| page.line(format_args!("  {item}")));
-        if list.count > TOLD_MAX {
-            page.line(format_args!("  and {} more", list.count - TOLD_MAX));
+        list.items
+            .iter()
+            .take(SUMMARY_ITEMS_MAX)
+            .for_each(|item| page.line(format_args!("  {item}")));
+        if list.count > SUMMARY_ITEMS_MAX {
+            page.line(format_args!("  and {} more", list.count - SUMMARY_ITEMS_MAX));
         }
     }
     page.0
 }
 
 impl ImportedNetwork {
-    fn write_ground(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlPage) {
-        page.set("\ntitle", text("what breaks when WINS goes"));
-        page.set("duration", text(times.end.exactly()));
-        page.set("impact.since", text(times.change.exactly()));
-        page.list("impact.caveats", self.doubts.caveats.iter().map(text));
+    fn write_preamble(&self, times: PlanTimes, domains: &DomainIds, page: &mut TomlWriter) {
+        page.set("\ntitle", toml_string("what breaks when WINS goes"));
+        page.set("duration", toml_string(times.end.to_exact_string()));
+        page.set("impact.since", toml_string(times.change.to_exact_string()));
+        page.list("impact.caveats", self.uncertainties.caveats.iter().map(toml_string));
         if CodePage::current() != CodePage::DEFAULT {
             page.set("code_page", CodePage::current().number());
         }
         for (name, id) in domains {
-            page.set(&format!("domain.{}", quoted_key(id)), text(name.text()));
+            page.set(&format!("domain.{}", quoted_key(id)), toml_string(name.text()));
         }
         page.line("\n[subnet]");
         for subnet in self.subnets.values() {
-            page.set(&subnet.id, text(subnet.prefix));
-            page.guessed(subnet.at.is_none().then_some("the mask"));
+            page.set(&subnet.id, toml_string(subnet.prefix));
+            page.mark_guessed(subnet.at.is_none().then_some("the mask"));
         }
         if self.subnets.len() > 1 {
             page.line("\n[router.core]");
-            page.guessed(Some("one router joins all, without slow lines or firewalls"));
-            page.list("on", self.subnets.values().map(|it| text(&it.id)));
+            page.mark_guessed(Some("one router joins all, without slow lines or firewalls"));
+            page.list("on", self.subnets.values().map(|it| toml_string(&it.id)));
             page.list("dhcp_relay", self.dhcp_servers().iter().map(|it| self.reference(it)));
             for (subnet, ..) in self.scopes() {
                 subnet
                     .router
                     .iter()
-                    .for_each(|it| page.set(&format!("addresses.{}", subnet.id), text(it)));
+                    .for_each(|it| page.set(&format!("addresses.{}", subnet.id), toml_string(it)));
             }
         }
     }
 
-    fn write_hosts(&self, entries: &[HostEntry], page: &mut TomlPage) {
-        for chapter in entries.chunk_by(|a, b| a.chapter == b.chapter) {
-            page.heading(match chapter[0].chapter {
-                HostChapter::Servers => "Servers",
-                HostChapter::Odd => "Odd machines",
-                HostChapter::Others => "Other machines, site by site",
+    fn write_hosts(&self, entries: &[HostEntry], page: &mut TomlWriter) {
+        for chapter in entries.chunk_by(|a, b| a.section == b.section) {
+            page.heading(match chapter[0].section {
+                HostSection::Servers => "Servers",
+                HostSection::Unusual => "Odd machines",
+                HostSection::Others => "Other machines, site by site",
             });
             for entry in chapter {
                 self.write_entry(entry, page);

@@ -1,23 +1,23 @@
 //! Writes the overview at the top of the scenario file: sites, servers and unusual hosts.
 
-use super::hosts::{HostChapter, HostEntry};
-use super::page::TomlPage;
+use super::hosts::{HostEntry, HostSection};
+use super::page::TomlWriter;
 use crate::model::{ImportedNetwork, ImportedSubnet};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_wire::Suffix;
 
 /// Maximum number of rows in each of the three tables.
 const ROWS_MAX: usize = 7;
 
 impl ImportedNetwork {
-    pub(super) fn write_overview(&self, entries: &[HostEntry], page: &mut TomlPage) {
+    pub(super) fn write_overview(&self, entries: &[HostEntry], page: &mut TomlWriter) {
         let mut sites = Vec::from_iter(self.subnets.values());
         sites.sort_by_cached_key(|it| Reverse(self.machines_on(it.prefix).count()));
         table(page, "Sites", sites.into_iter().map(|it| self.site_row(it)).collect());
-        let servers = entries.iter().filter(|it| it.chapter == HostChapter::Servers);
+        let servers = entries.iter().filter(|it| it.section == HostSection::Servers);
         let dhcp = self.dhcp_servers();
         table(
             page,
@@ -30,8 +30,8 @@ impl ImportedNetwork {
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
         let mut odd: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for entry in entries {
-            let is_typed = entry.chapter != HostChapter::Servers
-                && self.machines[&entry.template.hosts[0]].has_typed_servers();
+            let is_typed = entry.section != HostSection::Servers
+                && self.machines[&entry.template.hosts[0]].has_manual_wins_servers();
             let typed = (is_typed && self.scopes().next().is_some())
                 .then_some("WINS is set by hand, not by DHCP");
             for why in entry.oddities.iter().map(String::as_str).chain(typed) {
@@ -45,11 +45,11 @@ impl ImportedNetwork {
         let mut odd = Vec::from_iter(odd);
         // List additional registered names last, because there are many and each takes a row.
         odd.sort_by_key(|(why, _)| why.contains('<'));
-        odd.into_iter().map(|(why, who)| [format!("{}: {why}", some_of(who))]).collect()
+        odd.into_iter().map(|(why, who)| [format!("{}: {why}", abbreviate_list(who))]).collect()
     }
 
     fn ids(&self, all: impl IntoIterator<Item = Ipv4Addr>) -> String {
-        some_of(all.into_iter().map(|it| &self.machines[&it].id))
+        abbreviate_list(all.into_iter().map(|it| &self.machines[&it].id))
     }
 
     fn site_row(&self, subnet: &ImportedSubnet) -> [String; 3] {
@@ -57,7 +57,7 @@ impl ImportedNetwork {
         let servers = BTreeSet::from_iter(
             machines().flat_map(|(address, _)| self.options_at(*address).wins).flatten(),
         );
-        let mut says = so_many(machines().count() as u64, "machine");
+        let mut says = pluralize(machines().count() as u64, "machine");
         let leased = machines().filter(|(_, it)| it.is_leased()).count();
         says.extend((leased > 0).then(|| format!(", {leased} by DHCP")));
         says.extend((!servers.is_empty()).then(|| format!("; WINS: {}", self.ids(servers))));
@@ -74,12 +74,12 @@ impl ImportedNetwork {
                 _ => format!("WINS, pulls from {}", self.ids(it.pull_from.keys().copied())),
             }),
             wins.filter(|it| !it.statics.is_empty())
-                .map(|it| so_many(it.statics.len() as u64, "static record")),
+                .map(|it| pluralize(it.statics.len() as u64, "static record")),
             dhcp.contains(&address).then(|| "DHCP".into()),
             self.dns_servers
                 .contains(&address)
                 .then(|| if asks_wins { "DNS, which asks WINS" } else { "DNS" }.into()),
-            machine.controls().map(|domain| {
+            machine.controlled_domain().map(|domain| {
                 let is_primary =
                     machine.names.contains_key(&domain.with_suffix(Suffix::DOMAIN_MASTER));
                 format!(
@@ -94,7 +94,7 @@ impl ImportedNetwork {
     }
 }
 
-fn table<const N: usize>(page: &mut TomlPage, title: &str, rows: Vec<[String; N]>) {
+fn table<const N: usize>(page: &mut TomlWriter, title: &str, rows: Vec<[String; N]>) {
     let shown = &rows[..rows.len().min(ROWS_MAX)];
     page.comment("");
     page.comment(&match rows.len() {
@@ -107,6 +107,6 @@ fn table<const N: usize>(page: &mut TomlPage, title: &str, rows: Vec<[String; N]
         let lead = String::from_iter(
             (0..N - 1).map(|column| format!("{:1$}  ", row[column], width(column))),
         );
-        page.hanging(&format!("  {lead}"), &row[N - 1]);
+        page.hanging_comment(&format!("  {lead}"), &row[N - 1]);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::net::Ipv4Addr;
-use winstorm_base::visible;
+use winstorm_base::escape_controls;
 use winstorm_scenario::document::quoted;
 use winstorm_wire::NetbiosName;
 
@@ -10,27 +10,27 @@ const COLUMNS: usize = 110;
 
 /// A TOML document under construction.
 #[derive(Default)]
-pub struct TomlPage(pub String);
+pub struct TomlWriter(pub String);
 
-impl TomlPage {
+impl TomlWriter {
     pub fn line(&mut self, line: impl Display) {
         self.0 += line.to_string().trim_end();
         self.0.push('\n');
     }
 
     /// Writes a comment that starts with `lead`. Continuation lines are indented to align with the
-    /// start of `text`.
-    pub fn hanging(&mut self, lead: &str, text: &str) {
+    /// start of `toml_string`.
+    pub fn hanging_comment(&mut self, lead: &str, text: &str) {
         let text = text.replace(['\n', '\r', '\t'], " ");
-        self.flow(
+        self.write_wrapped(
             &format!("# {lead}"),
             &format!("# {:1$}", "", lead.len()),
-            visible(&text).split(' '),
+            escape_controls(&text).split(' '),
         );
     }
 
     pub fn comment(&mut self, text: &str) {
-        self.hanging("", text);
+        self.hanging_comment("", text);
     }
 
     pub fn heading(&mut self, title: &str) {
@@ -42,7 +42,7 @@ impl TomlPage {
     }
 
     /// Marks the last line as guessed if `why` is `Some`. The reason may be empty.
-    pub fn guessed(&mut self, why: Option<&str>) {
+    pub fn mark_guessed(&mut self, why: Option<&str>) {
         if let Some(why) = why {
             self.0.pop();
             self.line(format_args!("  # guessed{}{why}", if why.is_empty() { "" } else { ": " }));
@@ -54,18 +54,23 @@ impl TomlPage {
         let items = Vec::from_iter(items);
         let Some(first) = items.first() else { return };
         let (short, has_tables) =
-            (format!("{key} = {}", list(items.iter())), first.starts_with('{'));
+            (format!("{key} = {}", toml_array(items.iter())), first.starts_with('{'));
         if short.len() <= COLUMNS && !(has_tables && items.len() > 1) {
             return self.line(short);
         }
         self.set(key, "[");
         for row in items.chunks(if has_tables { 1 } else { items.len() }) {
-            self.flow("    ", "    ", row.iter().map(|item| format!("{item},")));
+            self.write_wrapped("    ", "    ", row.iter().map(|item| format!("{item},")));
         }
         self.line("]");
     }
 
-    fn flow(&mut self, first: &str, further: &str, words: impl Iterator<Item = impl AsRef<str>>) {
+    fn write_wrapped(
+        &mut self,
+        first: &str,
+        further: &str,
+        words: impl Iterator<Item = impl AsRef<str>>,
+    ) {
         let mut line = first.to_string();
         for word in words {
             if line.len() + word.as_ref().len() > COLUMNS && line.len() > further.len() {
@@ -78,20 +83,20 @@ impl TomlPage {
     }
 }
 
-pub fn text(value: impl Display) -> String {
+pub fn toml_string(value: impl Display) -> String {
     quoted(&value.to_string())
 }
 
-pub fn list(items: impl IntoIterator<Item = impl Display>) -> String {
+pub fn toml_array(items: impl IntoIterator<Item = impl Display>) -> String {
     format!("[{}]", Vec::from_iter(items.into_iter().map(|it| it.to_string())).join(", "))
 }
 
 pub fn name_text(name: &NetbiosName) -> String {
-    text(format_args!("{}#{:02X}", name.text(), name.suffix().0))
+    toml_string(format_args!("{}#{:02X}", name.text(), name.suffix().0))
 }
 
 pub fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {
-    if first == last { text(first) } else { text(format_args!("{first}..{last}")) }
+    if first == last { toml_string(first) } else { toml_string(format_args!("{first}..{last}")) }
 }
 
 /// Formats addresses in the given order, combining consecutive ones into ranges.

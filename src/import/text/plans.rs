@@ -3,7 +3,7 @@
 //! Once replication has converged, lookups run for an hour before a plan begins. A plan with
 //! preparatory steps stops the servers an hour after that.
 
-use super::page::{TomlPage, name_text, text};
+use super::page::{TomlWriter, name_text, toml_string};
 use super::templates::templates;
 use crate::audit::fits_dns;
 use crate::model::{ImportedNetwork, ImportedSubnet};
@@ -14,25 +14,29 @@ use winstorm_base::SimDuration;
 
 const HOUR: SimDuration = SimDuration::from_hours(1);
 /// Time needed to replace one server with another.
-const EXCHANGE: SimDuration = SimDuration::from_mins(5);
+const REPLACEMENT_TIME: SimDuration = SimDuration::from_mins(5);
 /// Time from the last step to the end of the run. A DNS response stays cached for an hour, and the
 /// least frequent lookup must recur after that.
-const AFTERMATH: SimDuration = SimDuration::from_mins(100);
+const TIME_AFTER_LAST_STEP: SimDuration = SimDuration::from_mins(100);
 /// Maximum number of servers that get a plan in which they alone are stopped.
-const ONE_LESS_MAX: usize = 4;
+const SINGLE_SERVER_PLANS_MAX: usize = 4;
 
 /// The milestones of a plan, measured from the start of the run.
 #[derive(Copy, Clone)]
 pub struct PlanTimes {
-    pub work: SimDuration,
+    pub workload_start: SimDuration,
     pub change: SimDuration,
     pub end: SimDuration,
 }
 
 impl PlanTimes {
     pub fn of(network: &ImportedNetwork) -> PlanTimes {
-        let work = network.settles_in();
-        PlanTimes { work, change: work + HOUR, end: work + HOUR * 2 + AFTERMATH }
+        let work = network.convergence_time();
+        PlanTimes {
+            workload_start: work,
+            change: work + HOUR,
+            end: work + HOUR * 2 + TIME_AFTER_LAST_STEP,
+        }
     }
 }
 
@@ -43,10 +47,10 @@ pub fn fits_microsoft_dns(name: &[u8]) -> bool {
 }
 
 fn step(at: SimDuration, what: impl std::fmt::Display) -> String {
-    format!("{{ at = {}, {what} }}", text(at.exactly()))
+    format!("{{ at = {}, {what} }}", toml_string(at.to_exact_string()))
 }
 
-fn plan(page: &mut TomlPage, name: &str, story: &str, steps: &[&[String]]) {
+fn plan(page: &mut TomlWriter, name: &str, story: &str, steps: &[&[String]]) {
     page.line("");
     page.comment(story);
     page.line(format_args!("[vary.plan.{name}]"));
@@ -54,52 +58,53 @@ fn plan(page: &mut TomlPage, name: &str, story: &str, steps: &[&[String]]) {
 }
 
 impl ImportedNetwork {
-    pub(super) fn write_demands(&self, times: PlanTimes, page: &mut TomlPage) {
+    pub(super) fn write_demands(&self, times: PlanTimes, page: &mut TomlWriter) {
         for (n, demand) in (1..).zip(&self.demands) {
             if n == 1 {
                 page.heading("Who asks for what");
             }
             page.line("");
-            page.comment(&match demand
-                .seen
-                .map(|(a, b)| [a, b].map(|it| SimDuration::from_secs(it.secs().max(1)).exactly()))
-            {
+            page.comment(&match demand.observed_intervals.map(|(a, b)| {
+                [a, b].map(|it| SimDuration::from_secs(it.secs().max(1)).to_exact_string())
+            }) {
                 Some([least, most]) if least == most => format!("seen: each name once in {least}"),
                 Some([least, most]) => format!("seen: each name once in {least} to {most}"),
                 None => "guessed, all of it: put in the names that people and programs need".into(),
             });
             page.line(format_args!(
                 "[workload.{}-{n}.lookups]",
-                if demand.seen.is_some() { "seen" } else { "guessed" }
+                if demand.observed_intervals.is_some() { "seen" } else { "guessed" }
             ));
             page.list("hosts", self.host_texts(demand.hosts.iter().copied()));
             page.list("names", demand.names.iter().map(name_text));
-            let millis = (demand.every.secs() * 1000).div_ceil(demand.names.len() as u64);
+            let millis = (demand.interval.secs() * 1000).div_ceil(demand.names.len() as u64);
             let gap = SimDuration::from_millis(if millis > 10_000 {
                 millis - millis % 1000
             } else {
                 millis
             });
-            page.set("every", text(gap.exactly()));
-            page.set("law", text("fixed"));
+            page.set("every", toml_string(gap.to_exact_string()));
+            page.set("law", toml_string("fixed"));
             if demand.names.len() > 1 {
                 page.set("in_turn", true);
             }
-            page.set("from", text(times.work.exactly()));
-            if let Some(by) = demand.by {
-                page.set("by", text(by));
-                page.guessed(
-                    demand.seen.map(|_| "they did not ask DNS, or it denied what it has here"),
+            page.set("from", toml_string(times.workload_start.to_exact_string()));
+            if let Some(by) = demand.application {
+                page.set("by", toml_string(by));
+                page.mark_guessed(
+                    demand
+                        .observed_intervals
+                        .map(|_| "they did not ask DNS, or it denied what it has here"),
                 );
             }
         }
     }
 
     fn host_texts(&self, hosts: impl Iterator<Item = Ipv4Addr>) -> impl Iterator<Item = String> {
-        templates(self, hosts).into_iter().map(|it| text(it.text))
+        templates(self, hosts).into_iter().map(|it| toml_string(it.text))
     }
 
-    pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlPage) {
+    pub(super) fn write_plans(&self, PlanTimes { change, .. }: PlanTimes, page: &mut TomlWriter) {
         page.heading("Plans");
         plan(page, "as-it-is", "Nothing changes.", &[]);
         let live = Vec::from_iter(self.live_servers());
@@ -124,7 +129,7 @@ impl ImportedNetwork {
             "WINS stops everywhere at once; clients still ask it.",
             &[&self.stop(change, &live)],
         );
-        for server in live.iter().take(ONE_LESS_MAX).filter(|_| live.len() > 1) {
+        for server in live.iter().take(SINGLE_SERVER_PLANS_MAX).filter(|_| live.len() > 1) {
             plan(
                 page,
                 &format!("without-{}", self.machines[server].id),
@@ -140,7 +145,7 @@ impl ImportedNetwork {
         [step(at, format_args!("stop_wins = {}", self.references(servers)))]
     }
 
-    fn write_prepared_plans(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlPage) {
+    fn write_prepared_plans(&self, change: SimDuration, live: &[Ipv4Addr], page: &mut TomlWriter) {
         let (by_dhcp, into_dns, later) = (
             self.option_44_steps(change, "[]"),
             self.dns_steps(change),
@@ -163,18 +168,13 @@ impl ImportedNetwork {
                 &[&into_dns, &later],
             );
         }
-        let told = change + EXCHANGE;
+        let told = change + REPLACEMENT_TIME;
         let story = "WINS is taken out wherever it is named; then it stops.";
         plan(
             page,
             "step-by-step",
             story,
-            &[
-                &into_dns,
-                &self.option_44_steps(told, "[]"),
-                &self.by_hand_steps(told, "[]"),
-                &later,
-            ],
+            &[&into_dns, &self.option_44_steps(told, "[]"), &self.manual_steps(told, "[]"), &later],
         );
         self.write_short_leases(page);
     }
@@ -183,7 +183,7 @@ impl ImportedNetwork {
         &self,
         change: SimDuration,
         live: &[Ipv4Addr],
-        page: &mut TomlPage,
+        page: &mut TomlWriter,
     ) {
         if let [kept, others @ ..] = live
             && !others.is_empty()
@@ -192,15 +192,15 @@ impl ImportedNetwork {
             let told = [
                 self.dns_steps(change),
                 self.option_44_steps(change, &kept),
-                self.by_hand_steps(change, &kept),
+                self.manual_steps(change, &kept),
             ];
             let story = "One server stays for those who need it, and all are told so.";
             plan(page, "one-stays", story, &[&told.concat(), &self.stop(change + HOUR, others)]);
             self.write_short_leases(page);
         }
         let exchanges = (0..).zip(live).flat_map(|(n, server)| {
-            let at = change + HOUR.min(EXCHANGE * 2 * n);
-            [(at, "stop_wins"), (at + EXCHANGE, "start_wins")]
+            let at = change + HOUR.min(REPLACEMENT_TIME * 2 * n);
+            [(at, "stop_wins"), (at + REPLACEMENT_TIME, "start_wins")]
                 .map(|(at, what)| step(at, format_args!("{what} = {}", self.reference(server))))
         });
         let story = "Other servers take over addresses and databases (`winstorm serve wins`): to clients, a restart.";
@@ -216,14 +216,14 @@ impl ImportedNetwork {
                 format_args!(
                     "set_dhcp_options = {{ server = {}, subnet = {}, wins = {servers} }}",
                     self.reference(&server),
-                    text(&subnet.id)
+                    toml_string(&subnet.id)
                 ),
             )
         };
         naming.map(take_out).collect()
     }
 
-    fn write_short_leases(&self, page: &mut TomlPage) {
+    fn write_short_leases(&self, page: &mut TomlWriter) {
         let mut counts: BTreeMap<Ipv4Addr, u32> = BTreeMap::new();
         for (_, server, _) in self.scopes() {
             if counts.is_empty() {
@@ -231,17 +231,17 @@ impl ImportedNetwork {
             }
             let n = counts.entry(server).and_modify(|n| *n += 1).or_insert(1);
             page.set(
-                &text(format_args!(
+                &toml_string(format_args!(
                     "host.{}.dhcp_server.scopes.{n}.lease",
                     self.machines[&server].id
                 )),
-                text(HOUR.exactly()),
+                toml_string(HOUR.to_exact_string()),
             );
         }
     }
 
-    fn by_hand_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
-        let typed = self.machines.iter().filter(|(_, it)| it.has_typed_servers());
+    fn manual_steps(&self, at: SimDuration, servers: &str) -> Vec<String> {
+        let typed = self.machines.iter().filter(|(_, it)| it.has_manual_wins_servers());
         let hosts = self.host_texts(typed.map(|it| *it.0)).map(|it| {
             step(at, format_args!("set_wins_servers = {{ hosts = {it}, servers = {servers} }}"))
         });
@@ -256,7 +256,10 @@ impl ImportedNetwork {
         let server = self.reference(self.dns_servers.first()?);
         Some(step(
             at,
-            format_args!("set_zone = {{ server = {server}, zone = {}, {change} }}", text(zone)),
+            format_args!(
+                "set_zone = {{ server = {server}, zone = {}, {change} }}",
+                toml_string(zone)
+            ),
         ))
     }
 
@@ -288,7 +291,7 @@ impl ImportedNetwork {
             if !lacking.is_empty() && self.can_have_global_names() {
                 lacking = vec!["GlobalNames"];
             }
-            let record = format!("records.{label} = {}", text(address));
+            let record = format!("records.{label} = {}", toml_string(address));
             steps.extend(lacking.iter().filter_map(|zone| self.zone_step(at, zone, &record)));
         }
         steps

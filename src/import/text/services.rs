@@ -1,10 +1,12 @@
 //! Writes the server roles: WINS within each host's entry, and the long DHCP and DNS lists in later
 //! sections.
 
-use super::page::{TomlPage, address_texts, list, name_text, range_text, text};
+use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, toml_string};
 use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
-use crate::model::{ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, runs, without};
+use crate::model::{
+    ImportedName, ImportedNetwork, ImportedSubnet, PartnerSettings, merge_ranges, subtract_ranges,
+};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
@@ -13,20 +15,20 @@ use winstorm_scenario::document::quoted_key;
 use winstorm_wire::Suffix;
 
 /// A duration longer than any run.
-const FOR_EVER: SimDuration = SimDuration::from_days(999);
+const FOREVER: SimDuration = SimDuration::from_days(999);
 /// Settings that have no effect on a server without partners.
-const OF_PARTNERS: [&str; 2] = ["pull_retries", "persistent_associations"];
+const PARTNER_ONLY_SETTINGS: [&str; 2] = ["pull_retries", "persistent_associations"];
 
 impl ImportedNetwork {
-    pub(super) fn write_wins(&self, address: Ipv4Addr, page: &mut TomlPage) {
+    pub(super) fn write_wins(&self, address: Ipv4Addr, page: &mut TomlWriter) {
         let (Some(server), machine) = (self.servers.get(&address), &self.machines[&address]) else {
             return;
         };
         page.line(format_args!("[host.{}.wins]", machine.id));
-        page.guessed(machine.guess("wins"));
+        page.mark_guessed(machine.guess("wins"));
         if server.is_silent {
-            page.set("starts_after", text(FOR_EVER.exactly()));
-            page.guessed(Some("it is dead, for it was asked and never answered"));
+            page.set("starts_after", toml_string(FOREVER.to_exact_string()));
+            page.mark_guessed(Some("it is dead, for it was asked and never answered"));
         }
         let is_plain = |other: &Ipv4Addr| {
             [&server.pull_from, &server.push_to]
@@ -43,11 +45,13 @@ impl ImportedNetwork {
                 all.iter().filter(|(it, _)| !is_plain(it)).map(|(it, how)| self.partner(it, how)),
             );
         }
-        page.guessed(machine.guess("partners"));
+        page.mark_guessed(machine.guess("partners"));
         let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
-        page.list("persona_non_grata", server.persona_non_grata.iter().map(text));
-        for (key, (_, value)) in
-            server.settings.iter().filter(|(key, _)| !(is_alone && OF_PARTNERS.contains(key)))
+        page.list("persona_non_grata", server.persona_non_grata.iter().map(toml_string));
+        for (key, (_, value)) in server
+            .settings
+            .iter()
+            .filter(|(key, _)| !(is_alone && PARTNER_ONLY_SETTINGS.contains(key)))
         {
             page.set(key, value);
         }
@@ -77,7 +81,7 @@ impl ImportedNetwork {
         )
     }
 
-    pub(super) fn write_scopes(&self, page: &mut TomlPage) {
+    pub(super) fn write_scopes(&self, page: &mut TomlWriter) {
         for (n, (subnet, server, scope)) in self.scopes().enumerate() {
             if n == 0 {
                 page.heading("DHCP; `reserve` keeps each machine at the address that it has today");
@@ -87,35 +91,43 @@ impl ImportedNetwork {
         }
     }
 
-    fn write_scope(&self, subnet: &ImportedSubnet, scope: &ScopeFact, page: &mut TomlPage) {
+    fn write_scope(&self, subnet: &ImportedSubnet, scope: &ScopeFact, page: &mut TomlWriter) {
         let leased = Vec::from_iter(
             self.machines_on(subnet.prefix)
                 .filter(|(_, it)| it.is_leased())
                 .map(|(address, _)| *address),
         );
         let ends = [subnet.prefix.network(), subnet.prefix.broadcast()].map(|it| (it, it));
-        let mut pool = runs(
-            without(&scope.ranges, &ends).into_iter().chain(leased.iter().map(|&it| (it, it))),
+        let mut pool = merge_ranges(
+            subtract_ranges(&scope.ranges, &ends)
+                .into_iter()
+                .chain(leased.iter().map(|&it| (it, it))),
         );
         if pool.is_empty() {
-            pool = without(&[(ends[0].0, ends[1].0)], &ends);
+            pool = subtract_ranges(&[(ends[0].0, ends[1].0)], &ends);
         }
         let (whole, options) = ((pool[0].0, pool[pool.len() - 1].1), &scope.options);
-        page.set("subnet", text(&subnet.id));
+        page.set("subnet", toml_string(&subnet.id));
         page.set("range", range_text(whole));
-        page.guessed(scope.ranges.is_empty().then_some(""));
-        page.list("exclude", without(&[whole], &pool).into_iter().map(range_text));
+        page.mark_guessed(scope.ranges.is_empty().then_some(""));
+        page.list("exclude", subtract_ranges(&[whole], &pool).into_iter().map(range_text));
         options
             .lease
             .iter()
             .filter(|it| !it.is_zero())
-            .for_each(|it| page.set("lease", text(FOR_EVER.min(*it).exactly())));
+            .for_each(|it| page.set("lease", toml_string(FOREVER.min(*it).to_exact_string())));
         page.list("wins", options.wins.iter().flatten().map(|it| self.reference(it)));
-        options.node_type.iter().for_each(|it| page.set("node_type", text(format_args!("{it:?}"))));
-        options.netbios_scope.iter().for_each(|it| page.set("netbios_scope", text(it.text())));
+        options
+            .node_type
+            .iter()
+            .for_each(|it| page.set("node_type", toml_string(format_args!("{it:?}"))));
+        options
+            .netbios_scope
+            .iter()
+            .for_each(|it| page.set("netbios_scope", toml_string(it.text())));
         options.netbios.iter().for_each(|it| page.set("netbios", it));
         page.list("dns", options.dns.iter().flatten().map(|it| self.reference(it)));
-        options.domain.iter().for_each(|it| page.set("domain", text(it)));
+        options.domain.iter().for_each(|it| page.set("domain", toml_string(it)));
         for template in templates(self, leased) {
             page.list(
                 &format!("reserve.{}", quoted_key(&template.text)),
@@ -124,20 +136,20 @@ impl ImportedNetwork {
         }
     }
 
-    pub(super) fn write_zones(&self, page: &mut TomlPage) {
+    pub(super) fn write_zones(&self, page: &mut TomlWriter) {
         let Some((home, others)) = self.dns_servers.split_first() else { return };
         let path = |server| format!("host.{}.dns_server", self.machines[server].id);
         page.heading("DNS");
         for other in others {
             page.line(format_args!("\n[{}]", path(other)));
             page.set("forwarders", self.references([home]));
-            page.guessed(Some("all servers know the same"));
+            page.mark_guessed(Some("all servers know the same"));
         }
         page.line(format_args!("\n[{}]", path(home)));
         write_records("global_names", &self.global_names, page);
         for (name, zone) in &self.zones {
             page.line(format_args!("\n[[{}.zones]]", path(home)));
-            page.set("name", text(name));
+            page.set("name", toml_string(name));
             page.set(
                 "dynamic_update",
                 "false  # true, if hosts that are missing below do register",
@@ -148,7 +160,9 @@ impl ImportedNetwork {
                     ("wins_timeout", wins.timeout.filter(|it| !it.is_zero())),
                     ("wins_cache", wins.cache),
                 ] {
-                    time.iter().for_each(|it| page.set(key, text(FOR_EVER.min(*it).exactly())));
+                    time.iter().for_each(|it| {
+                        page.set(key, toml_string(FOREVER.min(*it).to_exact_string()))
+                    });
                 }
             }
             write_records("records", &zone.records, page);
@@ -156,12 +170,12 @@ impl ImportedNetwork {
     }
 }
 
-fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut TomlPage) {
+fn write_records(key: &str, records: &BTreeMap<String, ImportedName>, page: &mut TomlWriter) {
     for (name, (_, data)) in records {
         let key = format!("{key}.{}", quoted_key(name));
         match data.first().filter(|_| data.len() == 1) {
-            Some(one) => page.set(&key, text(one)),
-            None => page.list(&key, data.iter().map(text)),
+            Some(one) => page.set(&key, toml_string(one)),
+            None => page.list(&key, data.iter().map(toml_string)),
         }
     }
 }
@@ -181,15 +195,16 @@ fn statics(records: &[RecordFact]) -> Vec<String> {
             NameKind::InternetGroup => ", kind = \"internet-group\"",
             NameKind::Multihomed => ", kind = \"multihomed\"",
         });
-        rest.extend((!scope.is_none()).then(|| format!(", scope = {}", text(scope.text()))));
+        rest.extend((!scope.is_none()).then(|| format!(", scope = {}", toml_string(scope.text()))));
         rest.extend(
-            (*kind != NameKind::Group)
-                .then(|| format!(", addresses = {}", list(addresses.iter().map(text)))),
+            (*kind != NameKind::Group).then(|| {
+                format!(", addresses = {}", toml_array(addresses.iter().map(toml_string)))
+            }),
         );
         let is_whole = *kind != NameKind::Group
             && same.iter().map(|it| it.name.suffix()).eq(Suffix::OF_COMPUTER);
         let names = if is_whole {
-            vec![text(name.text())]
+            vec![toml_string(name.text())]
         } else {
             same.iter().map(|it| name_text(&it.name)).collect()
         };

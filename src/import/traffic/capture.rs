@@ -3,7 +3,7 @@
 //! Packets are read raw, because the library rejects truncated packets and treats all timestamps as
 //! nanoseconds (see `findings/pcap-file-misreads-plain-captures.sh`).
 
-use super::packet::{UnreadFrame, read_frame};
+use super::packet::{FrameSkipReason, read_frame};
 use pcap_file::pcap::PcapReader;
 use pcap_file::pcapng::PcapNgReader;
 use pcap_file::pcapng::blocks::interface_description::{
@@ -19,7 +19,7 @@ use std::io;
 use std::io::{ErrorKind, Read};
 use thiserror::Error;
 use winstorm_base::WallTime;
-use winstorm_wire::Captured;
+use winstorm_wire::SniffedPacket;
 
 const PCAPNG_MAGIC: &[u8] = b"\n\r\r\n";
 /// The pcap magic numbers for microsecond and nanosecond timestamps. Either byte order may occur.
@@ -31,7 +31,7 @@ const SECOND: u64 = 1_000_000_000;
 
 /// An error that makes a whole capture file unusable.
 #[derive(Debug, Error)]
-pub enum UnreadCapture {
+pub enum CaptureReadError {
     /// Reading the file failed.
     #[error("{0}")]
     Io(#[from] io::Error),
@@ -54,17 +54,17 @@ pub enum UnreadCapture {
 
 /// The statistics from reading a capture.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct CaptureEnd {
+pub struct CaptureSummary {
     /// The number of complete frames of any protocol.
     pub packets: u64,
     /// The number of skipped frames, by reason.
-    pub passed_over: BTreeMap<UnreadFrame, u64>,
+    pub skipped: BTreeMap<FrameSkipReason, u64>,
     /// Whether the file is truncated or damaged after the last complete frame.
     pub is_broken: bool,
 }
 
 /// Returns `true` if `start` is the beginning of a pcap or pcapng file.
-pub fn capture_begins(start: &[u8]) -> bool {
+pub fn has_capture_magic(start: &[u8]) -> bool {
     let is_it = |magic: &u32| {
         start.starts_with(&magic.to_le_bytes()) || start.starts_with(&magic.to_be_bytes())
     };
@@ -75,39 +75,39 @@ pub fn capture_begins(start: &[u8]) -> bool {
 ///
 /// # Errors
 ///
-/// See [`UnreadCapture`]. Truncation after the header is not an error; it is reported in
-/// [`CaptureEnd`].
+/// See [`CaptureReadError`]. Truncation after the header is not an error; it is reported in
+/// [`CaptureSummary`].
 pub fn read_capture(
     file: &mut dyn Read,
-    each: &mut dyn FnMut(Captured<'_>),
-) -> Result<CaptureEnd, UnreadCapture> {
+    each: &mut dyn FnMut(SniffedPacket<'_>),
+) -> Result<CaptureSummary, CaptureReadError> {
     let mut start = Vec::new();
     file.take(4).read_to_end(&mut start)?;
-    let (file, mut end) = (start.chain(file), CaptureEnd::default());
+    let (file, mut end) = (start.chain(file), CaptureSummary::default());
     let frame = |time, link, bytes: &[u8]| {
         end.packets += 1;
         match read_frame(end.packets, time, link, bytes) {
             Ok(Some(packet)) => each(packet),
             Ok(None) => {}
-            Err(why) => *end.passed_over.entry(why).or_default() += 1,
+            Err(why) => *end.skipped.entry(why).or_default() += 1,
         }
     };
     let read = match &start[..] {
-        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(UnreadCapture::Header))?, frame),
-        start if capture_begins(start) => {
-            pcap(PcapReader::new(file).or(Err(UnreadCapture::Header))?, frame)
+        PCAPNG_MAGIC => pcapng(PcapNgReader::new(file).or(Err(CaptureReadError::Header))?, frame),
+        start if has_capture_magic(start) => {
+            pcap(PcapReader::new(file).or(Err(CaptureReadError::Header))?, frame)
         }
-        [] => return Err(UnreadCapture::Empty),
+        [] => return Err(CaptureReadError::Empty),
         [0x1F, 0x8B, ..] | b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => {
-            return Err(UnreadCapture::Compressed);
+            return Err(CaptureReadError::Compressed);
         }
-        _ => return Err(UnreadCapture::Foreign),
+        _ => return Err(CaptureReadError::Foreign),
     };
     match read {
         Err(PcapError::IoError(error)) if error.kind() != ErrorKind::UnexpectedEof => {
             Err(error.into())
         }
-        read => Ok(CaptureEnd { is_broken: read.is_err(), ..end }),
+        read => Ok(CaptureSummary { is_broken: read.is_err(), ..end }),
     }
 }
 
@@ -173,7 +173,7 @@ fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Optio
 
 struct SniffedInterface {
     link: DataLink,
-    ticks_a_second: u128,
+    ticks_per_second: u128,
     offset_s: i64,
 }
 
@@ -190,11 +190,11 @@ impl SniffedInterface {
                 _ => {}
             }
         }
-        SniffedInterface { link: block.linktype, ticks_a_second, offset_s }
+        SniffedInterface { link: block.linktype, ticks_per_second: ticks_a_second, offset_s }
     }
 
     fn time(&self, ticks: u64) -> WallTime {
-        let nanos = u128::from(ticks) * u128::from(SECOND) / self.ticks_a_second;
+        let nanos = u128::from(ticks) * u128::from(SECOND) / self.ticks_per_second;
         let offset = self.offset_s.saturating_mul(SECOND.cast_signed());
         WallTime(u64::try_from(nanos).unwrap_or(u64::MAX).saturating_add_signed(offset))
     }

@@ -1,22 +1,22 @@
 //! Aggregates captured packets into tables, with notes on whatever could not be used.
 
-use super::capture::{CaptureEnd, UnreadCapture, read_capture};
+use super::capture::{CaptureReadError, CaptureSummary, read_capture};
 use super::dns::{DnsListener, LLMNR_PORT, MDNS_PORT};
-use super::netbios::{NameListener, hear_datagram};
-use super::packet::{DNS_PORT, UnreadFrame};
-use super::recent::{Duplicates, apart};
+use super::netbios::{NameListener, receive_datagram};
+use super::packet::{DNS_PORT, FrameSkipReason};
+use super::recent::{DuplicateFilter, apart};
 use super::replication::ReplicationListener;
 use super::seen::{SeenFile, SeenTraffic};
 use super::tables::{SeenTables, TableBound};
 use super::{dns_evidence, leases, noise};
 use std::io::Read;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::{grouped, so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, WallTime};
 use winstorm_browser::wire::datagram;
 use winstorm_dhcp::SERVER_PORT as DHCP_PORT;
 use winstorm_netbios::wire::replication;
-use winstorm_wire::{Captured, NetbiosName, Suffix, name_service};
+use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, name_service};
 
 /// The UDP ports of interest. Port 137 comes first because DNS servers query WINS from port 53
 /// (Q160828).
@@ -34,13 +34,13 @@ pub struct TrafficDigest {
     names: NameListener,
     dns: DnsListener,
     replication: ReplicationListener,
-    duplicates: Duplicates,
+    duplicates: DuplicateFilter,
     stretches: Vec<(WallTime, WallTime)>,
-    reading: FileInHand,
+    reading: CurrentFile,
 }
 
 #[derive(Default, Debug)]
-struct FileInHand {
+struct CurrentFile {
     file: SeenFile,
     stretch: Option<(WallTime, WallTime)>,
     jumps: u64,
@@ -55,19 +55,19 @@ impl TrafficDigest {
     /// # Errors
     ///
     /// Returns the errors of [`read_capture`].
-    pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), UnreadCapture> {
+    pub fn capture(&mut self, name: &str, file: &mut dyn Read) -> Result<(), CaptureReadError> {
         let end = read_capture(file, &mut |packet| self.packet(&packet))?;
         self.end_file(name, &end);
         Ok(())
     }
 
     /// Processes one packet of the current file, which [`TrafficDigest::end_file`] names later.
-    pub fn packet(&mut self, packet: &Captured<'_>) {
-        self.reach(packet.time);
+    pub fn packet(&mut self, packet: &SniffedPacket<'_>) {
+        self.advance_time(packet.time);
         let (tables, reading) = (&mut self.tables, &mut self.reading);
         if let Some(place) = packet.tcp {
             if packet.has_port(replication::PORT) {
-                self.replication.hear(packet, place, tables);
+                self.replication.receive(packet, place, tables);
             }
             return;
         }
@@ -77,15 +77,15 @@ impl TrafficDigest {
             return;
         }
         let read = match port {
-            name_service::PORT => self.names.hear(packet, &mut self.dns, tables),
-            datagram::PORT => hear_datagram(packet, tables),
-            DHCP_PORT => leases::hear(packet, tables),
-            _ => self.dns.hear(packet, tables),
+            name_service::PORT => self.names.receive(packet, &mut self.dns, tables),
+            datagram::PORT => receive_datagram(packet, tables),
+            DHCP_PORT => leases::receive(packet, tables),
+            _ => self.dns.receive(packet, tables),
         };
         if read.is_some() {
             reading.file.name_packets += u64::from(port == name_service::PORT);
             reading.file.dns_packets += u64::from(port == DNS_PORT);
-        } else if packet.is_cut {
+        } else if packet.is_truncated {
             reading.cut += 1;
         } else {
             reading.damaged += 1;
@@ -94,7 +94,7 @@ impl TrafficDigest {
     }
 
     /// Ends the current file, attributing to `name` all packets since the previous file.
-    pub fn end_file(&mut self, name: &str, end: &CaptureEnd) {
+    pub fn end_file(&mut self, name: &str, end: &CaptureSummary) {
         self.end_stretch();
         let (reading, seen) = (std::mem::take(&mut self.reading), &mut self.tables.seen);
         seen.notes.extend(reading.notes(end).iter().map(|note| format!("{name}: {note}")));
@@ -126,7 +126,7 @@ impl TrafficDigest {
         seen
     }
 
-    fn reach(&mut self, time: WallTime) {
+    fn advance_time(&mut self, time: WallTime) {
         if self
             .reading
             .stretch
@@ -145,12 +145,12 @@ impl TrafficDigest {
     }
 }
 
-impl FileInHand {
-    fn notes(&self, end: &CaptureEnd) -> Vec<String> {
+impl CurrentFile {
+    fn notes(&self, end: &CaptureSummary) -> Vec<String> {
         let mut notes = Vec::new();
         let mut unread = |count, why: &str| {
             notes.extend(
-                (count > 0).then(|| format!("{} not read: {why}", so_many(count, "packet"))),
+                (count > 0).then(|| format!("{} not read: {why}", pluralize(count, "packet"))),
             )
         };
         unread(self.cut, "cut short; capture whole packets (tcpdump -s 0, pktmon --pkt-size 0)");
@@ -158,14 +158,14 @@ impl FileInHand {
             self.damaged,
             &format!("malformed; the first is number {}", self.first_damaged.unwrap_or(0)),
         );
-        for (why, &count) in &end.passed_over {
+        for (why, &count) in &end.skipped {
             match why {
-                UnreadFrame::Link(kind) => {
+                FrameSkipReason::Link(kind) => {
                     unread(count, &format!("link type {kind}; capture on Ethernet"))
                 }
-                UnreadFrame::Headless => unread(count, "headers cut short or damaged"),
-                UnreadFrame::Fragment => unread(count, "IP fragments"),
-                UnreadFrame::OtherDns => {
+                FrameSkipReason::Headless => unread(count, "headers cut short or damaged"),
+                FrameSkipReason::Fragment => unread(count, "IP fragments"),
+                FrameSkipReason::OtherDns => {
                     unread(count, "DNS over IPv6 or TCP, which may know more names")
                 }
             }
@@ -173,13 +173,13 @@ impl FileInHand {
         if end.is_broken {
             notes.push(format!(
                 "cut off or damaged after {}; what stands before counts",
-                so_many(end.packets, "packet")
+                pluralize(end.packets, "packet")
             ));
         }
         if self.jumps > 0 {
             notes.push(format!(
                 "{} of the clock by more than a week, not counted as time",
-                so_many(self.jumps, "jump")
+                pluralize(self.jumps, "jump")
             ));
         }
         if self.file.name_packets == 0 {
@@ -201,7 +201,7 @@ impl SeenTraffic {
                     && seen.address == address
             });
             let (one, first) = computers.next()?;
-            let (other, _) = computers.find(|(_, seen)| seen.place != first.place)?;
+            let (other, _) = computers.find(|(_, seen)| seen.origin != first.origin)?;
             Some((address, [*one, *other]))
         });
         shared.collect()
@@ -216,7 +216,7 @@ fn shared_note(seen: &SeenTraffic) -> Option<String> {
         format!(
             "two machines with one address count as one: {}; a lease changed hands, or two subnets have the same \
              addresses: then take their captures one by one",
-            some_of(each)
+            abbreviate_list(each)
         )
     })
 }

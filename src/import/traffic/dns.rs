@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, WallTime, hash_bytes};
 pub(super) use winstorm_dns::{LLMNR_PORT, MDNS_PORT};
-use winstorm_wire::{Captured, NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, SniffedPacket, Suffix};
 
 /// The pseudo-client under which mDNS answers are stored, since they are multicast.
 pub(super) const ANY_CLIENT: Ipv4Addr = Ipv4Addr::UNSPECIFIED;
@@ -26,7 +26,7 @@ const RECENT_KEPT: usize = 1 << 16;
 const SUFFIXES_MAX: usize = 256;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum AskedBy {
+pub(super) enum QueryProtocol {
     Llmnr,
     Mdns,
     /// Unicast DNS, with a hash of the full name.
@@ -34,7 +34,7 @@ pub(super) enum AskedBy {
 }
 
 /// The client, the name's first label and the protocol.
-pub(super) type FullQuestionKey = (Ipv4Addr, NetbiosName, AskedBy);
+pub(super) type FullQuestionKey = (Ipv4Addr, NetbiosName, QueryProtocol);
 
 /// All of one client's queries for one fully qualified name.
 #[derive(Default, Debug)]
@@ -56,19 +56,19 @@ pub(super) struct DnsListener {
     short_names: RecentKeys,
     /// Unanswered DNS queries, by server and first label.
     waiting: RecentKeys,
-    since_weeding: usize,
+    since_pruning: usize,
 }
 
 impl Default for DnsListener {
     fn default() -> DnsListener {
         let (short_names, waiting) = (RecentKeys::new(RECENT_KEPT), RecentKeys::new(RECENT_KEPT));
-        DnsListener { questions: BTreeMap::new(), short_names, waiting, since_weeding: 0 }
+        DnsListener { questions: BTreeMap::new(), short_names, waiting, since_pruning: 0 }
     }
 }
 
 impl DnsListener {
     /// Processes a packet. Returns `None` if it cannot be parsed.
-    pub fn hear(&mut self, packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+    pub fn receive(&mut self, packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Option<()> {
         let message = Message::from_vec(&packet.payload).ok()?;
         let (head, from) = (message.metadata, *packet.from.ip());
         let mut asked = message.queries.iter().filter(|query| query.query_type == RecordType::A);
@@ -107,18 +107,19 @@ impl DnsListener {
         }
         let name = name.with_suffix(Suffix::WORKSTATION);
         self.short_names.mark(name_key(client, name), time);
-        let same = (client, name, AskedBy::Dns(0))..=(client, name, AskedBy::Dns(u32::MAX));
+        let same =
+            (client, name, QueryProtocol::Dns(0))..=(client, name, QueryProtocol::Dns(u32::MAX));
         for (_, question) in self.questions.range_mut(same).take(SUFFIXES_MAX) {
             question.is_near_short |= apart(question.last, time) <= TOGETHER_WITHIN;
         }
     }
 
     /// Returns `true` if a DNS server has just been queried for `name` and has not answered yet.
-    pub fn is_waited_for(&self, server: Ipv4Addr, name: NetbiosName, time: WallTime) -> bool {
+    pub fn has_pending_query(&self, server: Ipv4Addr, name: NetbiosName, time: WallTime) -> bool {
         self.waiting.has(name_key(server, name), time, PASSED_ON_WITHIN)
     }
 
-    fn query(&mut self, packet: &Captured<'_>, name: &Name, id: u16, tables: &mut SeenTables) {
+    fn query(&mut self, packet: &SniffedPacket<'_>, name: &Name, id: u16, tables: &mut SeenTables) {
         let (client, server) = (*packet.from.ip(), *packet.to.ip());
         let Some(question) = self.question(packet, client, name, tables) else { return };
         question.answers.asked = question.answers.asked.saturating_add(1);
@@ -135,7 +136,7 @@ impl DnsListener {
 
     fn answer(
         &mut self,
-        packet: &Captured<'_>,
+        packet: &SniffedPacket<'_>,
         name: &Name,
         message: &Message,
         tables: &mut SeenTables,
@@ -154,20 +155,20 @@ impl DnsListener {
 
     fn question(
         &mut self,
-        packet: &Captured<'_>,
+        packet: &SniffedPacket<'_>,
         client: Ipv4Addr,
         name: &Name,
         tables: &mut SeenTables,
     ) -> Option<&mut FullQuestion> {
         let (name, time) = (text_of(name), packet.time);
         let way = if packet.has_port(DNS_PORT) {
-            AskedBy::Dns(hash_bytes(name.as_bytes()) as u32)
+            QueryProtocol::Dns(hash_bytes(name.as_bytes()) as u32)
         } else if packet.has_port(LLMNR_PORT) {
-            AskedBy::Llmnr
+            QueryProtocol::Llmnr
         } else {
-            AskedBy::Mdns
+            QueryProtocol::Mdns
         };
-        self.weed(time);
+        self.prune(time);
         let short = short_name(&name);
         let new =
             || FullQuestion { name: name.as_str().into(), first: time, ..FullQuestion::default() };
@@ -181,10 +182,10 @@ impl DnsListener {
 
     /// Periodically drops non-local names. Most DNS names belong to the Internet, and would
     /// otherwise fill the table.
-    fn weed(&mut self, now: WallTime) {
-        self.since_weeding += 1;
-        if self.since_weeding >= DNS_QUESTIONS.1 / 2 {
-            self.since_weeding = 0;
+    fn prune(&mut self, now: WallTime) {
+        self.since_pruning += 1;
+        if self.since_pruning >= DNS_QUESTIONS.1 / 2 {
+            self.since_pruning = 0;
             self.questions.retain(|(client, ..), question| {
                 question.is_near_short
                     || question.is_local(*client)

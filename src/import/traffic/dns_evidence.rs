@@ -4,7 +4,7 @@
 //! A full name such as `mail.example.org` answers a query for `MAIL` only if the client appends
 //! that suffix. The DNS query may have occurred at any time, because clients cache answers.
 
-use super::dns::{ANY_CLIENT, AskedBy, FullQuestion, FullQuestionKey};
+use super::dns::{ANY_CLIENT, FullQuestion, FullQuestionKey, QueryProtocol};
 use super::seen::{SeenAnswers, SeenQuestion};
 use super::tables::{DNS_NAMES, QUESTIONS, SeenTables};
 use std::collections::BTreeMap;
@@ -18,11 +18,11 @@ pub(super) fn add(questions: &BTreeMap<FullQuestionKey, FullQuestion>, tables: &
     let mut of_dns = Vec::new();
     for (&(client, short, way), full) in questions {
         match way {
-            AskedBy::Dns(_) => of_dns.push((client, short, full)),
-            AskedBy::Llmnr => {
+            QueryProtocol::Dns(_) => of_dns.push((client, short, full)),
+            QueryProtocol::Llmnr => {
                 each_short(tables, client, short, |it| it.llmnr = full.answers.clone())
             }
-            AskedBy::Mdns => each_short(tables, client, short, |it| {
+            QueryProtocol::Mdns => each_short(tables, client, short, |it| {
                 let told = questions.get(&(ANY_CLIENT, short, way)).unwrap_or(full);
                 it.mdns = SeenAnswers { asked: full.answers.asked, ..told.answers.clone() };
             }),

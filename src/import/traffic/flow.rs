@@ -10,7 +10,7 @@ const SEGMENT_COST: usize = 96;
 pub struct TcpFlow {
     /// The sequence number of the stream's first byte.
     first: Option<u32>,
-    given: i64,
+    delivered: i64,
     /// Segments that follow a gap, by stream offset.
     early: BTreeMap<i64, Vec<u8>>,
     waiting: usize,
@@ -35,8 +35,8 @@ impl TcpFlow {
             *self = TcpFlow::default();
         }
         let sequence = sequence.wrapping_add(syn.into());
-        let expected = self.first.get_or_insert(sequence).wrapping_add(self.given as u32);
-        let at = self.given + i64::from(sequence.wrapping_sub(expected).cast_signed());
+        let expected = self.first.get_or_insert(sequence).wrapping_add(self.delivered as u32);
+        let at = self.delivered + i64::from(sequence.wrapping_sub(expected).cast_signed());
         if payload.len() > self.early.get(&at).map_or(0, Vec::len) {
             self.waiting += payload.len() + SEGMENT_COST;
             self.waiting -=
@@ -47,10 +47,10 @@ impl TcpFlow {
     /// Returns the new bytes of the next segment, or `None` if a gap precedes it.
     pub(super) fn next_part(&mut self) -> Option<Vec<u8>> {
         let (at, mut bytes) =
-            self.early.first_entry().filter(|entry| *entry.key() <= self.given)?.remove_entry();
+            self.early.first_entry().filter(|entry| *entry.key() <= self.delivered)?.remove_entry();
         self.waiting -= bytes.len() + SEGMENT_COST;
-        bytes.drain(..bytes.len().min((self.given - at) as usize));
-        self.given += bytes.len() as i64;
+        bytes.drain(..bytes.len().min((self.delivered - at) as usize));
+        self.delivered += bytes.len() as i64;
         Some(bytes)
     }
 
@@ -61,7 +61,7 @@ impl TcpFlow {
 
     /// Abandons the first gap and continues the stream after it.
     pub(super) fn skip_gap(&mut self) {
-        self.given = self.early.first_key_value().map_or(self.given, |(at, _)| *at);
+        self.delivered = self.early.first_key_value().map_or(self.delivered, |(at, _)| *at);
     }
 }
 

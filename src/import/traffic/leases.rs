@@ -4,9 +4,9 @@
 use super::seen::SeenLease;
 use super::tables::SeenTables;
 use winstorm_base::SimDuration;
-use winstorm_dhcp::{DamagedMessage, DhcpMessage, MessageType, OptionCode, Options};
+use winstorm_dhcp::{DhcpMessage, MessageError, MessageType, OptionCode, Options};
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{Captured, is_a_host};
+use winstorm_wire::{SniffedPacket, is_host_address};
 
 /// The length in bytes at which option texts are truncated. `SERVERS_MAX` likewise limits server
 /// lists.
@@ -16,10 +16,10 @@ const SERVERS_MAX: usize = 12;
 const NETBIOS_OFF: &[u8] = &[1, 4, 0, 0, 0, 2];
 
 /// Processes a DHCP packet. Returns `None` if it cannot be parsed.
-pub(super) fn hear(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+pub(super) fn receive(packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Option<()> {
     match DhcpMessage::decode(&packet.payload) {
         Ok(message) => keep(&message, tables).or(Some(())),
-        Err(DamagedMessage::NoType | DamagedMessage::Magic) => Some(()),
+        Err(MessageError::NoType | MessageError::Magic) => Some(()),
         Err(_) => None,
     }
 }
@@ -28,7 +28,7 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
     let address = [message.yours, message.client]
         .into_iter()
         .chain(message.requested())
-        .find(|it| is_a_host(*it))?;
+        .find(|it| is_host_address(*it))?;
     match message.kind {
         MessageType::Request | MessageType::Inform => {
             let host = tables.host(address)?;
@@ -42,8 +42,8 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
             match kept {
                 // A reply to DHCPINFORM holds only the requested options, so it supplements the
                 // lease.
-                Some(_) if told.lasts.is_none() && told.wins_servers.is_empty() => {}
-                Some(kept) if told.lasts.is_none() => kept.wins_servers = told.wins_servers,
+                Some(_) if told.lease_time.is_none() && told.wins_servers.is_empty() => {}
+                Some(kept) if told.lease_time.is_none() => kept.wins_servers = told.wins_servers,
                 _ => *kept = Some(Box::new(told)),
             }
             tables.list(address, |host| &mut host.dns_suffixes, domain?);
@@ -55,14 +55,15 @@ fn keep(message: &DhcpMessage, tables: &mut SeenTables) -> Option<()> {
 
 fn lease(message: &DhcpMessage) -> SeenLease {
     let options = &message.options;
-    let servers =
-        |code| options.addresses(code).filter(|it| is_a_host(*it)).take(SERVERS_MAX).collect();
+    let servers = |code| {
+        options.addresses(code).filter(|it| is_host_address(*it)).take(SERVERS_MAX).collect()
+    };
     let vendor = options.get(OptionCode::VendorExtensions).unwrap_or_default();
     SeenLease {
         server: message.server(),
         mask: options.address(OptionCode::SubnetMask),
         router: options.addresses(OptionCode::Router).next(),
-        lasts: options
+        lease_time: options
             .number(OptionCode::AddressLeaseTime)
             .map(|s| SimDuration::from_secs(s.into())),
         dns_servers: servers(OptionCode::DomainNameServer),

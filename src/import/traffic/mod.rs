@@ -23,11 +23,11 @@ mod seen;
 mod system;
 mod tables;
 
-pub use capture::{CaptureEnd, UnreadCapture, capture_begins, read_capture};
+pub use capture::{CaptureReadError, CaptureSummary, has_capture_magic, read_capture};
 pub use digest::TrafficDigest;
 pub use flow::TcpFlow;
-pub use packet::UnreadFrame;
-pub use recent::Duplicates;
+pub use packet::FrameSkipReason;
+pub use recent::DuplicateFilter;
 pub use seen::{
     NoiseRule, SeenAnnouncement, SeenAnswers, SeenFile, SeenHost, SeenLease, SeenName, SeenPartner,
     SeenQuestion, SeenRecord, SeenServer, SeenTraffic, is_host_name, short_name,

@@ -11,7 +11,7 @@ use winstorm_base::SimDuration;
 use winstorm_browser::wire::browse::{BrowseFrame, peek_frame};
 use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, TYPE_NB, TYPE_NBSTAT};
-use winstorm_wire::{Captured, NetbiosName, Suffix, is_a_host};
+use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, is_host_address};
 
 /// The window for matching an answer to its query, longer than any client waits.
 const ANSWER_WITHIN: SimDuration = SimDuration::from_secs(30);
@@ -21,7 +21,7 @@ const SAME_LOOKUP_WITHIN: SimDuration = SimDuration::from_millis(2500);
 /// The number of queries remembered for matching answers. Answers to older ones are classified by
 /// their flags.
 const QUERIES_KEPT: usize = 1 << 16;
-const EVERYBODY: Ipv4Addr = Ipv4Addr::BROADCAST;
+const BROADCAST: Ipv4Addr = Ipv4Addr::BROADCAST;
 
 #[derive(Debug)]
 pub(super) struct NameListener {
@@ -30,8 +30,8 @@ pub(super) struct NameListener {
 
 /// A parsed name service packet with its addresses.
 struct NameMessage<'a> {
-    packet: &'a Captured<'a>,
-    said: NamePacket<'a>,
+    packet: &'a SniffedPacket<'a>,
+    decoded: NamePacket<'a>,
     name: NetbiosName,
     from: Ipv4Addr,
     to: Ipv4Addr,
@@ -45,17 +45,22 @@ impl Default for NameListener {
 
 impl NameListener {
     /// Processes a name service packet. Returns `None` if it cannot be parsed.
-    pub fn hear(
+    pub fn receive(
         &mut self,
-        packet: &Captured<'_>,
+        packet: &SniffedPacket<'_>,
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
         let said = NamePacket::decode(&packet.payload).ok()?;
         let Some((&name, _)) = said.name() else { return Some(()) };
-        let message =
-            NameMessage { packet, said, name, from: *packet.from.ip(), to: *packet.to.ip() };
-        match (message.said.flags.is_response(), message.said.opcode()) {
+        let message = NameMessage {
+            packet,
+            decoded: said,
+            name,
+            from: *packet.from.ip(),
+            to: *packet.to.ip(),
+        };
+        match (message.decoded.flags.is_response(), message.decoded.opcode()) {
             (_, Opcode::Unknown(_)) => return None,
             (false, Opcode::Query) => self.query(&message, dns, tables),
             (false, _) => claim(&message, tables),
@@ -71,10 +76,10 @@ impl NameListener {
         dns: &mut DnsListener,
         tables: &mut SeenTables,
     ) -> Option<()> {
-        let NameMessage { packet, ref said, name, from, to } = *message;
+        let NameMessage { packet, decoded: ref said, name, from, to } = *message;
         let is_broadcast = message.is_broadcast();
         let is_for_dns = !is_broadcast
-            && (packet.from.port() == DNS_PORT || dns.is_waited_for(from, name, packet.time));
+            && (packet.from.port() == DNS_PORT || dns.has_pending_query(from, name, packet.time));
         let asks = is_broadcast
             || is_for_dns
             || (said.flags.recursion_desired() && !message.is_to_client(tables));
@@ -82,7 +87,7 @@ impl NameListener {
             return None;
         }
         count_request(message, tables);
-        let key = query_key(packet.from, if is_broadcast { EVERYBODY } else { to }, said.id, name);
+        let key = query_key(packet.from, if is_broadcast { BROADCAST } else { to }, said.id, name);
         let is_repeated = self.queries.has(key, packet.time, SAME_LOOKUP_WITHIN);
         self.queries.mark(key, packet.time);
         if !is_repeated {
@@ -107,7 +112,7 @@ impl NameListener {
     }
 
     fn answer(&self, message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-        let NameMessage { packet, ref said, name, from, to } = *message;
+        let NameMessage { packet, decoded: ref said, name, from, to } = *message;
         let record = said.answer.as_ref()?;
         if record.rr_type == TYPE_NBSTAT {
             for listed in record.node_status()?.names() {
@@ -123,7 +128,7 @@ impl NameListener {
             self.queries.has(query_key(packet.to, whom, said.id, name), packet.time, ANSWER_WITHIN)
         };
         let as_server = said.flags == said.flags.with_recursion_available(true);
-        let is_of_wins = match (was_asked(from), was_asked(EVERYBODY)) {
+        let is_of_wins = match (was_asked(from), was_asked(BROADCAST)) {
             (true, true) => as_server,
             (true, false) => true,
             (false, true) => false,
@@ -157,7 +162,7 @@ impl NameMessage<'_> {
     /// Returns `true` for a broadcast. The address alone is not enough, because it need not end in
     /// 255.
     fn is_broadcast(&self) -> bool {
-        self.said.flags.broadcast() || self.packet.to_all || !is_a_host(self.to)
+        self.decoded.flags.broadcast() || self.packet.is_link_broadcast || !is_host_address(self.to)
     }
 
     /// Returns `true` if a WINS server sent this to a host that is not one: a challenge or a
@@ -175,11 +180,11 @@ fn query_key(client: SocketAddrV4, asked: Ipv4Addr, id: u16, name: NetbiosName) 
 
 fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
     let host = tables.host(message.from)?;
-    host.scope.clone_from(message.said.name()?.1);
+    host.scope.clone_from(message.decoded.name()?.1);
     if message.is_broadcast() {
         host.broadcasts += 1;
         host.broadcast_address =
-            is_a_host(message.to).then_some(message.to).or(host.broadcast_address);
+            is_host_address(message.to).then_some(message.to).or(host.broadcast_address);
         return Some(());
     }
     if !host.wins_servers.contains(&message.to) {
@@ -190,7 +195,7 @@ fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<(
 
 /// Processes a registration, refresh or release.
 fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-    let (record, opcode) = (message.said.additional.as_ref()?, message.said.opcode());
+    let (record, opcode) = (message.decoded.additional.as_ref()?, message.decoded.opcode());
     let (entry, is_release) = (record.entries().next()?, opcode == Opcode::Release);
     if is_release && entry.address == message.to && message.from != message.to {
         return None;
@@ -213,7 +218,7 @@ fn claim(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
 }
 
 fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
-    let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.said.flags.rcode());
+    let (client, rcode) = (tables.seen.hosts.get_mut(&message.to)?, message.decoded.flags.rcode());
     if let (Rcode::Active | Rcode::Conflict, Some(name)) =
         (rcode, client.names.get_mut(&message.name))
     {
@@ -222,11 +227,11 @@ fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()
     if !client.wins_servers.contains(&message.from) {
         return None;
     }
-    let (server, ttl) = (tables.server(message.from)?, message.said.answer.as_ref()?.ttl);
+    let (server, ttl) = (tables.server(message.from)?, message.decoded.answer.as_ref()?.ttl);
     server.answers += 1;
     if rcode == Rcode::Ok
         && ttl > 0
-        && !matches!(message.said.opcode(), Opcode::Wack | Opcode::Release)
+        && !matches!(message.decoded.opcode(), Opcode::Wack | Opcode::Release)
     {
         // Keep the maximum, because burst handling grants shorter lifetimes.
         server.renewal_interval =
@@ -236,7 +241,7 @@ fn claim_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()
 }
 
 /// Processes a datagram on port 138. Returns `None` if it cannot be parsed.
-pub(super) fn hear_datagram(packet: &Captured<'_>, tables: &mut SeenTables) -> Option<()> {
+pub(super) fn receive_datagram(packet: &SniffedPacket<'_>, tables: &mut SeenTables) -> Option<()> {
     let DatagramBody::Whole { section, .. } = DatagramPacket::decode(&packet.payload).ok()?.body
     else {
         return Some(());
@@ -245,7 +250,7 @@ pub(super) fn hear_datagram(packet: &Captured<'_>, tables: &mut SeenTables) -> O
         tables.name(packet, section.from.0, false);
     }
     let Some(host) = tables.host(*packet.from.ip()) else { return Some(()) };
-    if packet.to_all && is_a_host(*packet.to.ip()) {
+    if packet.is_link_broadcast && is_host_address(*packet.to.ip()) {
         host.broadcast_address = Some(*packet.to.ip());
     }
     if let Some((

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_browser::wire::browse::ServerType;
-use winstorm_wire::{NetbiosName, Suffix, is_a_host};
+use winstorm_wire::{NetbiosName, Suffix, is_host_address};
 
 /// The default workgroup names of Windows setup in several languages.
 const WORKGROUPS: [&[u8]; 5] =
@@ -37,7 +37,7 @@ struct NameKinds {
 
 impl NoiseRule {
     /// Returns the rule's name and its rationale.
-    pub fn words(self) -> (&'static str, &'static str) {
+    pub fn describe(self) -> (&'static str, &'static str) {
         match self {
             NoiseRule::Wpad => ("wpad", "Windows searches for a web proxy by itself"),
             NoiseRule::Isatap => ("isatap", "Windows searches for an IPv6 tunnel by itself"),
@@ -122,7 +122,7 @@ impl NameKinds {
                 NoiseRule::Browsing
             }
             // WINS answers for a normal group with only the broadcast address.
-            _ if matches!(*question.wins.addresses, [only] if !is_a_host(only)) => {
+            _ if matches!(*question.wins.addresses, [only] if !is_host_address(only)) => {
                 NoiseRule::Browsing
             }
             _ if question.is_found() => return None,
@@ -137,7 +137,7 @@ impl NameKinds {
                 NoiseRule::Dotted
             }
             _ if !is_of_no_domain => return None,
-            (base, _) if self.computers.contains(&plain) || is_proposed_for_computers(base) => {
+            (base, _) if self.computers.contains(&plain) || is_default_computer_name(base) => {
                 NoiseRule::ComputerAsDomain
             }
             (base, _)
@@ -151,7 +151,7 @@ impl NameKinds {
 }
 
 /// Returns `true` for the default computer names of Windows 7 and Windows 10 setup.
-fn is_proposed_for_computers(name: &[u8]) -> bool {
+fn is_default_computer_name(name: &[u8]) -> bool {
     name.ends_with(b"-PC") || name.starts_with(b"DESKTOP-")
 }
 

@@ -6,7 +6,7 @@ use etherparse::{EtherType, IpNumber, LaxNetSlice, LaxSlicedPacket, TransportSli
 use pcap_file::DataLink;
 use std::net::SocketAddrV4;
 use winstorm_base::{WallTime, hash_bytes};
-use winstorm_wire::Captured;
+use winstorm_wire::SniffedPacket;
 
 pub(super) const DNS_PORT: u16 = winstorm_dns::PORT;
 /// `LINKTYPE_LINUX_SLL2`, which `tcpdump -i any` writes and the library does not name.
@@ -14,7 +14,7 @@ const COOKED_2: u32 = 276;
 
 /// The reason why a possibly relevant frame was skipped.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum UnreadFrame {
+pub enum FrameSkipReason {
     /// The link type, numbered as at tcpdump.org, is not supported.
     Link(u16),
     /// The frame ends before its port numbers.
@@ -31,7 +31,7 @@ pub(super) fn read_frame<'a>(
     time: WallTime,
     link: DataLink,
     frame: &'a [u8],
-) -> Result<Option<Captured<'a>>, UnreadFrame> {
+) -> Result<Option<SniffedPacket<'a>>, FrameSkipReason> {
     let sliced = slice(link, frame)?;
     let (from, to, tcp, payload) = match &sliced.transport {
         Some(TransportSlice::Udp(udp)) => {
@@ -41,38 +41,38 @@ pub(super) fn read_frame<'a>(
             let place = Some((tcp.sequence_number(), tcp.syn()));
             (tcp.source_port(), tcp.destination_port(), place, tcp.payload())
         }
-        _ if sliced.stop_err.is_some() => return Err(UnreadFrame::Headless),
+        _ if sliced.stop_err.is_some() => return Err(FrameSkipReason::Headless),
         _ if sliced
             .ip_payload()
             .is_some_and(|ip| ip.fragmented && ip.ip_number == IpNumber::UDP) =>
         {
-            return Err(UnreadFrame::Fragment);
+            return Err(FrameSkipReason::Fragment);
         }
         _ => return Ok(None),
     };
     let is_dns = from == DNS_PORT || to == DNS_PORT;
     let ip = match &sliced.net {
         Some(LaxNetSlice::Ipv4(ip)) if !is_dns || tcp.is_none() => ip,
-        _ if is_dns => return Err(UnreadFrame::OtherDns),
+        _ if is_dns => return Err(FrameSkipReason::OtherDns),
         _ => return Ok(None),
     };
     let ethernet = frame.first_chunk::<12>().filter(|_| link == DataLink::ETHERNET);
     let tags = sliced.vlan_ids().iter().fold(0, |tags, id| tags << 12 | u64::from(id.value()));
-    Ok(Some(Captured {
+    Ok(Some(SniffedPacket {
         number,
         time,
         station: ethernet.map_or(0, |addresses| hash_bytes(&addresses[6..])) ^ tags,
-        to_all: ethernet.is_some_and(|addresses| addresses[..6] == [0xFF; 6]),
+        is_link_broadcast: ethernet.is_some_and(|addresses| addresses[..6] == [0xFF; 6]),
         ip_id: ip.header().identification(),
         from: SocketAddrV4::new(ip.header().source_addr(), from),
         to: SocketAddrV4::new(ip.header().destination_addr(), to),
         tcp,
-        is_cut: ip.payload().incomplete,
+        is_truncated: ip.payload().incomplete,
         payload: payload.into(),
     }))
 }
 
-fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, UnreadFrame> {
+fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, FrameSkipReason> {
     let cooked = |type_at: usize, length: usize| {
         let (header, rest) = frame.split_at_checked(length)?;
         let kind = EtherType(u16::from_be_bytes([header[type_at], header[type_at + 1]]));
@@ -85,7 +85,7 @@ fn slice(link: DataLink, frame: &[u8]) -> Result<LaxSlicedPacket<'_>, UnreadFram
         DataLink::RAW | DataLink::IPV4 => bare(0),
         DataLink::NULL | DataLink::LOOP => bare(4),
         other if u32::from(other) == COOKED_2 => cooked(0, 20),
-        other => return Err(UnreadFrame::Link(u32::from(other) as u16)),
+        other => return Err(FrameSkipReason::Link(u32::from(other) as u16)),
     };
-    sliced.ok_or(UnreadFrame::Headless)
+    sliced.ok_or(FrameSkipReason::Headless)
 }

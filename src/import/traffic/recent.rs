@@ -2,15 +2,15 @@
 
 use std::net::SocketAddrV4;
 use winstorm_base::{Digest, SimDuration, WallTime};
-use winstorm_wire::Captured;
+use winstorm_wire::SniffedPacket;
 
 /// The associativity of the cache. A new entry evicts the oldest one in its set.
 const WAYS: usize = 4;
 /// The window within which Linux captures a packet twice when it crosses two interfaces.
-const TWICE_WITHIN: SimDuration = SimDuration::from_millis(5);
+const DUPLICATE_WINDOW: SimDuration = SimDuration::from_millis(5);
 /// The capacity of the duplicate cache, more packets than a name server receives within
-/// `TWICE_WITHIN`.
-const TWICE_PACKETS: usize = 1 << 12;
+/// `DUPLICATE_WINDOW`.
+const DUPLICATE_CAPACITY: usize = 1 << 12;
 
 /// The times at which recent keys were last marked. Keys are hashes from [`key_of`].
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub(super) struct RecentKeys(Vec<[(u64, WallTime); WAYS]>);
 
 /// Detects packets that occur twice in a capture.
 #[derive(Debug)]
-pub struct Duplicates(RecentKeys);
+pub struct DuplicateFilter(RecentKeys);
 
 /// Returns the absolute difference between two times, since capture clocks can step backwards.
 pub(super) fn apart(a: WallTime, b: WallTime) -> SimDuration {
@@ -55,18 +55,18 @@ impl RecentKeys {
     }
 }
 
-impl Default for Duplicates {
-    fn default() -> Duplicates {
-        Duplicates(RecentKeys::new(TWICE_PACKETS))
+impl Default for DuplicateFilter {
+    fn default() -> DuplicateFilter {
+        DuplicateFilter(RecentKeys::new(DUPLICATE_CAPACITY))
     }
 }
 
-impl Duplicates {
+impl DuplicateFilter {
     /// Returns `true` if a datagram with the same endpoints, IP identification and payload was seen
     /// within 5 ms.
-    pub fn is_repeated(&mut self, packet: &Captured<'_>) -> bool {
+    pub fn is_repeated(&mut self, packet: &SniffedPacket<'_>) -> bool {
         let key = key_of(&[packet.from, packet.to], packet.ip_id, &packet.payload);
-        let is_repeated = self.0.has(key, packet.time, TWICE_WITHIN);
+        let is_repeated = self.0.has(key, packet.time, DUPLICATE_WINDOW);
         if !is_repeated {
             self.0.mark(key, packet.time);
         }

@@ -14,7 +14,7 @@ use winstorm_base::WallTime;
 use winstorm_netbios::wire::replication::{
     FrameReader, Message, PACKET_LEN_MAX, ReplicaAddresses, ReplicaRecord, ReplicationBody,
 };
-use winstorm_wire::Captured;
+use winstorm_wire::SniffedPacket;
 
 /// The maximum number of tracked connection directions. Beyond it, the longest idle one is closed.
 const STREAMS_MAX: usize = 512;
@@ -34,7 +34,7 @@ type StreamEnds = (SocketAddrV4, SocketAddrV4);
 
 #[derive(Default, Debug)]
 pub(super) struct ReplicationListener {
-    streams: BTreeMap<StreamEnds, OverheardStream>,
+    streams: BTreeMap<StreamEnds, SniffedStream>,
     held: usize,
     records: usize,
     /// Whether any message was incomplete.
@@ -42,7 +42,7 @@ pub(super) struct ReplicationListener {
 }
 
 #[derive(Default, Debug)]
-struct OverheardStream {
+struct SniffedStream {
     flow: TcpFlow,
     frames: FrameReader,
     /// The owners whose records were requested, in order. Responses do not name the owner.
@@ -52,7 +52,12 @@ struct OverheardStream {
 }
 
 impl ReplicationListener {
-    pub fn hear(&mut self, packet: &Captured<'_>, place: (u32, bool), tables: &mut SeenTables) {
+    pub fn receive(
+        &mut self,
+        packet: &SniffedPacket<'_>,
+        place: (u32, bool),
+        tables: &mut SeenTables,
+    ) {
         let ends = (packet.from, packet.to);
         if self.streams.get(&ends).is_some_and(|stream| stream.flow.is_ended_by(place)) {
             self.end(ends, tables);
@@ -60,7 +65,7 @@ impl ReplicationListener {
         let mut stream = self.take_out(ends);
         (stream.last, stream.file) = (packet.time, tables.file());
         stream.flow.insert(place, &packet.payload);
-        self.read_on(ends, &mut stream, WAITING_BYTES_MAX, tables);
+        self.read_available(ends, &mut stream, WAITING_BYTES_MAX, tables);
         self.held += stream.held();
         self.streams.insert(ends, stream);
         while (self.streams.len() > STREAMS_MAX || self.held > HELD_BYTES_MAX)
@@ -72,7 +77,7 @@ impl ReplicationListener {
         while self.end_oldest(tables) {}
     }
 
-    fn take_out(&mut self, ends: StreamEnds) -> OverheardStream {
+    fn take_out(&mut self, ends: StreamEnds) -> SniffedStream {
         let stream = self.streams.remove(&ends).unwrap_or_default();
         self.held -= stream.held();
         stream
@@ -86,16 +91,16 @@ impl ReplicationListener {
 
     fn end(&mut self, ends: StreamEnds, tables: &mut SeenTables) {
         let mut stream = self.take_out(ends);
-        self.read_on(ends, &mut stream, 0, tables);
+        self.read_available(ends, &mut stream, 0, tables);
         self.has_lost |= stream.held() > 0;
     }
 
     /// Reads the available segments, skipping gaps while more than `waiting_max` bytes are buffered
     /// after them.
-    fn read_on(
+    fn read_available(
         &mut self,
         ends: StreamEnds,
-        stream: &mut OverheardStream,
+        stream: &mut SniffedStream,
         waiting_max: usize,
         tables: &mut SeenTables,
     ) {
@@ -111,7 +116,7 @@ impl ReplicationListener {
         }
     }
 
-    fn lose(&mut self, stream: &mut OverheardStream) {
+    fn lose(&mut self, stream: &mut SniffedStream) {
         (self.has_lost, stream.frames) = (true, FrameReader::default());
         stream.owners.clear();
     }
@@ -119,7 +124,7 @@ impl ReplicationListener {
     fn read(
         &mut self,
         ends: StreamEnds,
-        stream: &mut OverheardStream,
+        stream: &mut SniffedStream,
         bytes: &[u8],
         tables: &mut SeenTables,
     ) {
@@ -147,7 +152,7 @@ impl ReplicationListener {
     fn message(
         &mut self,
         ends: StreamEnds,
-        stream: &mut OverheardStream,
+        stream: &mut SniffedStream,
         body: ReplicationBody,
         tables: &mut SeenTables,
     ) -> Option<()> {
@@ -195,7 +200,7 @@ impl ReplicationListener {
     }
 }
 
-impl OverheardStream {
+impl SniffedStream {
     fn held(&self) -> usize {
         self.flow.waiting() + self.frames.pending_len()
     }

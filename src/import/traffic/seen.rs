@@ -107,7 +107,7 @@ pub struct SeenName {
     /// Whether the name was last seen being released or rejected.
     pub is_given_up: bool,
     /// A hash of the file, VLAN and sender's hardware address with which the name was first seen.
-    pub place: u32,
+    pub origin: u32,
 }
 
 /// The contents of a host announcement. The comment is dropped because it often names a person.
@@ -129,7 +129,7 @@ pub struct SeenLease {
     /// The first router (option 3).
     pub router: Option<Ipv4Addr>,
     /// The lease time (option 51). `None` if only replies to DHCPINFORM were seen.
-    pub lasts: Option<SimDuration>,
+    pub lease_time: Option<SimDuration>,
     /// The DNS servers (option 6).
     pub dns_servers: Vec<Ipv4Addr>,
     /// The domain name in lower case (option 15).

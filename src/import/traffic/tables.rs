@@ -6,7 +6,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
-use winstorm_wire::{Captured, NetbiosName, is_a_host};
+use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 
 /// A table's description and its maximum number of rows. `results/audit` fills all the large tables
 /// at once.
@@ -74,7 +74,7 @@ impl SeenTables {
     }
 
     pub fn host(&mut self, address: Ipv4Addr) -> Option<&mut SeenHost> {
-        if !is_a_host(address) {
+        if !is_host_address(address) {
             return None;
         }
         let file = self.file();
@@ -106,7 +106,7 @@ impl SeenTables {
     /// Returns the entry for a name of the packet's sender, creating it if there is room.
     pub fn name(
         &mut self,
-        packet: &Captured<'_>,
+        packet: &SniffedPacket<'_>,
         name: NetbiosName,
         is_group: bool,
     ) -> Option<&mut SeenName> {
@@ -114,7 +114,7 @@ impl SeenTables {
         if !self.host(address)?.names.contains_key(&name) {
             self.full.has_room(NAMES, self.names).then(|| self.names += 1)?;
         }
-        let new = SeenName { address, is_group, is_given_up: false, place };
+        let new = SeenName { address, is_group, is_given_up: false, origin: place };
         Some(self.host(address)?.names.entry(name).or_insert(new))
     }
 

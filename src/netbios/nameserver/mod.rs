@@ -43,8 +43,8 @@ use winstorm_wire::name_service::{NamePacket, PORT};
 pub const LAZY_COMMIT_INTERVAL: SimDuration = SimDuration::from_millis(500);
 
 /// The source port of packets from a host to its own server. No external datagram has this port.
-const INSIDE_PORT: u16 = 0;
-const NOBODY: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+const LOOPBACK_PORT: u16 = 0;
+const NO_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
 /// The side effects of the NetBT client and the WINS server. Methods are called in the order in
 /// which the effects occur.
@@ -63,7 +63,7 @@ pub trait Effects {
     fn stream_close(&mut self, stream: StreamId);
     /// Adds a database change to the next commit. `turned` is the record's state transition, if
     /// any.
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<Turned>);
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, turned: Option<RecordTransition>);
     /// Receives the operation that reverses the next change, if the server is configured to emit
     /// undo operations.
     fn undo(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>) {}
@@ -85,7 +85,7 @@ pub trait Effects {
 }
 
 /// A record's state before and after a change. `None` means that there is no record.
-pub type Turned = (Option<RecordState>, Option<RecordState>);
+pub type RecordTransition = (Option<RecordState>, Option<RecordState>);
 
 /// Reusable output buffers for the two state machines.
 #[derive(Debug, Default)]
@@ -115,7 +115,7 @@ struct HostedWins {
     /// The server's address.
     address: Ipv4Addr,
     /// Number of store operations submitted since the start.
-    handed: u64,
+    submitted: u64,
     /// Number of store operations that are durable.
     durable: u64,
     /// The number of store operations that will be durable when the commit in progress completes.
@@ -127,7 +127,7 @@ struct HostedWins {
     /// An empty buffer that is kept for reuse.
     spare: HeldAnswers,
     /// Undelivered packets between the host and its own server.
-    inside: Vec<Inside>,
+    loopback: Vec<LoopbackPacket>,
     gate: BurstGate,
     /// Whether responses wait for commits.
     waits: bool,
@@ -135,7 +135,7 @@ struct HostedWins {
 }
 
 #[derive(Debug)]
-enum Inside {
+enum LoopbackPacket {
     ToServer(Vec<u8>),
     ToHost(Vec<u8>),
 }
@@ -152,13 +152,13 @@ impl NameHost {
         self.server = Some(Box::new(HostedWins {
             address: wins.core().own.address(),
             wins,
-            handed: 0,
+            submitted: 0,
             durable: 0,
             in_flight: None,
             waiting: HeldAnswers::default(),
             gathering: HeldAnswers::default(),
             spare: HeldAnswers::default(),
-            inside: Vec::new(),
+            loopback: Vec::new(),
             gate: BurstGate::new(),
             waits: true,
             digest: None,
@@ -195,7 +195,7 @@ impl NameHost {
     /// Returns whether any store operation has been submitted that is not yet part of a commit.
     #[inline]
     pub fn is_dirty(&self) -> bool {
-        let dirty = |s: &HostedWins| s.handed > s.in_flight.unwrap_or(s.durable);
+        let dirty = |s: &HostedWins| s.submitted > s.in_flight.unwrap_or(s.durable);
         self.server.as_deref().is_some_and(dirty)
     }
 
@@ -225,7 +225,7 @@ impl NameHost {
     ///
     /// Returns `None` if the datagram needs no processor time and has been dealt with. Otherwise
     /// returns the work that the processor must do before the caller invokes [`NameHost::serve`].
-    pub fn arrives(
+    pub fn on_datagram(
         &mut self,
         from: SocketAddrV4,
         bytes: &[u8],
@@ -235,20 +235,20 @@ impl NameHost {
     ) -> Option<CpuWork> {
         let for_netbt = || NbtInput::Datagram { from, broadcast: false, bytes };
         let Some(server) = &self.server else {
-            self.tell_netbt(for_netbt(), now, fx);
+            self.handle_netbt(for_netbt(), now, fx);
             return None;
         };
         let work = match Addressee::of(bytes, self.netbt.as_ref()) {
             Addressee::Server(work) => work,
             Addressee::Host => {
                 fx.host_answered();
-                self.tell_netbt(for_netbt(), now, fx);
+                self.handle_netbt(for_netbt(), now, fx);
                 return None;
             }
             Addressee::Answer => {
                 if let Ok(packet) = &NamePacket::decode(bytes) {
-                    self.tell_netbt(NbtInput::Decoded { from, packet }, now, fx);
-                    self.tell_wins(WinsInput::Decoded { from, packet }, now, fx);
+                    self.handle_netbt(NbtInput::Decoded { from, packet }, now, fx);
+                    self.handle_wins(WinsInput::Decoded { from, packet }, now, fx);
                 } else {
                     // Only the server reacts to a malformed packet.
                     self.serve(from, bytes, now, fx);
@@ -261,13 +261,13 @@ impl NameHost {
                 if server.wins.core().profile.release_1d_reaches_netbt
                     && held.name.suffix() == Suffix::LOCAL_MASTER =>
             {
-                self.tell_netbt(for_netbt(), now, fx);
+                self.handle_netbt(for_netbt(), now, fx);
                 CpuWork::Release
             }
             Addressee::Claim(work, held) => {
                 if let Some(refusal) = refusal(bytes, held, server.address) {
                     fx.host_defended();
-                    self.leave(from, &refusal, fx);
+                    self.send_to_network(from, &refusal, fx);
                     return None;
                 }
                 work
@@ -300,21 +300,21 @@ impl NameHost {
         };
         // Nothing is stored for an early response, so it need not wait for a commit.
         server.waits = false;
-        self.tell_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
+        self.handle_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
         if let Some(server) = &mut self.server {
             server.waits = true;
         }
         enters
     }
 
-    /// Processes a request that [`NameHost::arrives`] deferred, now that the processor has time for
+    /// Processes a request that [`NameHost::on_datagram`] deferred, now that the processor has time for
     /// it.
     pub fn serve(&mut self, from: SocketAddrV4, bytes: &[u8], now: Now, fx: &mut impl Effects) {
-        self.tell_wins(WinsInput::Datagram { from, bytes }, now, fx);
+        self.handle_wins(WinsInput::Datagram { from, bytes }, now, fx);
     }
 
     /// Resets the burst gate after a burst has ended.
-    pub fn calm_down(&mut self) {
+    pub fn reset_burst_gate(&mut self) {
         if let Some(server) = &mut self.server {
             server.gate = BurstGate::new();
         }
@@ -340,7 +340,7 @@ impl NameHost {
             server.wins.on_deadline(now, &mut out);
             self.wins_outputs(out, fx);
         }
-        self.talk_inside(now, fx);
+        self.drain_loopback(now, fx);
     }
 
     /// Starts a commit of all operations submitted so far, unless a commit is already in progress.
@@ -348,7 +348,7 @@ impl NameHost {
         if let Some(server) = &mut self.server
             && server.in_flight.is_none()
         {
-            server.in_flight = Some(server.handed);
+            server.in_flight = Some(server.submitted);
             std::mem::swap(&mut server.waiting, &mut server.gathering);
         }
     }
@@ -365,7 +365,7 @@ impl NameHost {
         if next {
             self.commit();
         }
-        self.tell_wins(WinsInput::Durable { ticket }, now, fx);
+        self.handle_wins(WinsInput::Durable { ticket }, now, fx);
         let mut start = 0;
         for &(to, end) in &held.answers {
             self.deliver(to, &held.bytes[start..end], fx);
@@ -376,7 +376,7 @@ impl NameHost {
         if let Some(server) = &mut self.server {
             server.spare = held;
         }
-        self.talk_inside(now, fx);
+        self.drain_loopback(now, fx);
     }
 }
 
@@ -384,20 +384,20 @@ impl NameHost {
 impl NameHost {
     /// Passes an input to the NetBT client, if there is one.
     #[inline]
-    pub fn tell_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
-        self.netbt_hears(input, now, fx);
-        self.talk_inside(now, fx);
+    pub fn handle_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
+        self.step_netbt(input, now, fx);
+        self.drain_loopback(now, fx);
     }
 
     /// Passes an input to the WINS server, if it is running.
     #[inline]
-    pub fn tell_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
-        self.wins_hears(input, now, fx);
-        self.talk_inside(now, fx);
+    pub fn handle_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
+        self.step_wins(input, now, fx);
+        self.drain_loopback(now, fx);
     }
 
     #[inline]
-    fn netbt_hears(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
+    fn step_netbt(&mut self, input: NbtInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(netbt) = &mut self.netbt else { return };
         let mut out = fx.scratch().netbt.take();
         netbt.handle(input, now, &mut out);
@@ -405,7 +405,7 @@ impl NameHost {
     }
 
     #[inline]
-    fn wins_hears(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
+    fn step_wins(&mut self, input: WinsInput<'_>, now: Now, fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
         let mut out = fx.scratch().wins.take();
         server.wins.handle(input, now, &mut out);
@@ -416,7 +416,7 @@ impl NameHost {
         for item in &out.items {
             if let (Some(server), &NbtOutput::Send { to, bytes }) = (&mut self.server, item) {
                 if to == SocketAddrV4::new(server.address, PORT) {
-                    server.inside.push(Inside::ToServer(out.bytes(bytes).to_vec()));
+                    server.loopback.push(LoopbackPacket::ToServer(out.bytes(bytes).to_vec()));
                     continue;
                 }
                 server.fold(0, 0, to, out.bytes(bytes));
@@ -432,7 +432,7 @@ impl NameHost {
             match *item {
                 WinsOutput::Send { to, bytes, after_commit } => {
                     let bytes = out.bytes(bytes);
-                    if after_commit && server.waits && server.handed > server.durable {
+                    if after_commit && server.waits && server.submitted > server.durable {
                         server.hold(to, bytes);
                     } else {
                         self.deliver(to, bytes, fx);
@@ -442,7 +442,7 @@ impl NameHost {
                 WinsOutput::Backup(reason) => fx.backup(reason),
                 WinsOutput::Failed => fx.failed(),
                 WinsOutput::Store(ref op) => {
-                    server.handed += 1;
+                    server.submitted += 1;
                     server.fold_store(op, &out);
                     let turned = match out.items.get(i + 1) {
                         Some(WinsOutput::Observe(Observation::State { before, after, .. })) => {
@@ -460,11 +460,11 @@ impl NameHost {
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     let bytes = out.bytes(bytes);
-                    server.fold(2, u64::from(stream.0), NOBODY, bytes);
+                    server.fold(2, u64::from(stream.0), NO_ADDRESS, bytes);
                     fx.stream_send(stream, bytes);
                 }
                 WinsOutput::StreamClose { stream } => {
-                    server.fold(3, u64::from(stream.0), NOBODY, &[]);
+                    server.fold(3, u64::from(stream.0), NO_ADDRESS, &[]);
                     fx.stream_close(stream);
                 }
             }
@@ -475,13 +475,13 @@ impl NameHost {
     /// Delivers a datagram of the server, either to the host's own NetBT or to the network.
     fn deliver(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
         let Some(server) = &mut self.server else { return };
-        if *to.ip() == server.address && (to.port() == INSIDE_PORT || is_request(bytes)) {
-            return server.inside.push(Inside::ToHost(bytes.to_vec()));
+        if *to.ip() == server.address && (to.port() == LOOPBACK_PORT || is_request(bytes)) {
+            return server.loopback.push(LoopbackPacket::ToHost(bytes.to_vec()));
         }
-        self.leave(to, bytes, fx);
+        self.send_to_network(to, bytes, fx);
     }
 
-    fn leave(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
+    fn send_to_network(&mut self, to: SocketAddrV4, bytes: &[u8], fx: &mut impl Effects) {
         if let Some(server) = &mut self.server {
             server.fold(0, 0, to, bytes);
         }
@@ -490,21 +490,21 @@ impl NameHost {
 
     /// Delivers packets between the host and its own server until none is left.
     #[inline]
-    fn talk_inside(&mut self, now: Now, fx: &mut impl Effects) {
+    fn drain_loopback(&mut self, now: Now, fx: &mut impl Effects) {
         while let Some(server) = &mut self.server
-            && !server.inside.is_empty()
+            && !server.loopback.is_empty()
         {
             let address = server.address;
-            for said in std::mem::take(&mut server.inside) {
+            for said in std::mem::take(&mut server.loopback) {
                 match said {
-                    Inside::ToServer(bytes) => {
-                        let from = SocketAddrV4::new(address, INSIDE_PORT);
-                        self.wins_hears(WinsInput::Datagram { from, bytes: &bytes }, now, fx);
+                    LoopbackPacket::ToServer(bytes) => {
+                        let from = SocketAddrV4::new(address, LOOPBACK_PORT);
+                        self.step_wins(WinsInput::Datagram { from, bytes: &bytes }, now, fx);
                     }
-                    Inside::ToHost(bytes) => {
+                    LoopbackPacket::ToHost(bytes) => {
                         let from = SocketAddrV4::new(address, PORT);
                         let said = NbtInput::Datagram { from, broadcast: false, bytes: &bytes };
-                        self.netbt_hears(said, now, fx);
+                        self.step_netbt(said, now, fx);
                     }
                 }
             }
@@ -515,7 +515,7 @@ impl NameHost {
 impl HostedWins {
     /// Holds a response until all operations submitted so far are durable.
     fn hold(&mut self, to: SocketAddrV4, bytes: &[u8]) {
-        let taken = self.in_flight.is_some_and(|ticket| self.handed <= ticket);
+        let taken = self.in_flight.is_some_and(|ticket| self.submitted <= ticket);
         let held = if taken { &mut self.waiting } else { &mut self.gathering };
         held.bytes.extend_from_slice(bytes);
         held.answers.push((to, held.bytes.len()));
@@ -540,7 +540,7 @@ impl HostedWins {
             StoreOp::ForgetOwner { owner } => (7, owner.0.into(), &[]),
             StoreOp::ReserveVersions { upto } => (8, 0, &upto.0.to_be_bytes()),
         };
-        self.fold(what, owner.into(), NOBODY, bytes);
+        self.fold(what, owner.into(), NO_ADDRESS, bytes);
     }
 }
 

@@ -107,7 +107,7 @@ impl NetBtKeys {
         let key = KeyPath::parse(PARAMETERS).expect("a constant of this program");
         let number = |name: &&'static str| Some((*name, registry.get(&key, name)?.as_dword()?));
         let numbers = Names::NAMES.iter().filter_map(number).collect();
-        let NetBtSettings { servers, scope, .. } = NetBtSettings::read(registry).is;
+        let NetBtSettings { servers, scope, .. } = NetBtSettings::read(registry).settings;
         NetBtKeys { numbers, servers, scope }
     }
 
@@ -116,7 +116,7 @@ impl NetBtKeys {
     ///
     /// The result is the installed configuration with all changes since this snapshot applied. A
     /// deleted value is treated as if it had never been set.
-    pub(super) fn started(
+    pub(super) fn startup_config(
         &self,
         now: &NetBtKeys,
         install: &NbtInstall,
@@ -193,15 +193,16 @@ mod tests {
             [(Names::SERVER_TIMEOUT, 10_000), (Names::BROADCAST_TRIES, 9), (Names::NODE_TYPE, 2)];
         let was = keys(&was, &SERVERS[1..]);
         let install = installed(None);
-        let (config, servers) = was.started(&was, &install);
+        let (config, servers) = was.startup_config(&was, &install);
         assert!(Arc::ptr_eq(&config, &install.config) && Arc::ptr_eq(&servers, &install.servers));
-        let (config, servers) = was.started(&keys(&[], &[]), &install);
+        let (config, servers) = was.startup_config(&keys(&[], &[]), &install);
         assert_eq!((&config, &servers), (&install.plain.0, &install.plain.1));
         // Remaining values still apply, and so do scenario keys.
-        let (config, servers) = was.started(&keys(&was.numbers[..1], &SERVERS), &installed(None));
+        let (config, servers) =
+            was.startup_config(&keys(&was.numbers[..1], &SERVERS), &installed(None));
         assert_eq!(config.profile, install.config.profile);
         assert_eq!((config.node_type, &servers[..]), (None, &SERVERS[..]));
-        let (config, _) = was.started(&keys(&[], &[]), &installed(Some(NodeType::M)));
+        let (config, _) = was.startup_config(&keys(&[], &[]), &installed(Some(NodeType::M)));
         assert_eq!((config.node_type, config.profile.broadcast_tries), (Some(NodeType::M), 5));
     }
 
@@ -209,8 +210,9 @@ mod tests {
     fn the_node_type_of_a_dhcp_server_counts_where_the_other_is_missing() {
         let (own, dhcp) = ((Names::NODE_TYPE, 2), (Names::DHCP_NODE_TYPE, 8));
         let install = installed(None);
-        let kind =
-            |was: &[_], now: &[_]| keys(was, &[]).started(&keys(now, &[]), &install).0.node_type;
+        let kind = |was: &[_], now: &[_]| {
+            keys(was, &[]).startup_config(&keys(now, &[]), &install).0.node_type
+        };
         assert_eq!(kind(&[own], &[own, dhcp]), Some(NodeType::P));
         assert_eq!(kind(&[own, dhcp], &[dhcp]), Some(NodeType::H));
         assert_eq!(kind(&[own], &[(Names::NODE_TYPE, 3)]), Some(NodeType::P));

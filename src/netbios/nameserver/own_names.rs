@@ -17,13 +17,13 @@ use std::net::Ipv4Addr;
 use winstorm_base::CpuWork;
 use winstorm_wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Question, Rcode, TYPE_NBSTAT, compose, peek,
-    peek_is_of_member, peek_name,
+    peek_is_group_claim, peek_name,
 };
 use winstorm_wire::{ScopeId, Suffix};
 
 /// The offset of the type of a question without a scope: after the header and the name with its
 /// root label.
-const TYPE_AT: usize = 12 + 34;
+const QUESTION_TYPE_OFFSET: usize = 12 + 34;
 /// The length in bytes of a registration request without a scope (RFC 1002 4.2.2).
 const CLAIM_LEN: usize = 68;
 
@@ -66,7 +66,7 @@ impl Addressee {
 
 /// Whether the name of the question ends without a scope, as nearly all do.
 fn lacks_scope(bytes: &[u8]) -> bool {
-    bytes.get(TYPE_AT - 1) == Some(&0)
+    bytes.get(QUESTION_TYPE_OFFSET - 1) == Some(&0)
 }
 
 fn question(bytes: &[u8]) -> Option<Question> {
@@ -75,7 +75,10 @@ fn question(bytes: &[u8]) -> Option<Question> {
 
 fn asks_status(bytes: &[u8]) -> bool {
     match lacks_scope(bytes) {
-        true => bytes.get(TYPE_AT..TYPE_AT + 2) == Some(&TYPE_NBSTAT.to_be_bytes()),
+        true => {
+            bytes.get(QUESTION_TYPE_OFFSET..QUESTION_TYPE_OFFSET + 2)
+                == Some(&TYPE_NBSTAT.to_be_bytes())
+        }
         false => question(bytes).is_some_and(|question| question.rr_type == TYPE_NBSTAT),
     }
 }
@@ -98,7 +101,7 @@ pub(super) fn refusal(bytes: &[u8], held: OwnedName, own: Ipv4Addr) -> Option<Ve
     }
     let is_group = held.kind == NameUse::Group;
     // Every host in the domain sends these, so leave the decoding to the server.
-    if is_group && bytes.len() == CLAIM_LEN && peek_is_of_member(bytes) {
+    if is_group && bytes.len() == CLAIM_LEN && peek_is_group_claim(bytes) {
         return None;
     }
     let packet = NamePacket::decode(bytes).ok()?;

@@ -3,7 +3,7 @@
 //!
 //! Only values that have changed since setup are applied; the rest stay as installed. Values from a
 //! scenario's registry files are part of the installation, and the scenario loader also reads them
-//! with [`take_over`].
+//! with [`apply_registry`].
 
 use crate::wins::{
     BackupSettings, MulticastSettings, Partner, PullPartner as Pull, PushPartner as Push,
@@ -15,7 +15,7 @@ use winstorm_registry::services::wins::{
     ConsistencyCheck, PartnerRules, PullPartner, PullRules, PushPartner, WinsParameters,
     WinsSettings,
 };
-use winstorm_registry::services::{ParameterMistake, TimeOfDay};
+use winstorm_registry::services::{ParameterDiagnostic, TimeOfDay};
 use winstorm_registry::{Registry, RegistryError};
 
 /// The consistency check interval in seconds that applies when the key specifies none (Q154410).
@@ -111,16 +111,19 @@ fn all_settings_of(config: &WinsConfig) -> WinsSettings {
 /// # Errors
 ///
 /// Returns an error if the registry has no room for the values.
-pub(super) fn complete(registry: &mut Registry, config: &WinsConfig) -> Result<(), RegistryError> {
+pub(super) fn write_setup_values(
+    registry: &mut Registry,
+    config: &WinsConfig,
+) -> Result<(), RegistryError> {
     let (written, all) = (settings_of(config), all_settings_of(config));
     let there = WinsSettings::read(registry);
     // Preserve invalid values: they are harmless, and they are what the scenario's file contains.
-    let value_of = |mistake: ParameterMistake| {
+    let value_of = |mistake: ParameterDiagnostic| {
         let value = registry.get(&mistake.path, &mistake.name)?.clone();
         Some((mistake.path, mistake.name, value))
     };
-    let unusable: Vec<_> = there.mistakes.into_iter().filter_map(value_of).collect();
-    let there = there.is;
+    let unusable: Vec<_> = there.diagnostics.into_iter().filter_map(value_of).collect();
+    let there = there.settings;
     let check = there.consistency_check.map(|there| match all.consistency_check {
         Some(ours) => ours.only(&there).or(there),
         None => there,
@@ -147,10 +150,10 @@ pub(super) fn complete(registry: &mut Registry, config: &WinsConfig) -> Result<(
 }
 
 /// Applies to `config` the registry values in `now` that differ from what was installed.
-pub fn take_over(config: &mut WinsConfig, now: &WinsSettings) {
+pub fn apply_registry(config: &mut WinsConfig, now: &WinsSettings) {
     let installed = all_settings_of(config);
-    parameters(config, &installed.parameters, &now.parameters);
-    rules(config, &installed, now);
+    apply_parameters(config, &installed.parameters, &now.parameters);
+    apply_rules(config, &installed, now);
     if installed.pull_from != now.pull_from || installed.push_to != now.push_to {
         config.partners = partners(now, &config.partners);
     }
@@ -161,7 +164,7 @@ fn changed<T: PartialEq + Clone>(was: &Option<T>, is: &Option<T>) -> Option<T> {
     is.clone().filter(|_| is != was)
 }
 
-fn parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
+fn apply_parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters) {
     let profile = &mut config.profile;
     for (was, is, into) in [
         (was.refresh_interval, is.refresh_interval, &mut profile.renewal_interval),
@@ -220,7 +223,7 @@ fn parameters(config: &mut WinsConfig, was: &WinsParameters, is: &WinsParameters
     }
 }
 
-fn rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
+fn apply_rules(config: &mut WinsConfig, was: &WinsSettings, is: &WinsSettings) {
     let profile = &mut config.profile;
     let addresses = |list: &Vec<String>| -> Vec<Ipv4Addr> {
         list.iter().filter_map(|text| text.trim().parse().ok()).collect()
@@ -308,24 +311,24 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_changed_is_as_installed_and_what_was_changed_counts() {
+    fn unchanged_values_stay_as_installed_and_changed_values_apply() {
         let (mut registry, installed) = (Registry::with_hives(), config());
         let mut settings = settings_of(&installed);
         settings.write(&mut registry).expect("room for it");
         let mut read = config();
-        take_over(&mut read, &WinsSettings::read(&registry).is);
+        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
         assert_eq!(read, installed);
         settings.parameters.refresh_interval = Some(3600);
         settings.pull_from.clear();
         settings.write(&mut registry).expect("room for it");
-        take_over(&mut read, &WinsSettings::read(&registry).is);
+        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
         assert_eq!(read.profile.renewal_interval, SimDuration::from_hours(1));
         assert_eq!(read.profile.extinction_interval, installed.profile.extinction_interval);
         assert!(read.partners[0].pull.is_none() && read.partners[0].push.is_some());
     }
 
     #[test]
-    fn setup_leaves_what_a_registry_says_already() {
+    fn setup_keeps_existing_registry_values() {
         let text = "REGEDIT4\n[HKLM\\System\\CurrentControlSet\\Services\\Wins\\Parameters]\n\
             \"RefreshInterval\"=\"2400\"\n\"BackupDirPath\"=\"D:\\\\b\"\n\"BurstQueSize\"=dword:64\n\
             \"McastTtl\"=dword:2\n\"Own\"=dword:1\n\
@@ -337,14 +340,14 @@ mod tests {
         registry.import(text).expect("a text");
         let before = registry.clone();
         let mut read = config();
-        take_over(&mut read, &WinsSettings::read(&registry).is);
+        apply_registry(&mut read, &WinsSettings::read(&registry).settings);
         let profile = &read.profile;
         assert_eq!(profile.renewal_interval, config().profile.renewal_interval);
         assert_eq!((profile.burst_queue_size, profile.backup.is_some()), (0x64, true));
         assert_eq!(profile.persona_non_grata, [Ipv4Addr::new(10, 0, 0, 7)]);
         assert_eq!(profile.multicast.map(|m| m.ttl), Some(2));
         assert_eq!(read.partners.len(), 1);
-        complete(&mut registry, &read).expect("room for it");
+        write_setup_values(&mut registry, &read).expect("room for it");
         let key = "System\\CurrentControlSet\\Services\\Wins\\Parameters".parse().expect("a key");
         for (name, value) in before.key(&key).expect("it is there").values() {
             assert_eq!(registry.get(&key, name), Some(value), "{name}");
@@ -352,16 +355,16 @@ mod tests {
         assert!(registry.get(&key, "VerifyInterval").is_some());
         // Nothing has changed since.
         let mut again = read.clone();
-        take_over(&mut again, &WinsSettings::read(&registry).is);
+        apply_registry(&mut again, &WinsSettings::read(&registry).settings);
         assert_eq!(again, read);
         // A new service gets the same configuration from the registry alone, and deleted values
         // revert to their defaults.
         let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
-        take_over(&mut anew, &WinsSettings::read(&registry).is);
+        apply_registry(&mut anew, &WinsSettings::read(&registry).settings);
         assert_eq!(anew, read);
         registry.delete_tree(&key).expect("it is there");
         let mut anew = WinsConfig { profile: config().profile, ..read.clone() };
-        take_over(&mut anew, &WinsSettings::read(&registry).is);
+        apply_registry(&mut anew, &WinsSettings::read(&registry).settings);
         assert_eq!((anew.profile.burst_queue_size, anew.profile.backup), (500, None));
     }
 }

@@ -18,7 +18,7 @@ impl NbtClient {
         match call {
             NameCall::Claim { name, group, adapter } => {
                 let kind = if group { NameUse::Group } else { NameUse::Unique };
-                self.claim_for_caller(StartupName::later(name, kind), adapter, now, out);
+                self.claim_for_caller(StartupName::after_startup(name, kind), adapter, now, out);
             }
             NameCall::Release { name, adapter } => {
                 if self.forget_claim(name, adapter) {
@@ -32,7 +32,7 @@ impl NbtClient {
             }
             NameCall::Resolve { request, name, adapter } => {
                 let query = Query::new(QueryOwner::Service(request), name, now);
-                self.resolve(Query { adapter: reach(&name, adapter), ..query }, now, out);
+                self.resolve(Query { adapter: adapter_scope(&name, adapter), ..query }, now, out);
             }
             NameCall::LookUp { request, name, part } => {
                 self.resolve(Query::new(QueryOwner::Resolver(request, part), name, now), now, out);
@@ -42,14 +42,14 @@ impl NbtClient {
                     out.push(NameReply::NodeStatus { request, address, names: Vec::new() }.into());
                 }
             }
-            NameCall::DomainMasters { request } if self.will_ask() => {
+            NameCall::DomainMasters { request } if self.uses_servers() => {
                 let name = NetbiosName::ALL_DOMAIN_MASTERS;
                 self.resolve(Query::new(QueryOwner::DomainList(request), name, now), now, out);
             }
             NameCall::DomainMasters { request } => self.ask_domain_masters(request, &[], now, out),
             NameCall::Settings => {
-                self.errands.get_or_insert_default().wants_settings = true;
-                self.tell_settings(out);
+                self.pending.get_or_insert_default().wants_settings = true;
+                self.report_settings(out);
             }
         }
     }
@@ -67,38 +67,41 @@ impl NbtClient {
         {
             // The previous owner may have gone since the conflict, so try again.
             self.set_state(index, NameState::Registering, out);
-            self.plan_claim(index, now);
+            self.schedule_claim(index, now);
         }
         if !self.forget_claim(name, adapter) {
-            self.add_name(wanted, reach(&name, adapter), now, out);
+            self.add_name(wanted, adapter_scope(&name, adapter), now, out);
         }
         let Some(index) = self.find_on(&name, adapter) else {
             return out.push(NameReply::Refused { name, adapter, by: self.address }.into());
         };
-        self.errands.get_or_insert_default().claims.push(CallerClaim {
+        self.pending.get_or_insert_default().claims.push(CallerClaim {
             name,
             adapter,
-            told: false,
+            notified: false,
         });
-        self.tell_if_held(index, out);
+        self.report_if_held(index, out);
     }
 
     /// Removes the calling service's claim to `name` on `adapter`. Returns whether the claim
     /// existed.
     fn forget_claim(&mut self, name: NetbiosName, adapter: u8) -> bool {
         let is_it = |claim: &mut CallerClaim| (claim.name, claim.adapter) == (name, adapter);
-        self.errands
+        self.pending
             .as_mut()
             .is_some_and(|errands| errands.claims.extract_if(.., is_it).count() > 0)
     }
 
     /// Notifies the claims waiting for the name at `index`, if the name is held.
-    pub(super) fn tell_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
-        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
+    pub(super) fn report_if_held(&mut self, index: usize, out: &mut Outbox<NbtOutput>) {
+        let (Some(errands), held) = (&mut self.pending, &self.names[index]) else { return };
         for claim in &mut errands.claims {
-            if !claim.told && claim.name == held.name && held.is_on(claim.adapter) && held.is_held()
+            if !claim.notified
+                && claim.name == held.name
+                && held.is_on(claim.adapter)
+                && held.is_held()
             {
-                claim.told = true;
+                claim.notified = true;
                 out.push(NameReply::Held { name: claim.name, adapter: claim.adapter }.into());
             }
         }
@@ -106,8 +109,13 @@ impl NbtClient {
 
     /// Refuses the claims to a name that is in conflict, and removes the name from the table if it
     /// has no other users.
-    pub(super) fn tell_refused(&mut self, index: usize, by: Ipv4Addr, out: &mut Outbox<NbtOutput>) {
-        let (Some(errands), held) = (&mut self.errands, &self.names[index]) else { return };
+    pub(super) fn report_refused(
+        &mut self,
+        index: usize,
+        by: Ipv4Addr,
+        out: &mut Outbox<NbtOutput>,
+    ) {
+        let (Some(errands), held) = (&mut self.pending, &self.names[index]) else { return };
         let is_lost =
             |claim: &mut CallerClaim| claim.name == held.name && held.is_on(claim.adapter);
         let mut users = held.users;
@@ -123,16 +131,18 @@ impl NbtClient {
     }
 
     /// Reports the client's settings if a service has asked for them.
-    pub(super) fn tell_settings(&self, out: &mut Outbox<NbtOutput>) {
-        if self.errands.as_ref().is_some_and(|errands| errands.wants_settings) {
+    pub(super) fn report_settings(&self, out: &mut Outbox<NbtOutput>) {
+        if self.pending.as_ref().is_some_and(|errands| errands.wants_settings) {
             let (scope, node_type) = (self.config.scope.clone(), self.node_type());
-            out.push(NameReply::Settings { scope, node_type, has_server: self.will_ask() }.into());
+            out.push(
+                NameReply::Settings { scope, node_type, has_server: self.uses_servers() }.into(),
+            );
         }
     }
 }
 
 /// Returns the adapters to which a name requested on `adapter` applies: all of them, except that
 /// each subnet has its own `<1D>` name.
-fn reach(name: &NetbiosName, adapter: u8) -> u8 {
+fn adapter_scope(name: &NetbiosName, adapter: u8) -> u8 {
     if name.suffix() == Suffix::LOCAL_MASTER { adapter } else { ALL_ADAPTERS }
 }

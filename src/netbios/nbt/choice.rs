@@ -19,7 +19,7 @@ impl OwnSubnet {
     /// The faulty test of Q139985 ignores the mask: any address with all bits of the network
     /// address set passes, so 10.3.0.9 appears to be on 10.1.0.0. The article mentions only a
     /// bitwise AND; the comparison with the network address is our interpretation.
-    fn seems_to_have(self, address: Ipv4Addr, profile: &NbtProfile) -> bool {
+    fn appears_to_contain(self, address: Ipv4Addr, profile: &NbtProfile) -> bool {
         let mask = if profile.ands_subnets { self.network } else { self.mask };
         address & mask == self.network
     }
@@ -39,7 +39,7 @@ pub fn choose_address(
     answers: impl Fn(Ipv4Addr) -> bool,
 ) -> Option<Ipv4Addr> {
     let distance = |address| {
-        let place = own.iter().position(|subnet| subnet.seems_to_have(address, profile));
+        let place = own.iter().position(|subnet| subnet.appears_to_contain(address, profile));
         place.map_or(2, |place| place.min(1))
     };
     let mut order = found.to_vec();

@@ -1,13 +1,14 @@
 //! The NetBT client's state, input handling and deadlines.
 
 use super::cache::Cache;
-use super::errands::Errands;
+use super::errands::PendingWork;
 use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::query::{Query, QueryOwner};
-use super::servers::{ServerChoice, at_least};
+use super::servers::{ServerChoice, nonzero_wait};
 use super::types::{
-    Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
+    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
+    Resolution,
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -28,19 +29,19 @@ pub struct NbtClient {
     pub(super) queries: Vec<Query>,
     pub(super) cache: Cache,
     /// Rarely needed state, boxed because most hosts have none.
-    pub(super) errands: Option<Box<Errands>>,
+    pub(super) pending: Option<Box<PendingWork>>,
     /// The addresses after the first on a multihomed host.
     pub(super) more_addresses: Box<[Ipv4Addr]>,
     pub(super) choice: ServerChoice,
     /// Number of responses that matched no outstanding request.
-    pub(super) stray: u32,
+    pub(super) stray_responses: u32,
     /// `nbtstat -RR` is refused before this time.
     release_refresh_at: SimTime,
-    /// The earliest timer, as last computed by [`NbtClient::act`].
+    /// The earliest timer, as last computed by [`NbtClient::run_due_timers`].
     next_due: SimTime,
     pub(super) address: Ipv4Addr,
     next_id: u16,
-    life: NbtLife,
+    lifecycle: NbtLifecycle,
     /// Whether any server has granted a time to live since startup.
     pub(super) granted: bool,
     /// Whether the Server service has stopped once, after which its name is not registered again
@@ -54,7 +55,7 @@ pub struct NbtClient {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum NbtLife {
+enum NbtLifecycle {
     Off,
     Running,
     Stopping,
@@ -62,7 +63,7 @@ enum NbtLife {
 }
 
 /// The timer that expires next, with the index of its name, query or status request.
-enum NbtDue {
+enum NbtTimer {
     Name(usize),
     Query(usize),
     Status(usize),
@@ -109,15 +110,15 @@ impl NbtClient {
             names: Vec::new(),
             queries: Vec::new(),
             cache: Cache::default(),
-            errands: None,
+            pending: None,
             more_addresses: more.into(),
             choice: ServerChoice::new(),
-            stray: 0,
+            stray_responses: 0,
             release_refresh_at: SimTime::ZERO,
             next_due: SimTime::MAX,
             address,
             next_id: first_id,
-            life: NbtLife::Off,
+            lifecycle: NbtLifecycle::Off,
             granted: false,
             server_name_lost: false,
             adapters_forgotten: false,
@@ -188,15 +189,15 @@ impl NbtClient {
             + self.queries.capacity() * size_of::<Query>()
             + size_of_val(&*self.more_addresses)
             + self.cache.heap_bytes()
-            + self.errands.as_ref().map_or(0, |errands| errands.memory_bytes())
+            + self.pending.as_ref().map_or(0, |errands| errands.memory_bytes())
     }
 
     pub(super) fn is_up(&self) -> bool {
-        matches!(self.life, NbtLife::Running | NbtLife::Stopping)
+        matches!(self.lifecycle, NbtLifecycle::Running | NbtLifecycle::Stopping)
     }
 
     pub(super) fn is_running(&self) -> bool {
-        self.life == NbtLife::Running
+        self.lifecycle == NbtLifecycle::Running
     }
 
     /// Returns the configured servers, truncated to the number that this version supports.
@@ -209,12 +210,12 @@ impl NbtClient {
     }
 
     /// Returns whether the node uses name servers and may contact them now.
-    pub(super) fn can_ask(&self, now: SimTime) -> bool {
-        self.will_ask() && (self.config.profile.daemon.is_some() || !self.choice.pauses(now))
+    pub(super) fn can_use_servers_now(&self, now: SimTime) -> bool {
+        self.uses_servers() && (self.config.profile.daemon.is_some() || !self.choice.is_paused(now))
     }
 
     /// Returns whether the node uses name servers, even if it is currently pausing.
-    pub(super) fn will_ask(&self) -> bool {
+    pub(super) fn uses_servers(&self) -> bool {
         self.node_type() != NodeType::B && self.server_count() > 0 && !self.choice.given_up
     }
 
@@ -339,7 +340,7 @@ impl NbtClient {
         if held.state != state {
             held.state = state;
             out.push(held.state_output());
-            self.tell_if_held(index, out);
+            self.report_if_held(index, out);
         }
     }
 
@@ -357,10 +358,10 @@ impl NbtClient {
     }
 
     fn boot(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        if self.life != NbtLife::Off {
+        if self.lifecycle != NbtLifecycle::Off {
             return;
         }
-        self.life = NbtLife::Running;
+        self.lifecycle = NbtLifecycle::Running;
         if !self.config.profile.preloads_before_network {
             self.preload(Vec::new(), now);
         }
@@ -372,23 +373,24 @@ impl NbtClient {
 
     fn shut_down(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if !self.is_running() {
-            if self.life == NbtLife::Off {
-                self.life = NbtLife::Stopping;
+            if self.lifecycle == NbtLifecycle::Off {
+                self.lifecycle = NbtLifecycle::Stopping;
                 self.names.clear();
             }
             return;
         }
-        self.life = NbtLife::Stopping;
+        self.lifecycle = NbtLifecycle::Stopping;
         self.choice.probe_at = SimTime::MAX;
         for query in std::mem::take(&mut self.queries) {
-            self.answer(&query, Resolution::NotFound, Answered::Nobody, now, out);
+            self.answer(&query, Resolution::NotFound, AnswerSource::NotAsked, now, out);
         }
         self.give_up_statuses(now, out);
         let releases_all = self.config.profile.releases_all_at_shutdown;
         let stays = |suffix| {
             matches!(suffix, Suffix::WORKSTATION | Suffix::MESSENGER | Suffix::DOMAIN_CONTROLLERS)
         };
-        self.names.retain(|held| releases_all || held.is_leaving() || !stays(held.name.suffix()));
+        self.names
+            .retain(|held| releases_all || held.is_being_released() || !stays(held.name.suffix()));
         self.release_where(now, out, |_| true);
     }
 
@@ -414,7 +416,7 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        if matches!(self.life, NbtLife::Stopping | NbtLife::Stopped) {
+        if matches!(self.lifecycle, NbtLifecycle::Stopping | NbtLifecycle::Stopped) {
             return;
         }
         if self.server_name_lost && startup.name.suffix() == Suffix::SERVER {
@@ -423,7 +425,7 @@ impl NbtClient {
         if let Some(index) = self.find_on(&startup.name, adapter) {
             let held = &mut self.names[index];
             held.users = held.users.saturating_add(1);
-            if held.is_leaving() {
+            if held.is_being_released() {
                 held.after_release = AfterRelease::ClaimAgain;
                 held.users = 1;
             } else if held.state == NameState::Conflict {
@@ -462,18 +464,18 @@ impl NbtClient {
     }
 
     /// Claims all names again under the current address, servers and configuration.
-    fn claim_anew(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn reclaim_all(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if !self.is_up() {
             return;
         }
-        self.tell_settings(out);
+        self.report_settings(out);
         for index in (0..self.names.len()).rev() {
-            if self.names[index].is_leaving() {
+            if self.names[index].is_being_released() {
                 self.restart_release(index, now, out);
             } else {
                 // A name in conflict is tried again too (MS-NBTE 3.1.7).
                 self.set_state(index, NameState::Registering, out);
-                self.plan_claim(index, now);
+                self.schedule_claim(index, now);
             }
         }
         self.restart_queries(now, out);
@@ -487,16 +489,16 @@ impl NbtClient {
         if !self.is_up() {
             return;
         }
-        self.tell_settings(out);
+        self.report_settings(out);
         for index in (0..self.names.len()).rev() {
-            if self.names[index].is_leaving() {
+            if self.names[index].is_being_released() {
                 self.restart_release(index, now, out);
             } else if self.names[index].state != NameState::Conflict {
                 let waits_for_its_service = self.names[index].phase == NamePhase::Idle
                     && self.names[index].state == NameState::Registering
                     && self.names[index].timer != SimTime::MAX;
                 if !waits_for_its_service {
-                    self.plan_claim(index, now);
+                    self.schedule_claim(index, now);
                 }
             }
         }
@@ -525,8 +527,8 @@ impl NbtClient {
         for index in (0..self.names.len()).rev() {
             if self.names[index].state == NameState::Conflict {
                 self.set_state(index, NameState::Registering, out);
-                self.plan_claim(index, now);
-            } else if !self.names[index].is_leaving() {
+                self.schedule_claim(index, now);
+            } else if !self.names[index].is_being_released() {
                 self.begin_release(index, AfterRelease::ClaimAgain, now, out);
             }
         }
@@ -534,24 +536,24 @@ impl NbtClient {
 
     /// Returns the earliest timer. Ties go to names in table order, then queries, then status
     /// requests, then the probe.
-    fn first_due(&self) -> Option<(SimTime, NbtDue)> {
+    fn first_due(&self) -> Option<(SimTime, NbtTimer)> {
         if !self.is_up() {
             return None;
         }
-        let mut first = (self.choice.probe_at, NbtDue::Probe);
-        if let Some((at, index)) = self.errands.as_ref().and_then(|errands| errands.first_status())
+        let mut first = (self.choice.probe_at, NbtTimer::Probe);
+        if let Some((at, index)) = self.pending.as_ref().and_then(|errands| errands.first_status())
             && at <= first.0
         {
-            first = (at, NbtDue::Status(index));
+            first = (at, NbtTimer::Status(index));
         }
         for (index, query) in self.queries.iter().enumerate().rev() {
             if query.timer <= first.0 {
-                first = (query.timer, NbtDue::Query(index));
+                first = (query.timer, NbtTimer::Query(index));
             }
         }
         for (index, held) in self.names.iter().enumerate().rev() {
             if held.timer <= first.0 {
-                first = (held.timer, NbtDue::Name(index));
+                first = (held.timer, NbtTimer::Name(index));
             }
         }
         (first.0 != SimTime::MAX).then_some(first)
@@ -559,7 +561,7 @@ impl NbtClient {
 
     /// Handles every expired timer. The loop ends because each step uses up a try, or moves or
     /// removes its deadline.
-    fn act(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn run_due_timers(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         self.next_due = SimTime::MAX;
         while let Some((at, due)) = self.first_due() {
             if at > now {
@@ -567,14 +569,14 @@ impl NbtClient {
                 break;
             }
             match due {
-                NbtDue::Name(index) => self.name_due(index, now, out),
-                NbtDue::Query(index) => self.query_due(index, now, out),
-                NbtDue::Status(index) => self.status_due(index, now, out),
-                NbtDue::Probe => self.probe_due(now, out),
+                NbtTimer::Name(index) => self.name_due(index, now, out),
+                NbtTimer::Query(index) => self.query_due(index, now, out),
+                NbtTimer::Status(index) => self.status_due(index, now, out),
+                NbtTimer::Probe => self.probe_due(now, out),
             }
         }
-        if self.life == NbtLife::Stopping && self.names.is_empty() {
-            self.life = NbtLife::Stopped;
+        if self.lifecycle == NbtLifecycle::Stopping && self.names.is_empty() {
+            self.lifecycle = NbtLifecycle::Stopped;
             out.push(NbtOutput::Stopped);
         }
     }
@@ -582,12 +584,12 @@ impl NbtClient {
     /// Handles the expiry of the timer of the name at `index`.
     fn name_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let held = &self.names[index];
-        let tries = held.patience().tries(&self.config.profile);
+        let tries = held.retry_policy().tries(&self.config.profile);
         match held.phase {
             NamePhase::Idle => self.begin_due(index, now, out),
             // Captures show that Windows broadcasts a release once, not three times as in RFC 1002
             // 5.1.1.4.
-            NamePhase::ReleaseBroadcast => self.released(index, now, out),
+            NamePhase::ReleaseBroadcast => self.finish_release(index, now, out),
             NamePhase::Overwrite => self.claimed_by_broadcast(index, now, out),
             _ if held.tries < tries => self.send_request(index, now, out),
             NamePhase::ClaimBroadcast => self.claim_unopposed(index, now, out),
@@ -604,7 +606,9 @@ impl NbtClient {
             NameState::Registered { by: Registrar::Wins(_) } if !held.claim_again => {
                 self.sweep(now, out);
             }
-            NameState::Registered { by: Registrar::Broadcast } => self.claim_group(now, out),
+            NameState::Registered { by: Registrar::Broadcast } => {
+                self.reclaim_broadcast_names(now, out)
+            }
             NameState::Registered { .. } | NameState::Registering => {
                 self.begin_claim(index, now, out);
             }
@@ -617,10 +621,10 @@ impl NbtClient {
     /// Schedules a retry for a name that no server has accepted.
     pub(super) fn retry_later(&mut self, index: usize, now: SimTime) {
         let wait = self.config.profile.retry_wait(self.granted);
-        let asks = self.will_ask() && self.claims_as(index) != NodeType::B;
+        let asks = self.uses_servers() && self.claims_as(index) != NodeType::B;
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
-        held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
+        held.timer = if asks { now + nonzero_wait(wait) } else { SimTime::MAX };
     }
 }
 
@@ -638,9 +642,9 @@ impl Machine for NbtClient {
                     self.receive(from, broadcast, packet, now, out);
                 }
             }
-            NbtInput::Overheard { from, subnet, bytes } => {
+            NbtInput::Sniffed { from, subnet, bytes } => {
                 if let Ok(packet) = &NamePacket::decode(bytes) {
-                    self.overhear(from, subnet, packet, now, out);
+                    self.sniff(from, subnet, packet, now, out);
                 }
             }
             NbtInput::Decoded { from, packet } => self.receive(from, false, packet, now, out),
@@ -649,22 +653,23 @@ impl Machine for NbtClient {
             }
             NbtInput::Call(call) => self.call(call, now, out),
             NbtInput::AddName { name, kind } => {
-                self.add_name(StartupName::later(name, kind), ALL_ADAPTERS, now, out);
+                self.add_name(StartupName::after_startup(name, kind), ALL_ADAPTERS, now, out);
             }
             NbtInput::RemoveName { name } => self.remove_name(&name, ALL_ADAPTERS, now, out),
             NbtInput::LogOn { user } => {
                 let name = user.with_suffix(Suffix::MESSENGER);
-                let name = StartupName { user: true, ..StartupName::later(name, NameUse::Unique) };
+                let name =
+                    StartupName { user: true, ..StartupName::after_startup(name, NameUse::Unique) };
                 self.add_name(name, ALL_ADAPTERS, now, out);
             }
-            NbtInput::LogOff => self.release_where(now, out, |held| held.of_user),
+            NbtInput::LogOff => self.release_where(now, out, |held| held.is_user_name),
             NbtInput::AddressChanged { address, servers } => {
                 if self.is_up() && self.config.profile.releases_on_address_change {
                     self.release_old_address(out);
                 }
                 self.address = address;
                 self.replace_servers(servers);
-                self.claim_anew(now, out);
+                self.reclaim_all(now, out);
             }
             NbtInput::SetServers { servers } => self.set_servers(servers, now, out),
             NbtInput::Configure { config } => {
@@ -672,7 +677,7 @@ impl Machine for NbtClient {
                     self.cache.purge();
                 }
                 (self.config, self.choice) = (config, ServerChoice::new());
-                self.claim_anew(now, out);
+                self.reclaim_all(now, out);
             }
             NbtInput::Purge => self.cache.purge(),
             NbtInput::Reload => {
@@ -681,11 +686,11 @@ impl Machine for NbtClient {
             }
             NbtInput::ReleaseRefresh => self.release_refresh(now, out),
         }
-        self.act(now, out);
+        self.run_due_timers(now, out);
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut Outbox<NbtOutput>) {
-        self.act(now.time, out);
+        self.run_due_timers(now.time, out);
     }
 
     #[inline]

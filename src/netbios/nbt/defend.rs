@@ -11,7 +11,7 @@
 
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase};
-use super::planted::NbtMistake;
+use super::planted::NbtInjectedBug;
 use super::types::{NameState, NbtOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
@@ -115,7 +115,7 @@ impl NbtClient {
         let Some(index) = self.held_for(name, from) else {
             return;
         };
-        if self.config.profile.planted.contains(&NbtMistake::NoDefence) {
+        if self.config.profile.planted.contains(&NbtInjectedBug::NoDefence) {
             return;
         }
         let both_groups = claimed.flags.is_group() && self.names[index].is_group();
@@ -182,7 +182,7 @@ impl NbtClient {
             name: held.name,
             flags: NameFlags::active(held.is_group(), node_type)
                 .with_conflict(held.state == NameState::Conflict)
-                .with_deregistering(held.is_leaving()),
+                .with_deregistering(held.is_being_released()),
         };
         let shown = |held: &&LocalName| {
             held.state != NameState::Registering || held.phase == NamePhase::Release

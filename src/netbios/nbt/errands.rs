@@ -9,7 +9,7 @@ use winstorm_wire::name_calls::FoundDomainMaster;
 
 /// The claims and requests that are in progress for another service or for LMHOSTS.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Errands {
+pub(super) struct PendingWork {
     pub claims: Vec<CallerClaim>,
     pub statuses: Vec<StatusRequest>,
     /// The domain masters that have answered so far, each with the request number of its list.
@@ -26,21 +26,21 @@ pub(super) struct CallerClaim {
     pub name: NetbiosName,
     pub adapter: u8,
     /// Whether the service has been notified that the name is held.
-    pub told: bool,
+    pub notified: bool,
 }
 
 /// The progress of one pass through the LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct FileReading {
+pub(super) struct LmhostsScan {
     /// The transaction ID of the waiting query, or `None` when preloading `#PRE` lines.
     pub query: Option<u16>,
     /// The servers of included files that have been tried so far, and whether each answered.
     pub tried: Vec<(FileServer, bool)>,
 }
 
-impl FileReading {
+impl LmhostsScan {
     /// Returns whether `server` answered, or `None` if it has not been tried.
-    pub fn reaches(&self, server: FileServer) -> Option<bool> {
+    pub fn is_reachable(&self, server: FileServer) -> Option<bool> {
         self.tried.iter().find(|(tried, _)| *tried == server).map(|&(_, answered)| answered)
     }
 }
@@ -53,7 +53,7 @@ pub(super) enum StatusPurpose {
     /// The host is a candidate for the domain master list with this request number.
     DomainList(u32),
     /// The host serves a file that LMHOSTS includes.
-    File(FileReading),
+    File(LmhostsScan),
 }
 
 /// An outstanding node status request.
@@ -67,7 +67,7 @@ pub(super) struct StatusRequest {
     pub timer: SimTime,
 }
 
-impl Errands {
+impl PendingWork {
     /// Returns the deadline and index of the node status request that is due next.
     pub fn first_status(&self) -> Option<(SimTime, usize)> {
         self.statuses.iter().map(|status| status.timer).zip(0..).min()
@@ -75,7 +75,7 @@ impl Errands {
 
     /// Returns the memory used, in bytes.
     pub fn memory_bytes(&self) -> usize {
-        size_of::<Errands>()
+        size_of::<PendingWork>()
             + size_of_val(&*self.claims)
             + size_of_val(&*self.statuses)
             + size_of_val(&*self.masters)

@@ -78,7 +78,7 @@ pub struct StartupName {
 
 impl StartupName {
     /// Creates a name that a service claims after the host has started.
-    pub(super) fn later(name: NetbiosName, kind: NameUse) -> StartupName {
+    pub(super) fn after_startup(name: NetbiosName, kind: NameUse) -> StartupName {
         StartupName { name, kind, service: 0, user: false }
     }
 }

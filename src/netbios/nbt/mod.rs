@@ -52,13 +52,14 @@ pub use cache::ADDRESSES_MAX;
 pub use choice::{OwnSubnet, choose_address};
 pub use client::{NAMES_MAX, NbtClient};
 pub use identity::{Identity, NamedService, Role, StartupName};
-pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsFlaw};
+pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};
 pub use patience::NameDaemon;
-pub use planted::NbtMistake;
+pub use planted::NbtInjectedBug;
 pub use profile::{NbtProfile, ReturnRule};
 pub use resolve::QUERIES_MAX;
 pub use types::{
-    Answered, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar, Resolution,
+    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
+    Resolution,
 };
 
 #[cfg(test)]

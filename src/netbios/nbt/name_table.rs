@@ -1,7 +1,7 @@
 //! The local name table: each name's kind, state and operation in progress.
 
 use super::identity::StartupName;
-use super::patience::Patience;
+use super::patience::RetryPolicy;
 use super::types::{NameState, NameUse, NbtOutput, Registrar};
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
@@ -55,7 +55,7 @@ pub(super) struct LocalName {
     /// Index of the server to which the request was sent.
     pub server: u8,
     /// Number of servers that were tried before the current one.
-    pub turns: u8,
+    pub servers_tried: u8,
     /// Times the request was sent to this server, or broadcast.
     pub tries: u8,
     /// The adapter that has the name, or `ALL_ADAPTERS`.
@@ -67,7 +67,7 @@ pub(super) struct LocalName {
     /// The position of the name's service in the start order.
     pub service: u8,
     /// Whether the name belongs to the user and is released at logoff.
-    pub of_user: bool,
+    pub is_user_name: bool,
     /// Whether the last refresh reached no server, in which case the timer is for a retry.
     pub failed: bool,
     /// Whether the next operation is a claim although the name is registered, because the servers
@@ -95,13 +95,13 @@ impl LocalName {
             ttl: TTL_FOREVER,
             id: 0,
             server: 0,
-            turns: 0,
+            servers_tried: 0,
             tries: 0,
             adapter: ALL_ADAPTERS,
             address: 0,
             users: 1,
             service: startup.service,
-            of_user: startup.user,
+            is_user_name: startup.user,
             failed: false,
             claim_again: false,
         }
@@ -109,11 +109,11 @@ impl LocalName {
 
     /// Whether the host holds the name and may use and defend it.
     pub fn is_held(&self) -> bool {
-        matches!(self.state, NameState::Registered { .. }) && !self.is_leaving()
+        matches!(self.state, NameState::Registered { .. }) && !self.is_being_released()
     }
 
     /// Whether the name is being released.
-    pub fn is_leaving(&self) -> bool {
+    pub fn is_being_released(&self) -> bool {
         matches!(self.phase, NamePhase::Release | NamePhase::ReleaseBroadcast)
     }
 
@@ -128,7 +128,7 @@ impl LocalName {
     }
 
     /// Returns whether the outstanding request was sent to a server.
-    pub fn asks_server(&self) -> bool {
+    pub fn awaits_server(&self) -> bool {
         matches!(
             self.phase,
             NamePhase::Claim | NamePhase::Refresh | NamePhase::Probe | NamePhase::Release
@@ -136,12 +136,12 @@ impl LocalName {
     }
 
     /// Returns the retry policy for the outstanding request.
-    pub fn patience(&self) -> Patience {
+    pub fn retry_policy(&self) -> RetryPolicy {
         match self.phase {
-            _ if !self.asks_server() => Patience::Broadcast,
-            _ if self.turns > 0 => Patience::PassedOn,
-            NamePhase::Refresh => Patience::Refresh,
-            _ => Patience::Change,
+            _ if !self.awaits_server() => RetryPolicy::Broadcast,
+            _ if self.servers_tried > 0 => RetryPolicy::Fallback,
+            NamePhase::Refresh => RetryPolicy::Refresh,
+            _ => RetryPolicy::Change,
         }
     }
 

@@ -3,7 +3,7 @@
 
 /// A bug that can be injected into a NetBT client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum NbtMistake {
+pub enum NbtInjectedBug {
     /// The client stays silent when a neighbour claims one of its names.
     NoDefence,
     /// The client tries no other server when the one in use does not answer a claim or refresh.

@@ -5,7 +5,7 @@
 //! that has no published source is marked as chosen in the field's comment.
 
 use super::patience::NameDaemon;
-use super::planted::NbtMistake;
+use super::planted::NbtInjectedBug;
 use winstorm_base::SimDuration;
 
 /// The policy by which a client returns to its configured primary server after switching to another
@@ -41,7 +41,7 @@ pub struct NbtProfile {
     /// The version's name in scenario files.
     pub label: &'static str,
     /// The bugs that the scenario has injected.
-    pub planted: Vec<NbtMistake>,
+    pub planted: Vec<NbtInjectedBug>,
     /// Time to wait for a response from a name server (NameSrvQueryTimeout).
     pub server_timeout: SimDuration,
     /// Number of requests sent to a server before it is considered unresponsive
@@ -357,8 +357,8 @@ impl NbtProfile {
             server_tries: 4,
             daemon: Some(NameDaemon {
                 refresh_tries: 1,
-                passed_on_tries: 2,
-                lingers: SimDuration::from_secs(2),
+                fallback_tries: 2,
+                final_extra_wait: SimDuration::from_secs(2),
                 program_tries: 2,
                 program_broadcast: SimDuration::from_millis(250),
                 program_timeout: SimDuration::from_secs(1),

@@ -22,7 +22,7 @@ const PROXY_QUERIES_MAX: usize = super::resolve::QUERIES_MAX / 2;
 
 impl NbtClient {
     /// Handles a broadcast about any name in the proxy agent.
-    pub(super) fn overhear(
+    pub(super) fn sniff(
         &mut self,
         from: SocketAddrV4,
         subnet: OwnSubnet,
@@ -45,7 +45,7 @@ impl NbtClient {
         let claimed = packet.additional.as_ref().and_then(|record| record.entries().next());
         match (packet.flags.opcode(), claimed) {
             (Opcode::Query, _) => {
-                let known = self.known_to_proxy(*name, now, out);
+                let known = self.proxy_lookup(*name, now, out);
                 // Neighbours answer for themselves.
                 let is_near = |entry: &NbEntry| {
                     entry.address.is_broadcast() || entry.address & subnet.mask == subnet.network
@@ -60,7 +60,7 @@ impl NbtClient {
             (Opcode::Registration, Some(claimed))
                 if self.config.profile.proxy_checks_claims && !claimed.flags.is_group() =>
             {
-                let known = self.known_to_proxy(*name, now, out);
+                let known = self.proxy_lookup(*name, now, out);
                 if let Some(&holder) = known.first()
                     && known.iter().all(|entry| entry.address != claimed.address)
                 {
@@ -84,7 +84,7 @@ impl NbtClient {
 
     /// Returns the cached entries for `name`. On a cache miss, starts a server query and returns an
     /// empty list.
-    fn known_to_proxy(
+    fn proxy_lookup(
         &mut self,
         name: NetbiosName,
         now: SimTime,
@@ -100,7 +100,7 @@ impl NbtClient {
         }
         let query = Query::new(QueryOwner::Proxy, name, now);
         let has_room = self.queries.len() < PROXY_QUERIES_MAX;
-        if has_room && !self.queries.iter().any(|other| other.goes_with(&query)) {
+        if has_room && !self.queries.iter().any(|other| other.shares_answer_with(&query)) {
             self.resolve(query, now, out);
         }
         Vec::new()

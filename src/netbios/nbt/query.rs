@@ -1,10 +1,10 @@
 //! The state of an outstanding lookup and its requester.
 
 use super::name_table::ALL_ADAPTERS;
-use super::patience::Patience;
+use super::patience::RetryPolicy;
 use winstorm_base::SimTime;
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::LookupPart;
+use winstorm_wire::name_calls::LookupSources;
 
 /// The requester of a lookup, with the request number that its answer carries.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -12,7 +12,7 @@ pub(super) enum QueryOwner {
     /// A user program.
     Program(u32),
     /// A user program that goes through the host's resolver.
-    Resolver(u32, LookupPart),
+    Resolver(u32, LookupSources),
     /// Another service on the host.
     Service(u32),
     /// Another service on the host, which is building the list of domain masters.
@@ -39,7 +39,7 @@ pub(super) enum QueryPhase {
 /// An outstanding lookup.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Query {
-    pub asker: QueryOwner,
+    pub owner: QueryOwner,
     /// The adapter that broadcasts the query, or `ALL_ADAPTERS`.
     pub adapter: u8,
     pub name: NetbiosName,
@@ -47,13 +47,13 @@ pub(super) struct Query {
     /// Whether the server in use failed to respond to this query.
     pub current_failed: bool,
     /// Whether any server has responded to this query, even negatively.
-    pub heard: bool,
+    pub server_responded: bool,
     /// Whether the query has been sent to a server.
     pub asked: bool,
     pub id: u16,
     pub server: u8,
     /// Number of servers that were tried before the current one.
-    pub turns: u8,
+    pub servers_tried: u8,
     pub tries: u8,
     pub timer: SimTime,
     pub started: SimTime,
@@ -63,16 +63,16 @@ impl Query {
     /// Creates a query that has not been sent yet.
     pub fn new(asker: QueryOwner, name: NetbiosName, now: SimTime) -> Query {
         Query {
-            asker,
+            owner: asker,
             adapter: ALL_ADAPTERS,
             name,
             phase: QueryPhase::Follow,
             current_failed: false,
-            heard: false,
+            server_responded: false,
             asked: false,
             id: 0,
             server: 0,
-            turns: 0,
+            servers_tried: 0,
             tries: 0,
             timer: SimTime::MAX,
             started: now,
@@ -80,22 +80,22 @@ impl Query {
     }
 
     /// Returns the retry policy for the query's current request.
-    pub fn patience(&self) -> Patience {
+    pub fn retry_policy(&self) -> RetryPolicy {
         match self.phase {
-            QueryPhase::Broadcast if self.is_of_program() => Patience::ProgramBroadcast,
-            QueryPhase::Broadcast => Patience::Broadcast,
-            _ if self.is_of_program() => Patience::ProgramQuery,
-            _ => Patience::ServiceQuery,
+            QueryPhase::Broadcast if self.is_from_program() => RetryPolicy::ProgramBroadcast,
+            QueryPhase::Broadcast => RetryPolicy::Broadcast,
+            _ if self.is_from_program() => RetryPolicy::ProgramQuery,
+            _ => RetryPolicy::ServiceQuery,
         }
     }
 
     /// Returns whether a user program requested the query.
-    pub fn is_of_program(&self) -> bool {
-        matches!(self.asker, QueryOwner::Program(_) | QueryOwner::Resolver(..))
+    pub fn is_from_program(&self) -> bool {
+        matches!(self.owner, QueryOwner::Program(_) | QueryOwner::Resolver(..))
     }
 
     /// Returns whether one answer satisfies both queries.
-    pub fn goes_with(&self, other: &Query) -> bool {
+    pub fn shares_answer_with(&self, other: &Query) -> bool {
         self.name == other.name
             && self.adapter == other.adapter
             && self.is_for_servers() == other.is_for_servers()
@@ -103,16 +103,16 @@ impl Query {
     }
 
     /// Returns the sources that the query may consult.
-    pub fn part(&self) -> LookupPart {
-        match self.asker {
+    pub fn part(&self) -> LookupSources {
+        match self.owner {
             QueryOwner::Resolver(_, part) => part,
-            _ if self.is_for_servers() => LookupPart::Servers,
-            _ => LookupPart::All,
+            _ if self.is_for_servers() => LookupSources::Servers,
+            _ => LookupSources::All,
         }
     }
 
     /// Returns whether the query consults only servers, and not even LMHOSTS.
     pub fn is_for_servers(&self) -> bool {
-        matches!(self.asker, QueryOwner::Proxy | QueryOwner::DomainList(_))
+        matches!(self.owner, QueryOwner::Proxy | QueryOwner::DomainList(_))
     }
 }

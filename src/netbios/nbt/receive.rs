@@ -5,7 +5,7 @@
 
 use super::client::NbtClient;
 use super::name_table::NamePhase;
-use super::planted::NbtMistake;
+use super::planted::NbtInjectedBug;
 use super::query::QueryPhase;
 use super::types::NbtOutput;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -50,7 +50,7 @@ impl NbtClient {
             return;
         }
         if packet.flags.is_response() && !packet.is_about(&name, scope) {
-            self.stray += 1;
+            self.stray_responses += 1;
             return;
         }
         if !packet.flags.is_response() {
@@ -63,7 +63,7 @@ impl NbtClient {
         } else if !self.receive_answer(packet, &name, from, now, out)
             && !self.receive_demand(packet, &name, from, out)
         {
-            self.stray += 1;
+            self.stray_responses += 1;
         }
     }
 
@@ -106,17 +106,17 @@ impl NbtClient {
             return false;
         }
         let is_deaf = self.names[index].phase == NamePhase::Claim
-            && self.config.profile.planted.contains(&NbtMistake::IgnoresRefusal);
+            && self.config.profile.planted.contains(&NbtInjectedBug::IgnoresRefusal);
         let accepted = rcode == Rcode::Ok || is_deaf;
         if releases {
             self.release_answered(index, accepted, now, out);
         } else if !accepted {
-            self.was_refused(index, rcode, from, now, out);
+            self.on_refused(index, rcode, from, now, out);
         } else if self.names[index].is_claimed_by_broadcast() {
             return false; // nobody on the subnet grants names
         } else {
             let ttl = packet.answer.as_ref().map_or(0, |record| record.ttl);
-            self.was_granted(index, ttl, now, out);
+            self.on_granted(index, ttl, now, out);
         }
         true
     }
@@ -126,7 +126,7 @@ impl NbtClient {
     fn outstanding_name(&self, id: u16, name: &NetbiosName, from: Ipv4Addr) -> Option<usize> {
         let index = self.names.iter().position(|held| held.id == id && held.name == *name)?;
         let held = &self.names[index];
-        let may_answer = if held.asks_server() {
+        let may_answer = if held.awaits_server() {
             self.server_list()[usize::from(held.server)] == from
         } else {
             held.is_claimed_by_broadcast()
@@ -178,7 +178,7 @@ impl NbtClient {
     ) -> bool {
         let until = now + self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
         if let Some(index) = self.outstanding_name(packet.id, name, from)
-            && self.names[index].asks_server()
+            && self.names[index].awaits_server()
         {
             self.names[index].timer = until;
             return true;

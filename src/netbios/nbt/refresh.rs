@@ -8,7 +8,7 @@
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
-use super::servers::at_least;
+use super::servers::nonzero_wait;
 use super::types::{NameState, NbtOutput};
 use winstorm_base::{Outbox, SimDuration, SimTime};
 
@@ -28,7 +28,7 @@ impl NbtClient {
             let waits = held.phase == NamePhase::Idle && held.is_at_server();
             if waits && !held.failed && !held.claim_again {
                 let wait = wait.filter(|_| !skips || held.is_group());
-                held.timer = wait.map_or(SimTime::MAX, |wait| held.granted_at + at_least(wait));
+                held.timer = wait.map_or(SimTime::MAX, |wait| held.granted_at + nonzero_wait(wait));
             }
         }
     }
@@ -69,7 +69,7 @@ impl NbtClient {
         let sweep = self.config.profile.sweep;
         let until = now + self.lowest_ttl().map_or(sweep, |ttl| sweep.min(ttl / 8));
         let rule = self.config.profile.return_rule;
-        let can_ask = self.can_ask(now);
+        let can_ask = self.can_use_servers_now(now);
         let servers = [false, true].map(|failed| self.refresh_server(failed));
         if can_ask && let ReturnRule::Cycle { tries, .. } = rule {
             let round = u16::from(tries.max(1)) * u16::from(self.server_count().max(1));
@@ -84,7 +84,7 @@ impl NbtClient {
             }
             if self.has_expired(index, now) {
                 self.set_state(index, NameState::Registering, out);
-                self.plan_claim(index, now);
+                self.schedule_claim(index, now);
             } else if can_ask {
                 let server = servers[usize::from(held.failed)];
                 self.names[index].address = 0;
@@ -107,7 +107,7 @@ impl NbtClient {
     ) {
         if self.has_expired(index, now) {
             self.set_state(index, NameState::Registering, out);
-            self.plan_claim(index, now);
+            self.schedule_claim(index, now);
             return;
         }
         let profile = &self.config.profile;
@@ -116,12 +116,12 @@ impl NbtClient {
             _ => profile.sweep,
         };
         let reclaims = profile.reclaims_after_ttl;
-        let asks = self.will_ask();
+        let asks = self.uses_servers();
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
         held.address = 0;
         held.failed = true;
-        held.timer = if asks { now + at_least(wait) } else { SimTime::MAX };
+        held.timer = if asks { now + nonzero_wait(wait) } else { SimTime::MAX };
         if reclaims && held.ttl != TTL_FOREVER {
             let end = held.granted_at + SimDuration::from_secs(u64::from(held.ttl));
             held.timer = held.timer.min(end);
@@ -141,7 +141,7 @@ impl NbtClient {
             return self.use_server(0, now, out);
         }
         self.choice.spend_probe(self.config.profile.return_rule, now);
-        if !self.can_ask(now) {
+        if !self.can_use_servers_now(now) {
             return;
         }
         let idle = |index: &usize| {

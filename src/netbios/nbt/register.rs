@@ -7,9 +7,9 @@
 
 use super::client::NbtClient;
 use super::name_table::{NamePhase, TTL_FOREVER};
-use super::planted::NbtMistake;
+use super::planted::NbtInjectedBug;
 use super::profile::ReturnRule;
-use super::servers::ServerStanding;
+use super::servers::FailbackState;
 use super::types::{NameState, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Outbox, SimDuration, SimTime};
@@ -21,7 +21,7 @@ const EVENT_DUPLICATE: u16 = 4319;
 
 impl NbtClient {
     /// Schedules an immediate claim for the name at `index`.
-    pub(super) fn plan_claim(&mut self, index: usize, now: SimTime) {
+    pub(super) fn schedule_claim(&mut self, index: usize, now: SimTime) {
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
         held.timer = now;
@@ -31,7 +31,7 @@ impl NbtClient {
 
     /// Begins a claim by the procedure of the node type.
     pub(super) fn begin_claim(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let can_ask = self.can_ask(now);
+        let can_ask = self.can_use_servers_now(now);
         let held = &mut self.names[index];
         held.claim_again = false;
         held.failed = false;
@@ -41,14 +41,14 @@ impl NbtClient {
                 self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out)
             }
             _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
-            (_, NodeType::H) => self.claim_unheard(index, now, out),
+            (_, NodeType::H) => self.claim_without_server(index, now, out),
             (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
         }
     }
 
     /// Claims again, in one batch, all names that are registered only by broadcast and are due or
     /// nearly due.
-    pub(super) fn claim_group(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn reclaim_broadcast_names(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let until = now + self.config.profile.retry_wait(self.granted) / 2;
         for index in 0..self.names.len() {
             let held = &self.names[index];
@@ -59,7 +59,7 @@ impl NbtClient {
     }
 
     /// Falls back to broadcast after an H-node has reached no server for a claim.
-    fn claim_unheard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn claim_without_server(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
             self.retry_later(index, now);
         } else {
@@ -77,13 +77,13 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let held = &mut self.names[index];
-        held.turns = 0;
+        held.servers_tried = 0;
         held.phase = phase;
-        self.turn_to(index, server, now, out);
+        self.restart_request(index, server, now, out);
     }
 
     /// Starts a new transaction for the name, after a change of phase, server or address.
-    pub(super) fn turn_to(
+    pub(super) fn restart_request(
         &mut self,
         index: usize,
         server: u8,
@@ -102,7 +102,7 @@ impl NbtClient {
     pub(super) fn send_request(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let (held, profile) = (&mut self.names[index], &self.config.profile);
         held.tries += 1;
-        held.timer = now + held.patience().wait_after(held.tries, profile);
+        held.timer = now + held.retry_policy().wait_after(held.tries, profile);
         let held = &self.names[index];
         let multihomed = !self.addresses_of(index).1.is_empty();
         let write = match held.phase {
@@ -116,12 +116,12 @@ impl NbtClient {
             NamePhase::Claim if multihomed => compose::multihomed_registration,
             NamePhase::Claim | NamePhase::ClaimBroadcast | NamePhase::Idle => compose::registration,
         };
-        if held.asks_server() {
+        if held.awaits_server() {
             let position = held.only_adapter().unwrap_or(held.address);
             let claim = self.claim_of(index, self.address_at(position.into()), false);
             let server = self.server_list()[usize::from(held.server)];
             let (to, bytes) = (SocketAddrV4::new(server, PORT), out.write(|to| write(&claim, to)));
-            out.push(match multihomed && held.is_leaving() && !self.has_address(server) {
+            out.push(match multihomed && held.is_being_released() && !self.has_address(server) {
                 true => NbtOutput::SendFrom { from: claim.address, to, bytes },
                 false => NbtOutput::Send { to, bytes },
             });
@@ -142,7 +142,7 @@ impl NbtClient {
     ) {
         self.names[index].address = 0;
         self.names[index].phase = phase;
-        self.turn_to(index, self.names[index].server, now, out);
+        self.restart_request(index, self.names[index].server, now, out);
     }
 
     /// Returns the contents of a request packet for the name at `index`.
@@ -168,29 +168,29 @@ impl NbtClient {
     ) {
         let count = self.server_count();
         let swaps = self.config.profile.swaps_for_each_name && self.node_type() == NodeType::M;
-        let turns = !self.config.profile.planted.contains(&NbtMistake::NoSecondary);
+        let turns = !self.config.profile.planted.contains(&NbtInjectedBug::NoSecondary);
         let one_server_only = matches!(self.config.profile.return_rule, ReturnRule::Cycle { .. });
         let held = &mut self.names[index];
         match held.phase {
             NamePhase::Probe => self.set_refresh_timer(index),
             NamePhase::Release => self.release_answered(index, false, now, out),
             NamePhase::Refresh if one_server_only => self.refresh_failed(index, now, out),
-            _ if held.turns + 1 < count && turns => {
-                held.turns += 1;
+            _ if held.servers_tried + 1 < count && turns => {
+                held.servers_tried += 1;
                 let mut next = (held.server + 1) % count;
                 if swaps {
                     // If another name has just swapped the servers, this swaps them back.
                     next = (self.choice.current + 1) % count;
                     self.use_server(next, now, out);
                 }
-                self.turn_to(index, next, now, out);
+                self.restart_request(index, next, now, out);
             }
             _ => self.all_servers_failed(index, now, out),
         }
     }
 
     fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        self.choice.all_silent(now, self.config.profile.wins_down);
+        self.choice.mark_all_down(now, self.config.profile.wins_down);
         if self.names[index].phase == NamePhase::Refresh {
             self.refresh_failed(index, now, out);
             return;
@@ -199,7 +199,7 @@ impl NbtClient {
             self.choice.given_up = true;
         }
         match self.claims_as(index) {
-            NodeType::H => self.claim_unheard(index, now, out),
+            NodeType::H => self.claim_without_server(index, now, out),
             _ => self.retry_later(index, now),
         }
     }
@@ -228,7 +228,7 @@ impl NbtClient {
     ) {
         self.set_state(index, NameState::Registered { by: Registrar::Broadcast }, out);
         self.set_refresh_timers();
-        if self.claims_as(index) == NodeType::M && self.can_ask(now) {
+        if self.claims_as(index) == NodeType::M && self.can_use_servers_now(now) {
             self.ask_server(index, NamePhase::Claim, self.choice.current, now, out);
         } else {
             self.retry_later(index, now);
@@ -236,7 +236,7 @@ impl NbtClient {
     }
 
     /// Handles a positive response to a claim, refresh or probe.
-    pub(super) fn was_granted(
+    pub(super) fn on_granted(
         &mut self,
         index: usize,
         ttl: u32,
@@ -256,7 +256,7 @@ impl NbtClient {
             held.address += 1;
             let by = Registrar::Wins(self.server_list()[usize::from(server)]);
             self.set_state(index, NameState::Registered { by }, out);
-            self.turn_to(index, server, now, out);
+            self.restart_request(index, server, now, out);
             return;
         }
         held.phase = NamePhase::Idle;
@@ -282,13 +282,13 @@ impl NbtClient {
         let rule = self.config.profile.return_rule;
         if server == self.choice.current {
             self.choice.down_until = SimTime::ZERO;
-            if phase == NamePhase::Refresh && self.choice.standing == ServerStanding::Hold {
+            if phase == NamePhase::Refresh && self.choice.failback == FailbackState::Hold {
                 // The primary was tried first and did not respond, so probe it for another hour.
                 self.choice.begin_grace(rule, now);
             }
             return;
         }
-        let back = server == 0 && self.choice.standing != ServerStanding::Primary;
+        let back = server == 0 && self.choice.failback != FailbackState::Primary;
         self.use_server(server, now, out);
         if back && self.config.profile.refreshes_all_on_return {
             let primary = NameState::Registered { by: Registrar::Wins(self.server_list()[0]) };
@@ -302,7 +302,7 @@ impl NbtClient {
     }
 
     /// Handles a negative response from a server or, during a broadcast claim, from another host.
-    pub(super) fn was_refused(
+    pub(super) fn on_refused(
         &mut self,
         index: usize,
         rcode: Rcode,
@@ -311,13 +311,13 @@ impl NbtClient {
         out: &mut Outbox<NbtOutput>,
     ) {
         let phase = self.names[index].phase;
-        let from_server = self.names[index].asks_server();
+        let from_server = self.names[index].awaits_server();
         match rcode {
             Rcode::ServerFailure | Rcode::FormatError | Rcode::Unsupported if from_server => {
                 self.server_failed(index, now, out);
             }
             Rcode::NameError if matches!(phase, NamePhase::Refresh | NamePhase::Probe) => {
-                self.plan_claim(index, now);
+                self.schedule_claim(index, now);
             }
             _ => {
                 if from_server {
@@ -344,7 +344,7 @@ impl NbtClient {
         let name = held.name;
         self.set_state(index, NameState::Conflict, out);
         out.push(NbtOutput::Event { id: event, name, from });
-        self.tell_refused(index, from, out);
+        self.report_refused(index, from, out);
         self.set_refresh_timers();
     }
 

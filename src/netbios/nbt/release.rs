@@ -22,7 +22,7 @@ impl NbtClient {
     ) {
         let held = &mut self.names[index];
         held.after_release = after;
-        if held.is_leaving() {
+        if held.is_being_released() {
             return;
         }
         held.claim_again = false;
@@ -33,7 +33,7 @@ impl NbtClient {
         if known && held.state != NameState::Conflict {
             self.restart_release(index, now, out);
         } else {
-            self.released(index, now, out);
+            self.finish_release(index, now, out);
         }
     }
 
@@ -44,7 +44,7 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let can_ask = self.can_ask(now) && self.claims_as(index) != NodeType::B;
+        let can_ask = self.can_use_servers_now(now) && self.claims_as(index) != NodeType::B;
         // `nbtstat -RR` releases at every server, beginning with the configured primary (Q247559).
         let server = match self.names[index].after_release {
             AfterRelease::Remove => self.choice.current,
@@ -54,7 +54,7 @@ impl NbtClient {
             NodeType::P | NodeType::H if can_ask => {
                 self.ask_server(index, NamePhase::Release, server, now, out);
             }
-            NodeType::P => self.released(index, now, out),
+            NodeType::P => self.finish_release(index, now, out),
             NodeType::M if can_ask => {
                 // An M-node does both: it broadcasts one demand, then sends the request to the
                 // server.
@@ -89,23 +89,28 @@ impl NbtClient {
         let held = &mut self.names[index];
         if !skips_others && usize::from(held.address) < more {
             held.address += 1;
-            self.turn_to(index, self.names[index].server, now, out);
-        } else if held.after_release == AfterRelease::ClaimAgain && held.turns + 1 < count {
-            held.turns += 1;
+            self.restart_request(index, self.names[index].server, now, out);
+        } else if held.after_release == AfterRelease::ClaimAgain && held.servers_tried + 1 < count {
+            held.servers_tried += 1;
             held.address = 0;
-            self.turn_to(index, (self.names[index].server + 1) % count, now, out);
+            self.restart_request(index, (self.names[index].server + 1) % count, now, out);
         } else if !accepted
             && held.after_release == AfterRelease::Remove
             && self.releases_as(index) == NodeType::H
         {
             self.begin_broadcast(index, NamePhase::ReleaseBroadcast, now, out);
         } else {
-            self.released(index, now, out);
+            self.finish_release(index, now, out);
         }
     }
 
     /// Completes a release by removing the name or claiming it again.
-    pub(super) fn released(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    pub(super) fn finish_release(
+        &mut self,
+        index: usize,
+        now: SimTime,
+        out: &mut Outbox<NbtOutput>,
+    ) {
         match self.names[index].after_release {
             AfterRelease::Remove => {
                 self.set_state(index, NameState::Released, out);
@@ -115,7 +120,7 @@ impl NbtClient {
             AfterRelease::ClaimAgain => {
                 self.names[index].after_release = AfterRelease::Remove;
                 self.set_state(index, NameState::Registering, out);
-                self.plan_claim(index, now);
+                self.schedule_claim(index, now);
             }
         }
     }
@@ -128,7 +133,7 @@ impl NbtClient {
             let NameState::Registered { by: Registrar::Wins(server) } = held.state else {
                 continue;
             };
-            if held.is_leaving() {
+            if held.is_being_released() {
                 continue;
             }
             self.names[index].id = self.new_id();

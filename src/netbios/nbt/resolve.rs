@@ -4,11 +4,11 @@
 use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
-use super::servers::ServerStanding;
-use super::types::{Answered, NbtOutput, Resolution};
+use super::servers::FailbackState;
+use super::types::{AnswerSource, NbtOutput, Resolution};
 use std::net::Ipv4Addr;
 use winstorm_base::{Outbox, SimTime};
-use winstorm_wire::name_calls::{LookupPart, NameReply};
+use winstorm_wire::name_calls::{LookupSources, NameReply};
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -19,13 +19,14 @@ pub const QUERIES_MAX: usize = 256;
 impl NbtClient {
     /// Starts a lookup, and completes it immediately if no packet is needed.
     pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let nobody = (Resolution::NotFound, Answered::Nobody);
-        let known = if self.is_running() { self.known(&query, now, out) } else { Some(nobody) };
+        let nobody = (Resolution::NotFound, AnswerSource::NotAsked);
+        let known =
+            if self.is_running() { self.resolve_locally(&query, now, out) } else { Some(nobody) };
         let is_full = self.queries.len() >= QUERIES_MAX;
         if let Some((resolution, source)) = known.or(is_full.then_some(nobody)) {
             return self.answer(&query, resolution, source, now, out);
         }
-        let leads = !self.queries.iter().any(|other| other.goes_with(&query));
+        let leads = !self.queries.iter().any(|other| other.shares_answer_with(&query));
         if leads {
             query.id = self.new_id();
         }
@@ -36,30 +37,33 @@ impl NbtClient {
     }
 
     /// Resolves a query from the local names, the preloaded LMHOSTS entries or the cache.
-    fn known(
+    fn resolve_locally(
         &mut self,
         Query { name, adapter, .. }: &Query,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
-    ) -> Option<(Resolution, Answered)> {
+    ) -> Option<(Resolution, AnswerSource)> {
         let own = |index: &usize| self.names[*index].is_held() && !self.names[*index].is_group();
         if let Some(index) = self.find_on(name, *adapter).filter(own) {
             let (first, more) = self.addresses_of(index);
-            return Some((found(first, more, false, out), Answered::Local));
+            return Some((found(first, more, false, out), AnswerSource::Local));
         }
         if let Some(entry) = self.preloaded(*name) {
-            return Some((found(entry.first, &entry.more, entry.group, out), Answered::Lmhosts));
+            return Some((
+                found(entry.first, &entry.more, entry.group, out),
+                AnswerSource::Lmhosts,
+            ));
         }
         let entry = self.cache.get(name, now)?;
-        Some((found(entry.first, &entry.more, entry.group, out), Answered::Cache))
+        Some((found(entry.first, &entry.more, entry.group, out), AnswerSource::Cache))
     }
 
     fn procedure_of(&self, index: usize) -> NodeType {
         let query = &self.queries[index];
         match query.part() {
-            LookupPart::All => self.resolves_as(&query.name),
-            LookupPart::Servers => NodeType::P,
-            LookupPart::Broadcast => NodeType::B,
+            LookupSources::All => self.resolves_as(&query.name),
+            LookupSources::Servers => NodeType::P,
+            LookupSources::Broadcast => NodeType::B,
         }
     }
 
@@ -72,13 +76,13 @@ impl NbtClient {
     }
 
     fn query_servers(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let pauses = self.queries[index].is_of_program() && self.choice.pauses(now);
-        if self.can_ask(now) && !pauses {
-            self.queries[index].turns = 0;
+        let pauses = self.queries[index].is_from_program() && self.choice.is_paused(now);
+        if self.can_use_servers_now(now) && !pauses {
+            self.queries[index].servers_tried = 0;
             self.queries[index].asked = true;
             self.ask(index, Some(self.choice.current), now, out);
         } else {
-            self.servers_are_through(index, now, out);
+            self.servers_exhausted(index, now, out);
         }
     }
 
@@ -97,7 +101,7 @@ impl NbtClient {
         let (query, config) = (&mut self.queries[index], &self.config);
         let to_all = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
-        query.timer = now + query.patience().wait_after(query.tries, &config.profile);
+        query.timer = now + query.retry_policy().wait_after(query.tries, &config.profile);
         let Query { id, name, server, adapter, .. } = *query;
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, to_all, buffer);
         match to_all {
@@ -109,17 +113,17 @@ impl NbtClient {
     /// Handles the expiry of a query's timer.
     pub(super) fn query_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &self.queries[index];
-        let tries = query.patience().tries(&self.config.profile);
-        let asks_one = self.config.profile.daemon.is_some() && !query.is_of_program();
+        let tries = query.retry_policy().tries(&self.config.profile);
+        let asks_one = self.config.profile.daemon.is_some() && !query.is_from_program();
         let asks_next = self.procedure_of(index) == NodeType::M;
         match query.phase {
             QueryPhase::Wait => self.query_next(index, now, out),
             QueryPhase::Follow => self.queries[index].timer = SimTime::MAX,
             QueryPhase::File => {
-                self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out)
+                self.finish(index, Resolution::NotFound, AnswerSource::Lmhosts, now, out)
             }
             _ if query.tries < tries => self.send_query(index, now, out),
-            QueryPhase::Ask if asks_one => self.servers_are_through(index, now, out),
+            QueryPhase::Ask if asks_one => self.servers_exhausted(index, now, out),
             QueryPhase::Ask => self.query_unanswered(index, now, out),
             QueryPhase::Broadcast if asks_next => self.query_servers(index, now, out),
             QueryPhase::Broadcast => self.not_found(index, now, out),
@@ -147,19 +151,19 @@ impl NbtClient {
     fn query_next(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let count = self.server_count();
         let query = &mut self.queries[index];
-        if query.turns + 1 < count {
-            query.turns += 1;
+        if query.servers_tried + 1 < count {
+            query.servers_tried += 1;
             let next = (query.server + 1) % count;
             self.ask(index, Some(next), now, out);
             return;
         }
-        if !query.heard {
-            self.choice.all_silent(now, self.config.profile.wins_down);
+        if !query.server_responded {
+            self.choice.mark_all_down(now, self.config.profile.wins_down);
         }
-        self.servers_are_through(index, now, out);
+        self.servers_exhausted(index, now, out);
     }
 
-    fn servers_are_through(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn servers_exhausted(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         if self.procedure_of(index) == NodeType::H {
             self.ask(index, None, now, out);
         } else {
@@ -173,9 +177,9 @@ impl NbtClient {
         }
         let query = &self.queries[index];
         let source = match query.phase {
-            QueryPhase::Broadcast => Answered::Broadcast,
-            _ if query.asked => Answered::Wins(self.server_list()[usize::from(query.server)]),
-            _ => Answered::Nobody,
+            QueryPhase::Broadcast => AnswerSource::Broadcast,
+            _ if query.asked => AnswerSource::Wins(self.server_list()[usize::from(query.server)]),
+            _ => AnswerSource::NotAsked,
         };
         self.finish(index, Resolution::NotFound, source, now, out);
     }
@@ -185,7 +189,7 @@ impl NbtClient {
         &mut self,
         index: usize,
         entry: CacheEntry,
-        source: Answered,
+        source: AnswerSource,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
@@ -199,12 +203,14 @@ impl NbtClient {
         &mut self,
         index: usize,
         resolution: Resolution,
-        source: Answered,
+        source: AnswerSource,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
         let ended = self.queries[index];
-        while let Some(index) = self.queries.iter().position(|query| query.goes_with(&ended)) {
+        while let Some(index) =
+            self.queries.iter().position(|query| query.shares_answer_with(&ended))
+        {
             let query = self.queries.remove(index);
             self.answer(&query, resolution, source, now, out);
         }
@@ -218,12 +224,12 @@ impl NbtClient {
         &mut self,
         query: &Query,
         resolution: Resolution,
-        source: Answered,
+        source: AnswerSource,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
         let Query { name, started, .. } = *query;
-        match query.asker {
+        match query.owner {
             QueryOwner::Program(request) => {
                 out.push(NbtOutput::Resolved { request, name, resolution, source, started })
             }
@@ -236,10 +242,10 @@ impl NbtClient {
                     addresses.sort_by_key(|&address| self.bits_apart(address));
                 }
                 let by_broadcast = match source {
-                    Answered::Cache => {
+                    AnswerSource::Cache => {
                         self.cache.get(&name, now).is_some_and(|entry| entry.by_broadcast)
                     }
-                    source => source == Answered::Broadcast,
+                    source => source == AnswerSource::Broadcast,
                 };
                 out.push(
                     NameReply::Resolved { request, name, addresses, group, by_broadcast }.into(),
@@ -275,11 +281,12 @@ impl NbtClient {
         // completes immediately and removes its followers.
         let leads = self.queries.iter().filter(|query| query.phase != QueryPhase::Follow);
         for lead in Vec::from_iter(leads.copied()) {
-            let Some(index) = self.queries.iter().position(|query| query.goes_with(&lead)) else {
+            let Some(index) = self.queries.iter().position(|query| query.shares_answer_with(&lead))
+            else {
                 continue;
             };
             let query = &mut self.queries[index];
-            (query.current_failed, query.heard, query.asked) = (false, false, false);
+            (query.current_failed, query.server_responded, query.asked) = (false, false, false);
             self.start_query(index, now, out);
         }
     }
@@ -302,13 +309,13 @@ impl NbtClient {
             return;
         };
         if by_server {
-            self.query_heard(index, now, out);
+            self.note_server_response(index, now, out);
         }
         let more: Box<[Ipv4Addr]> = entries.map(|entry| entry.address).collect();
         let (group, first) = (first.flags.is_group(), first.address);
         let entry =
             CacheEntry { group, by_broadcast: !by_server, more, ..CacheEntry::new(name, first) };
-        let source = if by_server { Answered::Wins(from) } else { Answered::Broadcast };
+        let source = if by_server { AnswerSource::Wins(from) } else { AnswerSource::Broadcast };
         self.finish_with(index, entry, source, now, out);
     }
 
@@ -319,11 +326,11 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        self.query_heard(index, now, out);
+        self.note_server_response(index, now, out);
         let profile = &self.config.profile;
         let more_than_one = self.server_count() > 1;
         if !profile.asks_next_on_negative {
-            self.servers_are_through(index, now, out);
+            self.servers_exhausted(index, now, out);
         } else if !profile.negative_wait.is_zero() && more_than_one {
             let wait = profile.negative_wait;
             let query = &mut self.queries[index];
@@ -336,14 +343,12 @@ impl NbtClient {
 
     /// Records that a server answered a query, and switches to that server if the one in use did
     /// not respond.
-    fn query_heard(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
+    fn note_server_response(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
         let query = &mut self.queries[index];
-        query.heard = true;
+        query.server_responded = true;
         let (failed, server) = (std::mem::take(&mut query.current_failed), query.server);
         self.choice.down_until = SimTime::ZERO;
-        if failed
-            && server != self.choice.current
-            && self.choice.standing == ServerStanding::Primary
+        if failed && server != self.choice.current && self.choice.failback == FailbackState::Primary
         {
             self.use_server(server, now, out);
         }

@@ -10,7 +10,7 @@ use winstorm_base::{SimDuration, SimTime};
 
 /// The client's progress in returning to its configured primary.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum ServerStanding {
+pub(super) enum FailbackState {
     /// The configured primary is in use, or the version does not probe it.
     Primary,
     /// Another server is in use, and this many probes of the primary remain.
@@ -25,7 +25,7 @@ pub(super) struct ServerChoice {
     /// The server in use.
     pub current: u8,
     /// The progress of the return to the primary.
-    pub standing: ServerStanding,
+    pub failback: FailbackState,
     /// Whether the client has permanently stopped using servers (Q155501).
     pub given_up: bool,
     /// Refresh attempts since the last answer, for [`ReturnRule::Cycle`].
@@ -41,7 +41,7 @@ impl ServerChoice {
     pub fn new() -> ServerChoice {
         ServerChoice {
             current: 0,
-            standing: ServerStanding::Primary,
+            failback: FailbackState::Primary,
             given_up: false,
             attempts: 0,
             probe_at: SimTime::MAX,
@@ -51,12 +51,12 @@ impl ServerChoice {
 
     /// Returns whether server requests are suspended because all servers recently failed to
     /// respond.
-    pub fn pauses(&self, now: SimTime) -> bool {
+    pub fn is_paused(&self, now: SimTime) -> bool {
         now < self.down_until
     }
 
     /// Suspends server requests for `wins_down` after all servers have failed to respond.
-    pub fn all_silent(&mut self, now: SimTime, wins_down: SimDuration) {
+    pub fn mark_all_down(&mut self, now: SimTime, wins_down: SimDuration) {
         self.down_until = now + wins_down;
     }
 
@@ -70,13 +70,13 @@ impl ServerChoice {
     pub fn begin_grace(&mut self, rule: ReturnRule, now: SimTime) {
         match rule {
             ReturnRule::Probe { interval, tries } if tries > 0 => {
-                self.standing = ServerStanding::Grace(tries);
-                self.probe_at = now + at_least(interval);
+                self.failback = FailbackState::Grace(tries);
+                self.probe_at = now + nonzero_wait(interval);
             }
             ReturnRule::Probe { .. } => self.hold(),
-            ReturnRule::After(time) => self.probe_at = now + at_least(time),
+            ReturnRule::After(time) => self.probe_at = now + nonzero_wait(time),
             ReturnRule::Never | ReturnRule::Cycle { .. } => {
-                self.standing = ServerStanding::Primary;
+                self.failback = FailbackState::Primary;
                 self.probe_at = SimTime::MAX;
             }
         }
@@ -85,10 +85,10 @@ impl ServerChoice {
     /// Counts a probe and schedules the next one. After the last probe, the client waits for the
     /// next refresh.
     pub fn spend_probe(&mut self, rule: ReturnRule, now: SimTime) {
-        match (self.standing, rule) {
-            (ServerStanding::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
-                self.standing = ServerStanding::Grace(left - 1);
-                self.probe_at = now + at_least(interval);
+        match (self.failback, rule) {
+            (FailbackState::Grace(left @ 2..), ReturnRule::Probe { interval, .. }) => {
+                self.failback = FailbackState::Grace(left - 1);
+                self.probe_at = now + nonzero_wait(interval);
             }
             _ => self.hold(),
         }
@@ -100,19 +100,19 @@ impl ServerChoice {
             ReturnRule::Cycle { tries, .. } => {
                 (self.attempts / tries.max(1)).checked_rem(count).unwrap_or(0)
             }
-            _ if self.standing == ServerStanding::Hold => 0,
+            _ if self.failback == FailbackState::Hold => 0,
             _ => self.current,
         }
     }
 
     fn hold(&mut self) {
-        self.standing = ServerStanding::Hold;
+        self.failback = FailbackState::Hold;
         self.probe_at = SimTime::MAX;
     }
 }
 
 /// Raises `wait` to at least 1 ms, so that a parameter of zero cannot make a deadline fire
 /// endlessly.
-pub(super) fn at_least(wait: SimDuration) -> SimDuration {
+pub(super) fn nonzero_wait(wait: SimDuration) -> SimDuration {
     wait.max(SimDuration::from_millis(1))
 }

@@ -6,7 +6,7 @@
 
 use super::client::NbtClient;
 use super::errands::{StatusPurpose, StatusRequest};
-use super::patience::Patience;
+use super::patience::RetryPolicy;
 use super::resolve::QUERIES_MAX;
 use super::types::NbtOutput;
 use std::net::Ipv4Addr;
@@ -26,7 +26,7 @@ impl NbtClient {
         now: SimTime,
     ) -> bool {
         let (id, runs) = (self.new_id(), self.is_running());
-        let statuses = &mut self.errands.get_or_insert_default().statuses;
+        let statuses = &mut self.pending.get_or_insert_default().statuses;
         let fits = runs && statuses.len() < QUERIES_MAX;
         if fits {
             statuses.push(StatusRequest { purpose, name, address, id, tries: 0, timer: now });
@@ -45,18 +45,18 @@ impl NbtClient {
         for &address in masters {
             self.ask_status(StatusPurpose::DomainList(request), NetbiosName::ANY, address, now);
         }
-        self.tell_list_if_whole(request, out);
+        self.report_list_if_complete(request, out);
     }
 
     /// Sends or resends the node status request at `index`, or abandons it after the last try.
     pub(super) fn status_due(&mut self, index: usize, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        let errands = self.errands.as_mut().expect("a node status request is outstanding");
+        let errands = self.pending.as_mut().expect("a node status request is outstanding");
         let (status, profile) = (&mut errands.statuses[index], &self.config.profile);
-        if status.tries >= Patience::ServiceQuery.tries(profile) {
+        if status.tries >= RetryPolicy::ServiceQuery.tries(profile) {
             return self.end_status(index, Vec::new(), now, out);
         }
         status.tries += 1;
-        status.timer = now + Patience::ServiceQuery.wait_after(status.tries, profile);
+        status.timer = now + RetryPolicy::ServiceQuery.wait_after(status.tries, profile);
         let StatusRequest { id, name, address, .. } = *status;
         if self.has_address(address) {
             return self.end_status(index, self.status_names(), now, out);
@@ -79,7 +79,7 @@ impl NbtClient {
     ) -> bool {
         let is_it = |status: &StatusRequest| status.id == packet.id && status.name == *name;
         let index =
-            self.errands.as_ref().and_then(|errands| errands.statuses.iter().position(is_it));
+            self.pending.as_ref().and_then(|errands| errands.statuses.iter().position(is_it));
         let record = packet.answer.as_ref().filter(|record| record.rr_type == TYPE_NBSTAT);
         let Some((index, table)) = index.zip(record.and_then(|record| record.node_status())) else {
             return false;
@@ -90,7 +90,7 @@ impl NbtClient {
 
     /// Abandons all outstanding node status requests.
     pub(super) fn give_up_statuses(&mut self, now: SimTime, out: &mut Outbox<NbtOutput>) {
-        while self.errands.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
+        while self.pending.as_ref().is_some_and(|errands| !errands.statuses.is_empty()) {
             self.end_status(0, Vec::new(), now, out);
         }
     }
@@ -102,7 +102,7 @@ impl NbtClient {
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
-        let errands = self.errands.as_mut().expect("a node status request is outstanding");
+        let errands = self.pending.as_mut().expect("a node status request is outstanding");
         let StatusRequest { purpose, name, address, .. } = errands.statuses.remove(index);
         let request = match purpose {
             StatusPurpose::Call(request) => {
@@ -113,7 +113,7 @@ impl NbtClient {
                     (name, address),
                     self.has_address(address) || names.iter().any(|own| own.name == name),
                 ));
-                return self.read_on(reading, now, out);
+                return self.continue_lmhosts_scan(reading, now, out);
             }
             StatusPurpose::DomainList(request) => request,
         };
@@ -126,11 +126,11 @@ impl NbtClient {
         {
             errands.masters.push((request, FoundDomainMaster { domain, computer, address }));
         }
-        self.tell_list_if_whole(request, out);
+        self.report_list_if_complete(request, out);
     }
 
-    fn tell_list_if_whole(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
-        let errands = self.errands.get_or_insert_default();
+    fn report_list_if_complete(&mut self, request: u32, out: &mut Outbox<NbtOutput>) {
+        let errands = self.pending.get_or_insert_default();
         if errands
             .statuses
             .iter()

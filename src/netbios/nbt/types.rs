@@ -6,7 +6,7 @@ use super::profile::NbtProfile;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{ByteRange, Outbox, SimTime};
-use winstorm_wire::name_calls::{LookupWay, NameCall, NameReply};
+use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 use winstorm_wire::name_service::{NamePacket, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -76,7 +76,7 @@ pub enum NbtInput<'a> {
         packet: &'a NamePacket<'a>,
     },
     /// A broadcast to port 137 about any name, for the proxy agent.
-    Overheard {
+    Sniffed {
         /// The sender.
         from: SocketAddrV4,
         /// The subnet on which the broadcast was received.
@@ -159,7 +159,7 @@ pub enum NameState {
 
 /// The source that answered a lookup, or that was consulted last.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Answered {
+pub enum AnswerSource {
     /// The table of local names.
     Local,
     /// The cache of remote names.
@@ -172,20 +172,20 @@ pub enum Answered {
     Lmhosts,
     /// No source could be consulted: no server was usable and the node does not broadcast, or the
     /// client was not running or had too many lookups outstanding.
-    Nobody,
+    NotAsked,
 }
 
-impl Answered {
-    /// Converts the source to the protocol-independent `LookupWay`.
-    pub fn way(self, resolution: Resolution) -> LookupWay {
+impl AnswerSource {
+    /// Converts the source to the protocol-independent `LookupOutcome`.
+    pub fn way(self, resolution: Resolution) -> LookupOutcome {
         match self {
-            _ if resolution == Resolution::NotFound => LookupWay::DnsNotAsked,
-            Answered::Nobody => LookupWay::DnsNotAsked,
-            Answered::Local => LookupWay::Own,
-            Answered::Cache => LookupWay::Cache,
-            Answered::Wins(_) => LookupWay::Wins,
-            Answered::Broadcast => LookupWay::Broadcast,
-            Answered::Lmhosts => LookupWay::Lmhosts,
+            _ if resolution == Resolution::NotFound => LookupOutcome::DnsNotAsked,
+            AnswerSource::NotAsked => LookupOutcome::DnsNotAsked,
+            AnswerSource::Local => LookupOutcome::Own,
+            AnswerSource::Cache => LookupOutcome::Cache,
+            AnswerSource::Wins(_) => LookupOutcome::Wins,
+            AnswerSource::Broadcast => LookupOutcome::Broadcast,
+            AnswerSource::Lmhosts => LookupOutcome::Lmhosts,
         }
     }
 }
@@ -256,7 +256,7 @@ pub enum NbtOutput {
         /// The outcome.
         resolution: Resolution,
         /// The source that answered, or that was consulted last.
-        source: Answered,
+        source: AnswerSource,
         /// When the lookup started.
         started: SimTime,
     },

@@ -130,7 +130,7 @@ mod tests {
 
     // rule: burst/switch, burst/limit, burst/above-limit-dropped, burst/above-limit-in-full
     #[test]
-    fn what_exceeds_the_queue_falls_or_is_answered_in_full_by_version() {
+    fn overflow_is_dropped_or_answered_in_full_depending_on_the_version() {
         assert!(!nt40(3).burst_handling && nt40(4).burst_handling);
         assert!(WinsProfile::new(WinsVersion::W2k, 0).burst_handling);
         let mut gate = BurstGate::new();

@@ -11,8 +11,8 @@
 
 use super::core::{ChallengeOutcome, Ctx, ReplicaChallenge};
 use super::exchanges::{Cause, Exchange};
-use super::io::{About, Observation, WinsEvent, WinsOutput};
-use super::record::is_a_host;
+use super::io::{EventSubject, Observation, WinsEvent, WinsOutput};
+use super::record::is_host_address;
 use super::reply::NameRequest;
 use super::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -50,7 +50,7 @@ impl WinsServer {
             .map(|stored| stored.live_members(own, now.wall).map(|m| m.address).collect())
             .unwrap_or_default();
         // No WACK is needed if there is no address to challenge.
-        if addresses.iter().any(|&address| is_a_host(address)) {
+        if addresses.iter().any(|&address| is_host_address(address)) {
             self.core.answer_wack(&request, addresses.len(), out);
         }
         addresses.reverse();
@@ -98,10 +98,17 @@ impl WinsServer {
         }
         // Clients also register 0.0.0.0. No host can answer there, and a packet sent to it may loop
         // back to the sender, which would then defend the name forever.
-        addresses.retain(|&address| is_a_host(address));
+        addresses.retain(|&address| is_host_address(address));
         let empty = addresses.is_empty();
-        let exchange =
-            Exchange { cause, name, scope, frozen, addresses, tries: 0, deadline: now.time };
+        let exchange = Exchange {
+            cause,
+            name,
+            scope,
+            initial_version: frozen,
+            addresses,
+            tries: 0,
+            deadline: now.time,
+        };
         let id = self.challenges.insert(exchange);
         if empty {
             self.conclude(id, ChallengeOutcome::Free, now, out);
@@ -206,7 +213,8 @@ impl WinsServer {
         from: SocketAddrV4,
         out: &mut Outbox<WinsOutput>,
     ) {
-        let about = About { name: packet.name().map(|(&name, _)| name), peer: Some(*from.ip()) };
+        let about =
+            EventSubject { name: packet.name().map(|(&name, _)| name), peer: Some(*from.ip()) };
         self.core.log_about(WinsEvent::StrayChallengeAnswer, about, out);
     }
 
@@ -220,7 +228,7 @@ impl WinsServer {
         out: &mut Outbox<WinsOutput>,
     ) {
         let Some(exchange) = self.challenges.remove(id) else { return };
-        let Exchange { cause, name, scope, frozen, .. } = exchange;
+        let Exchange { cause, name, scope, initial_version: frozen, .. } = exchange;
         if matches!(cause, Cause::Demand(_)) {
             return;
         }

@@ -8,7 +8,7 @@
 
 use super::counters::Counters;
 use super::events::WinsEvent;
-use super::io::{About, Observation, StoreOp, WinsOutput};
+use super::io::{EventSubject, Observation, StoreOp, WinsOutput};
 use super::names::NameTable;
 use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, VersionId};
@@ -44,7 +44,7 @@ pub struct Core {
     /// Statistics since the service started.
     pub counters: Counters,
     /// Whether each change of a record comes with a [`WinsOutput::Undo`].
-    pub(super) tells_undo: bool,
+    pub(super) emits_undo: bool,
     versions: VersionCounter,
     store_ops: u64,
     /// Received replicas that are neither stored nor rejected yet, because they wait for a
@@ -67,7 +67,7 @@ impl Ctx<'_> {
         self.core.observe(observation, self.out);
     }
 
-    pub fn log_about(&mut self, event: WinsEvent, about: About) {
+    pub fn log_about(&mut self, event: WinsEvent, about: EventSubject) {
         self.core.log_about(event, about, self.out);
     }
 }
@@ -138,7 +138,7 @@ impl Core {
             demands_wanted: Vec::new(),
             verifications_wanted: Vec::new(),
             counters: Counters::default(),
-            tells_undo: false,
+            emits_undo: false,
             versions: VersionCounter::default(),
             store_ops: 0,
         }
@@ -151,11 +151,11 @@ impl Core {
         let listed = matches!(kind, NameKind::InternetGroup | NameKind::Multihomed);
         let members = listed.then(|| record.members.clone());
         let key = self
-            .tells_undo
+            .emits_undo
             .then(|| out.write(|buf| NameRecord::encode_key(&name, &record.scope, buf)));
         let old = self.names.put(record);
         match (&old, key) {
-            (Some(old), _) => self.tell_replaced(old, out),
+            (Some(old), _) => self.emit_undo(old, out),
             (None, Some(key)) => out.push(WinsOutput::Undo(StoreOp::Delete { key })),
             (None, None) => {}
         }
@@ -181,15 +181,15 @@ impl Core {
     ) -> Option<NameRecord> {
         let old = self.names.remove(name, scope)?;
         let key = out.write(|buf| NameRecord::encode_key(name, scope, buf));
-        self.tell_replaced(&old, out);
+        self.emit_undo(&old, out);
         self.store(StoreOp::Delete { key }, out);
         let (name, kind, before) = (*name, old.kind, Some(old.state));
         self.observe(Observation::State { name, kind, before, after: None }, out);
         Some(old)
     }
 
-    fn tell_replaced(&self, old: &NameRecord, out: &mut Outbox<WinsOutput>) {
-        if self.tells_undo {
+    fn emit_undo(&self, old: &NameRecord, out: &mut Outbox<WinsOutput>) {
+        if self.emits_undo {
             let record = out.write(|buf| old.encode(buf));
             out.push(WinsOutput::Undo(StoreOp::Put { record }));
         }
@@ -283,14 +283,19 @@ impl Core {
         let forgotten = self.names.forget_owner(owner);
         if forgotten {
             self.store(StoreOp::ForgetOwner { owner }, out);
-            self.log_about(WinsEvent::OwnerRemoved, About::peer(owner.address()), out);
+            self.log_about(WinsEvent::OwnerRemoved, EventSubject::peer(owner.address()), out);
         }
         forgotten
     }
 
     /// Raises the version counter above `seen`, this server's maximum in a partner's map, if the
     /// counter is lower (event 4295).
-    pub fn repair_counter(&mut self, seen: VersionId, by: About, out: &mut Outbox<WinsOutput>) {
+    pub fn repair_counter(
+        &mut self,
+        seen: VersionId,
+        by: EventSubject,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         if self.versions.raise(seen) {
             self.log_about(WinsEvent::CounterRaised, by, out);
             self.reserve_versions(out);
@@ -300,15 +305,15 @@ impl Core {
     /// Reserves another block of version IDs in the store if one is needed. The server calls this
     /// after every input.
     pub fn reserve_versions(&mut self, out: &mut Outbox<WinsOutput>) {
-        if let Some(upto) = self.versions.wanted(self.names.len()) {
+        if let Some(upto) = self.versions.next_reservation(self.names.len()) {
             let ticket = self.store(StoreOp::ReserveVersions { upto }, out);
-            self.versions.asked(upto, ticket);
+            self.versions.reservation_requested(upto, ticket);
         }
     }
 
     /// Records that the store's first `ticket` operations are durable.
     pub fn durable(&mut self, ticket: u64) {
-        self.versions.durable(ticket);
+        self.versions.on_durable(ticket);
     }
 
     /// Resets the state for a newly opened store: tickets count from 1 again, and no operation is
@@ -338,16 +343,16 @@ impl Core {
 
     /// Writes an event log entry about the server as a whole.
     pub fn log(&self, event: WinsEvent, out: &mut Outbox<WinsOutput>) {
-        self.log_about(event, About::SERVER, out);
+        self.log_about(event, EventSubject::SERVER, out);
     }
 
     /// Writes an event log entry about a name or a peer.
-    pub fn log_about(&self, event: WinsEvent, about: About, out: &mut Outbox<WinsOutput>) {
+    pub fn log_about(&self, event: WinsEvent, about: EventSubject, out: &mut Outbox<WinsOutput>) {
         self.observe(Observation::Logged(event, about), out);
     }
 
     /// Writes an event log entry only if `LogDetailedEvents` is enabled (Q176498).
-    pub fn log_detail(&self, event: WinsEvent, about: About, out: &mut Outbox<WinsOutput>) {
+    pub fn log_detail(&self, event: WinsEvent, about: EventSubject, out: &mut Outbox<WinsOutput>) {
         if self.profile.detailed_events {
             self.log_about(event, about, out);
         }

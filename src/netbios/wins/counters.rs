@@ -8,7 +8,7 @@ use winstorm_base::WallTime;
 
 /// A count split into unique (including multihomed) and group names.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct ByKind {
+pub struct KindCounts {
     /// Unique and multihomed names.
     pub unique: u64,
     /// Normal and internet groups.
@@ -17,7 +17,7 @@ pub struct ByKind {
 
 /// A count split into successes and failures.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct ByOutcome {
+pub struct OutcomeCounts {
     /// Answered positively.
     pub ok: u64,
     /// Answered negatively.
@@ -49,17 +49,17 @@ pub struct LastTimes {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Counters {
     /// Registrations answered positively.
-    pub registrations: ByKind,
+    pub registrations: KindCounts,
     /// Refreshes answered positively.
-    pub refreshes: ByKind,
+    pub refreshes: KindCounts,
     /// Registrations and refreshes that conflicted with another holder's record and were refused or
     /// challenged.
-    pub conflicts: ByKind,
+    pub conflicts: KindCounts,
     /// Queries, by outcome.
-    pub queries: ByOutcome,
+    pub queries: OutcomeCounts,
     /// Releases, by outcome. A release that changes nothing is answered positively and counts as a
     /// success.
-    pub releases: ByOutcome,
+    pub releases: OutcomeCounts,
     /// Registrations answered early in burst mode. They are also included in `registrations`.
     pub burst_answers: u64,
     /// Registrations and refreshes dropped without an answer.
@@ -68,7 +68,7 @@ pub struct Counters {
     pub last: LastTimes,
 }
 
-impl ByKind {
+impl KindCounts {
     /// Increments the group or the unique count.
     pub(super) fn add(&mut self, group: bool) {
         match group {
@@ -83,7 +83,7 @@ impl ByKind {
     }
 }
 
-impl ByOutcome {
+impl OutcomeCounts {
     /// Returns the sum of both counts.
     pub const fn all(self) -> u64 {
         self.ok + self.failed

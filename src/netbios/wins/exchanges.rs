@@ -23,7 +23,7 @@ pub(super) struct Exchange {
     pub(super) name: NetbiosName,
     pub(super) scope: ScopeId,
     /// The record's owner and version when the challenge began.
-    pub(super) frozen: Option<(Owner, VersionId)>,
+    pub(super) initial_version: Option<(Owner, VersionId)>,
     /// The addresses still to be tried, with the current one last.
     pub(super) addresses: Vec<Ipv4Addr>,
     pub(super) tries: u8,

@@ -216,7 +216,7 @@ pub enum WinsOutput {
     /// Write to the database. Each operation counts as one ticket.
     Store(StoreOp),
     /// The operation that reverses the next record change. Emitted only after a call to
-    /// [`super::WinsServer::tell_undo`].
+    /// [`super::WinsServer::enable_undo`].
     Undo(StoreOp),
     /// Copy the database, with everything stored so far, to the backup folder. The caller responds
     /// with [`WinsInput::BackupDone`], except for the backup at stop.
@@ -269,24 +269,24 @@ pub enum RequestKind {
 
 /// The name and the peer that an event log entry refers to, if any.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct About {
+pub struct EventSubject {
     pub name: Option<NetbiosName>,
     /// The client, the partner, or the owner of records.
     pub peer: Option<Ipv4Addr>,
 }
 
-impl About {
+impl EventSubject {
     /// The subject of an entry about the server as a whole.
-    pub const SERVER: About = About { name: None, peer: None };
+    pub const SERVER: EventSubject = EventSubject { name: None, peer: None };
 
     /// Creates the subject of an entry about a peer.
-    pub const fn peer(peer: Ipv4Addr) -> About {
-        About { name: None, peer: Some(peer) }
+    pub const fn peer(peer: Ipv4Addr) -> EventSubject {
+        EventSubject { name: None, peer: Some(peer) }
     }
 
     /// Creates the subject of an entry about a name that `peer` claimed, holds or sent.
-    pub const fn name(name: NetbiosName, peer: Ipv4Addr) -> About {
-        About { name: Some(name), peer: Some(peer) }
+    pub const fn name(name: NetbiosName, peer: Ipv4Addr) -> EventSubject {
+        EventSubject { name: Some(name), peer: Some(peer) }
     }
 }
 
@@ -427,7 +427,7 @@ pub enum Observation {
         verified: u32,
     },
     /// An entry with this subject was written to the event log.
-    Logged(WinsEvent, About),
+    Logged(WinsEvent, EventSubject),
 }
 
 impl StoreOp {

@@ -6,12 +6,12 @@
 
 mod remarks;
 
-pub use remarks::{LmhostsRemark, lmhosts_remarks};
+pub use remarks::{LmhostsWarning, lmhosts_warnings};
 
 use super::io::WinsEvent;
 use super::mapping::StaticType;
 use crate::wire::lmhosts::{
-    LmhostsError, LmhostsLine, LmhostsMapping, LmhostsMistake, LmhostsSkip, read_lines,
+    LmhostsError, LmhostsErrorKind, LmhostsLine, LmhostsMapping, LmhostsSkip, read_lines,
 };
 use std::net::Ipv4Addr;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -51,7 +51,7 @@ pub fn parse_lmhosts(text: &[u8]) -> Result<(Vec<LmhostsEntry>, Vec<LmhostsSkip>
         match read {
             Ok(LmhostsLine::Mapping(mapping)) => add_entries(line, mapping, &mut entries),
             Ok(LmhostsLine::Include(_)) => skips
-                .push(LmhostsSkip::Other(LmhostsError { line, mistake: LmhostsMistake::Include })),
+                .push(LmhostsSkip::Other(LmhostsError { line, kind: LmhostsErrorKind::Include })),
             Ok(LmhostsLine::BeginAlternate | LmhostsLine::EndAlternate) => {}
             Err(skip) => skips.push(skip),
         }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_name_their_line() {
+    fn errors_name_their_line() {
         assert_eq!(error("\n\n10.0.0.1"), "line 3: no name follows the address");
         assert_eq!(error("10.0.0.1 # none"), "line 1: no name follows the address");
         assert_eq!(error("10.0.0.1 \"OPEN"), "line 1: `\"OPEN` has no closing `\"`");
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_empty_file_is_no_mistake() {
+    fn an_empty_file_is_not_an_error() {
         assert_eq!(parse(""), (vec![], vec![]));
         assert_eq!(parse("\u{feff}\r\n\x1A"), (vec![], vec![]));
     }

@@ -122,7 +122,7 @@ impl StaticMapping {
 
     /// Splits the mapping into mappings that each fit in one record. When they are entered in
     /// order, later addresses displace the oldest (Q140064).
-    pub(super) fn typed(self) -> Vec<StaticMapping> {
+    pub(super) fn split_to_fit(self) -> Vec<StaticMapping> {
         let addresses = self.addresses.chunks(super::MEMBERS_MAX);
         addresses.map(|part| StaticMapping { addresses: part.to_vec(), ..self.clone() }).collect()
     }

@@ -12,12 +12,12 @@ use winstorm_base::{Now, SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// How long the list is cached (RAIW 3.1.1).
-const KEPT_FOR: SimDuration = SimDuration::from_mins(3);
+const CACHE_LIFETIME: SimDuration = SimDuration::from_mins(3);
 
 /// The cached list of domain masters.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DomainMasters {
-    made: Option<SimTime>,
+    built_at: Option<SimTime>,
     by_scope: BTreeMap<ScopeId, Vec<(NetbiosName, Ipv4Addr)>>,
 }
 
@@ -30,15 +30,15 @@ impl DomainMasters {
         scope: &ScopeId,
         now: Now,
     ) -> &[(NetbiosName, Ipv4Addr)] {
-        let fresh = self.made.is_some_and(|made| now.time.since(made) < KEPT_FOR);
+        let fresh = self.built_at.is_some_and(|made| now.time.since(made) < CACHE_LIFETIME);
         if !fresh {
             let own = core.own;
             let held = core.names.iter().filter(|record| {
                 record.name.suffix() == Suffix::DOMAIN_MASTER
-                    && record.kind.is_held()
+                    && record.kind.has_single_holder()
                     && record.effective_state(own, now.wall) == RecordState::Active
             });
-            *self = DomainMasters { made: Some(now.time), by_scope: BTreeMap::new() };
+            *self = DomainMasters { built_at: Some(now.time), by_scope: BTreeMap::new() };
             for record in held {
                 let first = record.live_members(own, now.wall).next();
                 let list = self.by_scope.entry(record.scope.clone()).or_default();

@@ -51,29 +51,31 @@ mod versions;
 
 pub use self::burst::{Admission, BurstGate};
 pub use self::core::{ChallengeOutcome, Core, OwnChanges, ReleaseDemand, ReplicaChallenge};
-pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsMistake, LmhostsSkip};
-pub use counters::{ByKind, ByOutcome, Counters, LastTimes};
+pub use crate::wire::lmhosts::{LMHOSTS_LINES_MAX, LmhostsError, LmhostsErrorKind, LmhostsSkip};
+pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
 pub use io::{
-    About, BackupReason, Observation, OperatorAction, PutRecord, RequestKind, StoreOp, StreamId,
-    WinsInput, WinsOutput,
+    BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
+    StreamId, WinsInput, WinsOutput,
 };
-pub use lmhosts::{LmhostsEntry, LmhostsRemark, lmhosts_remarks, parse_lmhosts};
+pub use lmhosts::{LmhostsEntry, LmhostsWarning, lmhosts_warnings, parse_lmhosts};
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
-pub use planted::WinsMistake;
+pub use planted::WinsInjectedBug;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, MulticastSettings, ProfileError, UPDATE_COUNT,
     WinsProfile, WinsVersion,
 };
-pub use record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_a_host};
+pub use record::{
+    Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,
+};
 pub use record_bytes::RecordBytesError;
 pub use server::{LoadedStore, WinsConfig, WinsServer};
-pub use statics::imported;
+pub use statics::mappings_from_lmhosts;
 pub use store::{
-    Backup, Committed, Salvaged, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
+    Backup, CommitSummary, SalvageReport, StoreCheckpoint, StoreError, StoreIdentity, StoreOptions,
     VERSION_JUMP, WinsStore, identify, is_database, restore, salvage,
 };
 pub use versions::VERSION_RESERVE;

@@ -86,7 +86,7 @@ impl NameTable {
     /// Creates an empty table with a keyed name hash, so that clients cannot choose colliding
     /// names. The table behaves identically for every key.
     pub fn keyed(key: u64) -> NameTable {
-        NameTable { by_name: HashIndex::keyed(key), ..NameTable::default() }
+        NameTable { by_name: HashIndex::with_key(key), ..NameTable::default() }
     }
 
     /// Converts a new table into one that stores its records in `pool`, shared with other tables.
@@ -186,7 +186,7 @@ impl NameTable {
     ) -> impl DoubleEndedIterator<Item = Cow<'_, NameRecord>> + '_ {
         let low = VersionKey::new(owner, *versions.start(), 0);
         let high = VersionKey::new(owner, *versions.end(), u32::MAX);
-        self.by_version.pieces(low, high).flat_map(|keys| {
+        self.by_version.range_slices(low, high).flat_map(|keys| {
             keys.iter().for_each(|key| self.slots.prefetch(key.slot));
             keys.iter().map(|key| self.slots.get(key.slot))
         })

@@ -2,7 +2,7 @@
 //! (RAIW 3.1.4).
 
 use super::core::Core;
-use super::io::{About, PutRecord, WinsOutput};
+use super::io::{EventSubject, PutRecord, WinsOutput};
 use super::members::MEMBERS_MAX;
 use super::record::{Member, NameRecord, Origin, Owner, RecordState, VersionId};
 use winstorm_base::{Now, Outbox, WallTime};
@@ -32,7 +32,7 @@ impl Core {
             return;
         };
         if owner == self.own {
-            self.repair_counter(version, About::SERVER, out);
+            self.repair_counter(version, EventSubject::SERVER, out);
         }
         let stamp = stamp_of(self, &put, owner, now);
         let registrar = put.member_owner.map_or(owner, Owner);

@@ -155,7 +155,7 @@ mod tests {
 
     // rule: partner/persona-non-grata
     #[test]
-    fn the_fault_of_the_unsorted_list_lets_banned_owners_through() {
+    fn the_unsorted_list_bug_lets_banned_owners_through() {
         let wanted = |list: &[u8], n| owner_wanted(&with(WinsVersion::Nt40, 6, list), Owner(ip(n)));
         assert!(!wanted(&[7], 7), "a single entry is always found");
         assert!([3, 5, 7].iter().all(|&n| !wanted(&[3, 5, 7], n)), "and entries in order");

@@ -5,7 +5,7 @@
 //! set individually. Where sources disagree, the field's comment states which value was chosen.
 
 use super::events::WinsEvent;
-use super::planted::WinsMistake;
+use super::planted::WinsInjectedBug;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{SimDuration, profile};
@@ -348,7 +348,7 @@ profile! {
     /// `InitTimePause`: nothing is answered before the first pull (Q193887).
     pause_until_replicated: bool = false;
     /// The bugs that the scenario has injected.
-    planted: Vec<WinsMistake> = Vec::new();
+    planted: Vec<WinsInjectedBug> = Vec::new();
     /// The backup settings, or `None` if `BackupDirPath` is not set.
     backup: Option<BackupSettings> = None;
     /// `LoggingOn`: without it no backup can be made (Q155040).

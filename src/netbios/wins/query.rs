@@ -124,7 +124,7 @@ impl WinsServer {
                 }
                 let list = self.ordered_members(&stored, primary, now);
                 let turn = if is_1c && self.core.profile.randomize_1c {
-                    self.chance.below(list.len() as u64) as usize
+                    self.rng.below(list.len() as u64) as usize
                 } else {
                     0
                 };
@@ -144,8 +144,8 @@ impl WinsServer {
         let scope: &ScopeId = &question.scope;
         let record = self.core.names.get(&name, scope)?;
         let own = self.core.own;
-        let held =
-            record.kind.is_held() && record.effective_state(own, now.wall) == RecordState::Active;
+        let held = record.kind.has_single_holder()
+            && record.effective_state(own, now.wall) == RecordState::Active;
         let member = held.then(|| record.live_members(own, now.wall).next()).flatten()?;
         Some(member.address)
     }

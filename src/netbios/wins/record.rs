@@ -7,7 +7,7 @@ use super::members::Members;
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
-pub use winstorm_wire::is_a_host;
+pub use winstorm_wire::is_host_address;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -129,7 +129,7 @@ impl NameKind {
         matches!(self, NameKind::Group | NameKind::InternetGroup)
     }
     /// Returns `true` for unique and multihomed names, which belong to a single host.
-    pub const fn is_held(self) -> bool {
+    pub const fn has_single_holder(self) -> bool {
         matches!(self, NameKind::Unique | NameKind::Multihomed)
     }
 }
@@ -158,7 +158,7 @@ impl NameRecord {
     ///
     /// Such a record behaves as if released: it does not answer queries, is not sent to partners,
     /// and is replaced by any replica (observed on Windows Server 2003).
-    pub fn is_deserted(&self) -> bool {
+    pub fn is_empty_group(&self) -> bool {
         self.kind == NameKind::InternetGroup && self.is_active() && self.members.is_empty()
     }
     /// Returns `true` if an administrator entered the record.
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn codes_come_back() {
+    fn codes_round_trip() {
         for code in 0..4 {
             assert_eq!(NameKind::from_code(code).code(), code);
             assert_eq!(

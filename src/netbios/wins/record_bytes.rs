@@ -10,7 +10,7 @@
 use super::members::{MEMBERS_MAX, Members};
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use thiserror::Error;
-use winstorm_base::{ByteReader, Misread, WallTime};
+use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -34,8 +34,8 @@ pub enum RecordBytesError {
     TooManyMembers(u8),
 }
 
-impl Misread for RecordBytesError {
-    const HIGHEST_FIRST: bool = true;
+impl BinaryFormatError for RecordBytesError {
+    const BIG_ENDIAN: bool = true;
     fn truncated(_len: usize) -> RecordBytesError {
         RecordBytesError::Truncated
     }
@@ -116,7 +116,7 @@ impl NameRecord {
                 stamp: WallTime(reader.u64()?),
             });
         }
-        match reader.left() {
+        match reader.remaining() {
             0 => Ok(record),
             left => Err(RecordBytesError::TooLong(left)),
         }

@@ -7,9 +7,9 @@
 
 use super::burst::early_ttl;
 use super::core::{ChallengeOutcome, Core};
-use super::io::{About, Observation, RequestKind, WinsEvent, WinsOutput};
+use super::io::{EventSubject, Observation, RequestKind, WinsEvent, WinsOutput};
 use super::members::Members;
-use super::planted::WinsMistake;
+use super::planted::WinsInjectedBug;
 use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use super::reply::NameRequest;
 use std::borrow::Cow;
@@ -79,9 +79,9 @@ pub(super) fn decide(
             (NameKind::InternetGroup, None) => RegistrationDecision::AddMember,
             _ => RegistrationDecision::Refuse,
         },
-        NameKind::Unique | NameKind::Multihomed => match kind.is_held() {
+        NameKind::Unique | NameKind::Multihomed => match kind.has_single_holder() {
             true if same.is_some() => renew,
-            _ if core.profile.planted.contains(&WinsMistake::NoChallenge) => {
+            _ if core.profile.planted.contains(&WinsInjectedBug::NoChallenge) => {
                 RegistrationDecision::Insert
             }
             _ => RegistrationDecision::Challenge,
@@ -110,7 +110,7 @@ fn decide_static(
             // The server's own name is never replaced, regardless of MigrateOn (Q226497).
             let own = core.own.address();
             let of_this_host = address == own || stored.has_address(own);
-            if !profile.migrate_on || of_this_host || !kind.is_held() {
+            if !profile.migrate_on || of_this_host || !kind.has_single_holder() {
                 RegistrationDecision::Refuse
             } else if !stored.is_active() {
                 RegistrationDecision::Insert
@@ -180,14 +180,14 @@ impl Core {
             RegistrationDecision::Challenge => return Some(request),
             RegistrationDecision::Acknowledge => self.answer(&request, Rcode::Ok, out),
             RegistrationDecision::Refuse => self.answer(&request, Rcode::Active, out),
-            _ => self.enter(&request, decision, now, out),
+            _ => self.apply_registration(&request, decision, now, out),
         }
         None
     }
 
     /// Stores the result of `decision` and responds. Drops the request if it needs a version and
     /// none is available.
-    fn enter(
+    fn apply_registration(
         &mut self,
         request: &NameRequest,
         decision: RegistrationDecision,
@@ -252,9 +252,9 @@ impl Core {
     fn renewed(&self, mut stored: NameRecord, request: &NameRequest, now: Now) -> NameRecord {
         let own = self.own;
         let stamp = now.wall + self.profile.renewal_interval;
-        drop_lapsed(&mut stored, own, now.wall);
+        remove_expired_members(&mut stored, own, now.wall);
         let address = if stored.kind == NameKind::Group { GROUP_ADDRESS } else { request.address };
-        if stored.is_static() && stored.kind.is_held() {
+        if stored.is_static() && stored.kind.has_single_holder() {
             // MigrateOn: the static record becomes a dynamic one.
             stored.origin = Origin::Dynamic;
             stored.members.as_mut_slice().iter_mut().for_each(|member| member.stamp = stamp);
@@ -283,7 +283,7 @@ impl Core {
     ) -> NameRecord {
         let own = self.own;
         let stamp = now.wall + self.profile.renewal_interval;
-        drop_lapsed(&mut stored, own, now.wall);
+        remove_expired_members(&mut stored, own, now.wall);
         match decision {
             RegistrationDecision::MigrateGroup => {
                 stored.origin = Origin::Dynamic;
@@ -302,7 +302,7 @@ impl Core {
         let pinned = |member: &Member| keep_static && member.stamp == WallTime::NEVER;
         stored.members.remove(request.address);
         while stored.members.len() >= self.profile.members_max {
-            let about = About::name(request.name, *request.from.ip());
+            let about = EventSubject::name(request.name, *request.from.ip());
             self.log_about(list_full(stored.kind), about, out);
             if stored.members.evict_for_local(own, pinned).is_none() {
                 return stored;
@@ -321,14 +321,16 @@ impl Core {
         out: &mut Outbox<WinsOutput>,
     ) {
         match outcome {
-            ChallengeOutcome::Free => self.enter(request, RegistrationDecision::Insert, now, out),
+            ChallengeOutcome::Free => {
+                self.apply_registration(request, RegistrationDecision::Insert, now, out)
+            }
             ChallengeOutcome::Changed => self.answer(request, Rcode::Active, out),
             ChallengeOutcome::Held { addresses, .. } => {
                 let joins = self.profile.challenge_joins
-                    && request.kind(&self.profile).is_held()
+                    && request.kind(&self.profile).has_single_holder()
                     && addresses.contains(&request.address);
                 if joins {
-                    self.join(request, &addresses, now, out);
+                    self.join_multihomed(request, &addresses, now, out);
                 } else {
                     self.answer(request, Rcode::Active, out);
                 }
@@ -340,7 +342,7 @@ impl Core {
     ///
     /// Called when the challenged holder listed the requested address among its own. Stored
     /// addresses that are not in `listed` are removed.
-    fn join(
+    fn join_multihomed(
         &mut self,
         request: &NameRequest,
         listed: &[Ipv4Addr],
@@ -358,7 +360,7 @@ impl Core {
         let stamp = now.wall + self.profile.renewal_interval;
         record.members.retain(|member| listed.contains(&member.address));
         while record.members.len() >= self.profile.members_max {
-            let about = About::name(request.name, *request.from.ip());
+            let about = EventSubject::name(request.name, *request.from.ip());
             self.log_about(WinsEvent::MultihomedListFull, about, out);
             record.members.evict_for_local(own, |_| false);
         }
@@ -383,7 +385,7 @@ impl Core {
     ///
     /// The request is acknowledged with a short TTL without consulting the database, so duplicate
     /// names succeed too (Q184693).
-    pub(super) fn overflow(
+    pub(super) fn handle_burst_request(
         &mut self,
         request: NameRequest,
         queued: u32,
@@ -393,7 +395,7 @@ impl Core {
             return self.drop_request(&request, out);
         };
         let name = request.name;
-        debug_assert!(request.what != RequestKind::Release);
+        debug_assert!(request.request_kind != RequestKind::Release);
         self.answer_with_ttl(&request, Rcode::Ok, ttl, out);
         self.counters.burst_answers += 1;
         self.observe(Observation::BurstAnswered { name, ttl }, out);
@@ -409,7 +411,7 @@ pub(super) fn list_full(kind: NameKind) -> WinsEvent {
 }
 
 /// Removes expired members. Each member must renew its own entry to stay in the list (RK35).
-pub(super) fn drop_lapsed(record: &mut NameRecord, own: Owner, wall: WallTime) {
+pub(super) fn remove_expired_members(record: &mut NameRecord, own: Owner, wall: WallTime) {
     if record.live_members(own, wall).count() == record.members.len() {
         return;
     }

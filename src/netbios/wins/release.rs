@@ -4,10 +4,10 @@
 //! response is positive even if nothing changes; only static groups refuse a release.
 
 use super::core::Core;
-use super::io::{About, WinsEvent, WinsOutput};
-use super::planted::WinsMistake;
+use super::io::{EventSubject, WinsEvent, WinsOutput};
+use super::planted::WinsInjectedBug;
 use super::record::{NameKind, NameRecord, RecordState};
-use super::registration::drop_lapsed;
+use super::registration::remove_expired_members;
 use super::reply::NameRequest;
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
@@ -19,21 +19,21 @@ use winstorm_wire::name_service::Rcode;
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ReleaseDecision {
     /// Respond positively and change nothing.
-    Nothing,
+    Acknowledge,
     /// Respond positively, change nothing and log the given event.
     Ignore(WinsEvent),
     /// Respond with ACT_ERR.
     Refuse,
     /// Release the whole record.
-    GiveUp,
+    ReleaseRecord,
     /// Remove one address from a record that has several.
     DropMember,
 }
 
 fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
     if stored.is_static() {
-        return if stored.kind.is_held() {
-            ReleaseDecision::Nothing
+        return if stored.kind.has_single_holder() {
+            ReleaseDecision::Acknowledge
         } else {
             ReleaseDecision::Refuse
         };
@@ -43,12 +43,16 @@ fn decide(stored: &NameRecord, group: bool, from: Ipv4Addr) -> ReleaseDecision {
     }
     // Members of a normal group are not recorded, so any host may release the group.
     if stored.kind == NameKind::Group {
-        return ReleaseDecision::GiveUp;
+        return ReleaseDecision::ReleaseRecord;
     }
     if !stored.has_address(from) {
         return ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch);
     }
-    if stored.members.len() > 1 { ReleaseDecision::DropMember } else { ReleaseDecision::GiveUp }
+    if stored.members.len() > 1 {
+        ReleaseDecision::DropMember
+    } else {
+        ReleaseDecision::ReleaseRecord
+    }
 }
 
 impl Core {
@@ -63,18 +67,18 @@ impl Core {
         if stored.effective_state(own, now.wall) != RecordState::Active {
             return self.answer(&request, Rcode::Ok, out);
         }
-        drop_lapsed(&mut stored, own, now.wall);
+        remove_expired_members(&mut stored, own, now.wall);
         let from = *request.from.ip();
-        let trusts_anybody = self.profile.planted.contains(&WinsMistake::ReleaseByStranger);
+        let trusts_anybody = self.profile.planted.contains(&WinsInjectedBug::ReleaseByStranger);
         let whole = match decide(&stored, request.nb_flags.is_group(), from) {
-            ReleaseDecision::Nothing => return self.answer(&request, Rcode::Ok, out),
+            ReleaseDecision::Acknowledge => return self.answer(&request, Rcode::Ok, out),
             ReleaseDecision::Refuse => return self.answer(&request, Rcode::Active, out),
             ReleaseDecision::Ignore(WinsEvent::ReleaseAddressMismatch) if trusts_anybody => true,
             ReleaseDecision::Ignore(event) => {
-                self.log_about(event, About::name(request.name, from), out);
+                self.log_about(event, EventSubject::name(request.name, from), out);
                 return self.answer(&request, Rcode::Ok, out);
             }
-            ReleaseDecision::GiveUp => true,
+            ReleaseDecision::ReleaseRecord => true,
             ReleaseDecision::DropMember => false,
         };
         // Take ownership of a replica, so that the release replicates to its original owner.

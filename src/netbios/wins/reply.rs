@@ -2,7 +2,7 @@
 
 use super::core::Core;
 use super::io::{Observation, RequestKind, WinsOutput};
-use super::planted::WinsMistake;
+use super::planted::WinsInjectedBug;
 use super::profile::{CommitMode, WinsProfile};
 use super::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -22,7 +22,7 @@ pub(super) struct NameRequest {
     pub(super) from: SocketAddrV4,
     pub(super) id: u16,
     pub(super) flags: Flags,
-    pub(super) what: RequestKind,
+    pub(super) request_kind: RequestKind,
     pub(super) name: NetbiosName,
     pub(super) scope: ScopeId,
     pub(super) nb_flags: NbFlags,
@@ -64,7 +64,7 @@ impl NameRequest {
             from,
             id: packet.id,
             flags: packet.flags,
-            what,
+            request_kind: what,
             name: question.name,
             scope: question.scope.clone(),
             nb_flags: entry.flags,
@@ -118,7 +118,7 @@ impl Core {
         out: &mut Outbox<WinsOutput>,
     ) {
         let NameRequest { id, name, scope, .. } = request;
-        let bytes = out.write(|buf| match request.what {
+        let bytes = out.write(|buf| match request.request_kind {
             RequestKind::Release => {
                 compose::release_response(*id, code, name, scope, request.entry(), buf);
             }
@@ -128,11 +128,11 @@ impl Core {
         let positive = code == Rcode::Ok;
         let after_commit = positive
             && self.profile.commit == CommitMode::Strict
-            && !self.profile.planted.contains(&WinsMistake::AnswersBeforeCommit);
+            && !self.profile.planted.contains(&WinsInjectedBug::AnswersBeforeCommit);
         out.push(WinsOutput::Send { to: request.from, bytes, after_commit });
         let group = request.nb_flags.is_group();
-        self.counters.answered(request.what, group, positive);
-        let (request, name) = (request.what, request.name);
+        self.counters.answered(request.request_kind, group, positive);
+        let (request, name) = (request.request_kind, request.name);
         self.observe(Observation::Answered { request, name, positive }, out);
     }
 
@@ -155,7 +155,7 @@ impl Core {
     /// Drops a request without responding. The client will retransmit it.
     pub(super) fn drop_request(&mut self, request: &NameRequest, out: &mut Outbox<WinsOutput>) {
         self.counters.dropped += 1;
-        let (request, name) = (request.what, request.name);
+        let (request, name) = (request.request_kind, request.name);
         self.observe(Observation::Dropped { request, name }, out);
     }
 }

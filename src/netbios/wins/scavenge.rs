@@ -21,11 +21,11 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The maximum number of queued administrator requests for a pass. Further requests would be
 /// duplicates.
-const WANTED_MAX: usize = 16;
+const PASS_REQUESTS_MAX: usize = 16;
 
 /// The options of a requested scavenging pass.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-struct Wanted {
+struct PassRequest {
     /// Whether an administrator requested the pass.
     manual: bool,
     /// Whether to delete replica tombstones regardless of uptime.
@@ -37,9 +37,9 @@ struct Wanted {
 /// A scavenging pass in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Pass {
-    wanted: Wanted,
+    request: PassRequest,
     /// The latest time stamp that counts as expired in this pass.
-    upto: WallTime,
+    cutoff: WallTime,
     /// The expired owned records still to be processed, in ascending version order.
     own: VecDeque<VersionId>,
     /// The last entry of the time stamp index that the replica scan has visited.
@@ -57,20 +57,20 @@ pub(super) struct Pass {
 pub(super) struct Scavenger {
     next_pass: Option<SimTime>,
     /// The next time at which owners without records are removed.
-    next_cleaning: Option<SimTime>,
-    wanted: VecDeque<Wanted>,
+    next_owner_cleanup: Option<SimTime>,
+    requests: VecDeque<PassRequest>,
     /// The time at which to start a queued pass, set when the previous pass ends.
     resume_at: Option<SimTime>,
     pass: Option<Pass>,
     /// The version after the highest owned version at the end of the last pass.
-    passed: VersionId,
+    first_unscanned: VersionId,
 }
 
 /// The action to take for an expired record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Expiry {
     Release,
-    Entomb,
+    Tombstone,
     Delete,
     Verify,
     Leave,
@@ -81,7 +81,7 @@ impl Scavenger {
     /// of uptime (Q138272).
     pub(super) fn start(&mut self, first: SimTime, cleaning: SimTime) {
         let (next_pass, next_cleaning) = (Some(first), Some(cleaning));
-        *self = Scavenger { next_pass, next_cleaning, ..Scavenger::default() };
+        *self = Scavenger { next_pass, next_owner_cleanup: next_cleaning, ..Scavenger::default() };
     }
 
     pub(super) fn stop(&mut self) {
@@ -91,23 +91,23 @@ impl Scavenger {
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         let chunk = self.pass.as_ref().map(|pass| pass.next_chunk);
-        earliest(&[chunk, self.resume_at, self.next_pass, self.next_cleaning])
+        earliest(&[chunk, self.resume_at, self.next_pass, self.next_owner_cleanup])
     }
 
     /// Starts a pass at an administrator's request, or queues it if a pass is in progress.
     pub(super) fn scavenge_now(&mut self, force: bool, ctx: &mut Ctx<'_>) {
-        self.want_pass(Wanted { manual: true, force, verify_only: false }, ctx);
+        self.request_pass(PassRequest { manual: true, force, verify_only: false }, ctx);
     }
 
     /// Starts or queues a pass that only verifies replicas, at an administrator's request (RAIW
     /// 2.2.2.12).
     pub(super) fn verify_now(&mut self, ctx: &mut Ctx<'_>) {
-        self.want_pass(Wanted { manual: true, force: false, verify_only: true }, ctx);
+        self.request_pass(PassRequest { manual: true, force: false, verify_only: true }, ctx);
     }
 
-    fn want_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
-        if self.wanted.len() < WANTED_MAX {
-            self.wanted.push_back(wanted);
+    fn request_pass(&mut self, wanted: PassRequest, ctx: &mut Ctx<'_>) {
+        if self.requests.len() < PASS_REQUESTS_MAX {
+            self.requests.push_back(wanted);
         }
         self.on_deadline(ctx);
     }
@@ -115,20 +115,20 @@ impl Scavenger {
     /// Runs whatever is due: owner cleanup, the start of a pass, or the next chunk of the current
     /// pass.
     pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
-        if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
+        if self.next_owner_cleanup.is_some_and(|at| at <= ctx.now.time) {
             let every = ctx.core.profile.verification_interval;
-            self.next_cleaning = (!every.is_zero()).then(|| ctx.now.time + every);
+            self.next_owner_cleanup = (!every.is_zero()).then(|| ctx.now.time + every);
             forget_unused_owners(ctx);
         }
         if self.next_pass.is_some_and(|at| at <= ctx.now.time) {
             self.next_pass = Some(ctx.now.time + ctx.core.profile.scavenge_period());
-            if self.pass.is_none() && self.wanted.is_empty() {
-                self.wanted.push_back(Wanted::default());
+            if self.pass.is_none() && self.requests.is_empty() {
+                self.requests.push_back(PassRequest::default());
             }
         }
         self.resume_at = None;
         if self.pass.is_none()
-            && let Some(wanted) = self.wanted.pop_front()
+            && let Some(wanted) = self.requests.pop_front()
         {
             self.begin_pass(wanted, ctx);
         }
@@ -137,7 +137,7 @@ impl Scavenger {
         }
     }
 
-    fn begin_pass(&mut self, wanted: Wanted, ctx: &mut Ctx<'_>) {
+    fn begin_pass(&mut self, wanted: PassRequest, ctx: &mut Ctx<'_>) {
         let own = ctx.core.own;
         let mut versions: Vec<VersionId> = Vec::new();
         let mut expired = ctx.core.names.expired(None, ctx.now.wall).peekable();
@@ -145,7 +145,7 @@ impl Scavenger {
         if !wanted.verify_only {
             // The bug of Q149318: versions that the previous pass covered are not examined again.
             let from = match ctx.core.profile.scavenger_starts_wrong {
-                true => self.passed,
+                true => self.first_unscanned,
                 false => VersionId::ZERO,
             };
             let ours = expired.filter(|(_, r)| r.owner == own && r.version >= from);
@@ -159,8 +159,8 @@ impl Scavenger {
             ctx.core.log(WinsEvent::RangeToScavenge, ctx.out);
         }
         self.pass = Some(Pass {
-            wanted,
-            upto: ctx.now.wall,
+            request: wanted,
+            cutoff: ctx.now.wall,
             own: versions.into(),
             cursor: None,
             next_chunk: ctx.now.time,
@@ -192,11 +192,11 @@ impl Scavenger {
     }
 
     fn end_scavenging(&mut self, mut pass: Pass, ctx: &mut Ctx<'_>) {
-        self.passed = ctx.core.own_maximum().next();
+        self.first_unscanned = ctx.core.own_maximum().next();
         if ctx.core.profile.scavenge_drops_statics {
             pass.deleted_replicas += drop_statics(ctx);
         }
-        let Wanted { manual, force, verify_only } = pass.wanted;
+        let PassRequest { manual, force, verify_only } = pass.request;
         let verified = pass.to_verify.values().sum();
         ctx.core.verifications_wanted.extend(pass.to_verify.keys());
         if pass.released + pass.tombstoned + pass.deleted_own > 0 {
@@ -223,7 +223,7 @@ impl Scavenger {
         let deleted = pass.deleted_own + pass.deleted_replicas;
         ctx.observe(Observation::Scavenged { released, tombstoned, deleted, verified });
         // Passes requested in the meantime start at the next deadline check.
-        self.resume_at = (!self.wanted.is_empty()).then_some(ctx.now.time);
+        self.resume_at = (!self.requests.is_empty()).then_some(ctx.now.time);
     }
 }
 
@@ -236,7 +236,7 @@ impl Pass {
             let Some(&version) = self.own.front() else { break };
             let stored = ctx.core.names.of_owner(own, version..=version).next();
             // The record may have been refreshed, replaced or deleted since the pass began.
-            let due = stored.filter(|record| record.stamp <= self.upto);
+            let due = stored.filter(|record| record.stamp <= self.cutoff);
             if let Some((name, scope)) = due.map(|record| (record.name, record.scope.clone()))
                 && !self.scavenge_record(&name, &scope, ctx)
             {
@@ -263,7 +263,7 @@ impl Pass {
         let due: Vec<Due> = ctx
             .core
             .names
-            .expired(self.cursor, self.upto)
+            .expired(self.cursor, self.cutoff)
             .take(chunk)
             .map(|(entry, record)| {
                 let replica = record.owner != own;
@@ -318,7 +318,7 @@ impl Pass {
                 self.released += 1;
                 ctx.core.put(record, ctx.out);
             }
-            Expiry::Entomb => {
+            Expiry::Tombstone => {
                 let mut record = stored.into_owned();
                 let Some(version) = ctx.core.assign_version(*name, ctx.out) else { return false };
                 record.state = RecordState::Tombstone;
@@ -339,14 +339,14 @@ impl Pass {
         match (own, stored.state) {
             (_, RecordState::Active) if stored.is_static() => Expiry::Leave,
             (false, RecordState::Active) => Expiry::Verify,
-            _ if self.wanted.verify_only => Expiry::Leave,
+            _ if self.request.verify_only => Expiry::Leave,
             (true, RecordState::Active) => Expiry::Release,
-            (true, RecordState::Released) => Expiry::Entomb,
+            (true, RecordState::Released) => Expiry::Tombstone,
             (true, RecordState::Tombstone) if profile.own_tombstones_wait && !old_enough => {
                 Expiry::Leave
             }
             (true, RecordState::Tombstone) => Expiry::Delete,
-            (false, _) if old_enough || self.wanted.force => Expiry::Delete,
+            (false, _) if old_enough || self.request.force => Expiry::Delete,
             (false, _) => Expiry::Leave,
         }
     }

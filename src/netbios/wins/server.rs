@@ -5,21 +5,21 @@ use super::core::{Core, Ctx};
 use super::counters::Counters;
 use super::exchanges::Challenges;
 use super::io::{
-    About, BackupReason, Observation, OperatorAction, WinsEvent, WinsInput, WinsOutput,
+    BackupReason, EventSubject, Observation, OperatorAction, WinsEvent, WinsInput, WinsOutput,
 };
 use super::mapping::StaticMapping;
 use super::masters::DomainMasters;
 use super::names::{NameTable, RecordPool};
 use super::partners::{Partner, list_prevents_start};
-use super::planted::WinsMistake;
+use super::planted::WinsInjectedBug;
 use super::profile::WinsProfile;
-use super::record::{NameRecord, Owner, VersionId, is_a_host};
+use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
 use super::reply::{NameRequest, too_many_addresses};
 use super::scavenge::Scavenger;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimTime, Stream, earliest};
+use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, earliest};
 use winstorm_wire::name_service::{NamePacket, Opcode};
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -58,14 +58,14 @@ pub struct WinsServer {
     backups: Backups,
     /// Static mappings that are waiting for versions, oldest first.
     pub(super) statics: VecDeque<StaticMapping>,
-    pub(super) chance: Stream,
+    pub(super) rng: RngStream,
     running: bool,
 }
 
 impl WinsServer {
     /// Creates a stopped server with an empty database. `chance` is the server's random stream
     /// (`host/NAME/wins`).
-    pub fn new(config: WinsConfig, chance: Stream) -> WinsServer {
+    pub fn new(config: WinsConfig, chance: RngStream) -> WinsServer {
         let mut core = Core::new(config.address, config.profile);
         // Draw from a clone, so that the key is as unpredictable as the seed and the stream does
         // not advance.
@@ -78,7 +78,7 @@ impl WinsServer {
             masters: DomainMasters::default(),
             backups: Backups::default(),
             statics: VecDeque::new(),
-            chance,
+            rng: chance,
             running: false,
         }
     }
@@ -90,8 +90,8 @@ impl WinsServer {
     }
 
     /// Makes the server emit [`WinsOutput::Undo`] for every subsequent change to a record.
-    pub fn tell_undo(&mut self) {
-        self.core.tells_undo = true;
+    pub fn enable_undo(&mut self) {
+        self.core.emits_undo = true;
     }
 
     /// Consumes the server and returns its name table.
@@ -113,7 +113,7 @@ impl WinsServer {
         self.core.names.set_maxima(own, &loaded.maxima);
         let own = self.core.names.maximum(self.core.own);
         let start = VersionId(self.core.profile.version_start);
-        let forgets = self.core.profile.planted.contains(&WinsMistake::ForgetsVersionCounter);
+        let forgets = self.core.profile.planted.contains(&WinsInjectedBug::ForgetsVersionCounter);
         let reserve = if forgets { VersionId::ZERO } else { loaded.reserve };
         self.core.start_versions_after(reserve.max(own).max(start));
     }
@@ -135,7 +135,7 @@ impl WinsServer {
     }
 
     /// Returns the number of challenges in progress.
-    pub fn challenges_under_way(&self) -> usize {
+    pub fn challenges_in_progress(&self) -> usize {
         self.challenges.len()
     }
 
@@ -185,8 +185,8 @@ impl WinsServer {
     /// or a RAS wrapper, produces an unreachable owner (Q156204).
     fn check_own_address(&self, out: &mut Outbox<WinsOutput>) {
         let address = self.core.own.address();
-        if !is_a_host(address) {
-            self.core.log_about(WinsEvent::WrongOwnAddress, About::peer(address), out);
+        if !is_host_address(address) {
+            self.core.log_about(WinsEvent::WrongOwnAddress, EventSubject::peer(address), out);
         }
     }
 
@@ -206,7 +206,7 @@ impl WinsServer {
 
     /// Handles a datagram received on port 137. A name server ignores broadcasts (NG40, "Microsoft
     /// WINS Proxy").
-    fn datagram(
+    fn on_datagram(
         &mut self,
         from: SocketAddrV4,
         bytes: &[u8],
@@ -215,12 +215,12 @@ impl WinsServer {
         out: &mut Outbox<WinsOutput>,
     ) {
         match &NamePacket::decode(bytes) {
-            Ok(packet) => self.packet(from, packet, queued, now, out),
-            Err(_) => self.malformed(from, out),
+            Ok(packet) => self.on_packet(from, packet, queued, now, out),
+            Err(_) => self.on_malformed_packet(from, out),
         }
     }
 
-    fn packet(
+    fn on_packet(
         &mut self,
         from: SocketAddrV4,
         packet: &NamePacket<'_>,
@@ -240,13 +240,13 @@ impl WinsServer {
             (Opcode::Unknown(_) | Opcode::Wack, _) => {}
             _ if too_many_addresses(packet) => {
                 let (name, peer) = (packet.name().map(|(&name, _)| name), Some(*from.ip()));
-                self.core.log_about(WinsEvent::TooManyAddresses, About { name, peer }, out);
+                self.core.log_about(WinsEvent::TooManyAddresses, EventSubject { name, peer }, out);
             }
             _ => match NameRequest::from_packet(packet, from) {
-                None => self.malformed(from, out),
+                None => self.on_malformed_packet(from, out),
                 Some(request) if opcode == Opcode::Release => self.core.release(request, now, out),
                 Some(request) => match queued {
-                    Some(queued) => self.core.overflow(request, queued, out),
+                    Some(queued) => self.core.handle_burst_request(request, queued, out),
                     None => {
                         let waits = self.challenges.is_waiting(&request);
                         if let Some(request) = self.core.register(request, waits, now, out) {
@@ -260,15 +260,20 @@ impl WinsServer {
 
     /// Logs and drops a malformed packet. Before 4.0 SP4, such a packet stops the service
     /// (Q155701).
-    fn malformed(&mut self, from: SocketAddrV4, out: &mut Outbox<WinsOutput>) {
-        self.core.log_about(WinsEvent::MalformedPacket, About::peer(*from.ip()), out);
+    fn on_malformed_packet(&mut self, from: SocketAddrV4, out: &mut Outbox<WinsOutput>) {
+        self.core.log_about(WinsEvent::MalformedPacket, EventSubject::peer(*from.ip()), out);
         if self.core.profile.malformed_stops {
             out.push(WinsOutput::Failed);
             self.running = false;
         }
     }
 
-    fn operator(&mut self, action: OperatorAction, now: Now, out: &mut Outbox<WinsOutput>) {
+    fn on_operator_action(
+        &mut self,
+        action: OperatorAction,
+        now: Now,
+        out: &mut Outbox<WinsOutput>,
+    ) {
         let replication = &mut self.replication;
         let ctx = &mut Ctx { core: &mut self.core, now, out };
         match action {
@@ -306,7 +311,7 @@ impl WinsServer {
 
     /// Runs the work that the server's components queued for each other, and reserves more versions
     /// if necessary.
-    fn settle(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
+    fn run_deferred_work(&mut self, now: Now, out: &mut Outbox<WinsOutput>) {
         self.core.reserve_versions(out);
         self.enter_statics(now, out);
         self.begin_wanted(now, out);
@@ -330,10 +335,10 @@ impl Machine for WinsServer {
             WinsInput::Start => self.start(now, out),
             WinsInput::Stop => return self.stop(true, now, out),
             WinsInput::ShutDown => return self.stop(false, now, out),
-            WinsInput::Datagram { from, bytes } => self.datagram(from, bytes, None, now, out),
-            WinsInput::Decoded { from, packet } => self.packet(from, packet, None, now, out),
+            WinsInput::Datagram { from, bytes } => self.on_datagram(from, bytes, None, now, out),
+            WinsInput::Decoded { from, packet } => self.on_packet(from, packet, None, now, out),
             WinsInput::Overflow { from, bytes, queued } => {
-                self.datagram(from, bytes, Some(queued), now, out);
+                self.on_datagram(from, bytes, Some(queued), now, out);
             }
             WinsInput::StreamOpened { stream, peer } => {
                 replication.stream_opened(stream, peer, ctx)
@@ -341,15 +346,15 @@ impl Machine for WinsServer {
             WinsInput::StreamConnected { stream } => replication.stream_connected(stream, ctx),
             WinsInput::StreamData { stream, bytes } => replication.stream_data(stream, bytes, ctx),
             WinsInput::StreamRefused { stream } | WinsInput::StreamClosed { stream } => {
-                replication.lose(stream, ctx);
+                replication.on_association_lost(stream, ctx);
             }
-            WinsInput::Discovery { bytes, .. } => replication.discovered(bytes, ctx),
+            WinsInput::Discovery { bytes, .. } => replication.on_discovery_datagram(bytes, ctx),
             WinsInput::Durable { ticket } => self.core.durable(ticket),
             WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),
-            WinsInput::Operator(action) => self.operator(action, now, out),
+            WinsInput::Operator(action) => self.on_operator_action(action, now, out),
         }
         if self.running {
-            self.settle(now, out);
+            self.run_deferred_work(now, out);
         }
     }
 
@@ -364,7 +369,7 @@ impl Machine for WinsServer {
         if self.replication.next_deadline().is_some_and(|at| at <= now.time) {
             self.replication.on_deadline(ctx);
         }
-        self.settle(now, out);
+        self.run_deferred_work(now, out);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {

@@ -4,12 +4,12 @@
 //! replicates like any other. A mapping is entered or refused as a whole. While no version is
 //! available, mappings wait in a queue.
 
-use super::io::{About, Observation, WinsOutput};
+use super::io::{EventSubject, Observation, WinsOutput};
 use super::lmhosts::{LmhostsEntry, parse_lmhosts};
 use super::mapping::{StaticError, StaticMapping, StaticType};
 use super::members::Members;
 use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
-use super::registration::{GROUP_ADDRESS, drop_lapsed, list_full};
+use super::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::server::WinsServer;
 use crate::wire::lmhosts::LmhostsSkip;
 use std::borrow::Cow;
@@ -88,7 +88,7 @@ impl WinsServer {
             && stored.effective_state(own, now.wall) == RecordState::Active
         {
             let mut stored = stored.into_owned();
-            drop_lapsed(&mut stored, own, now.wall);
+            remove_expired_members(&mut stored, own, now.wall);
             members = stored.members;
             // A single static member makes the whole `<1C>` or multihomed list static (Q146052).
             // The dynamic members of a user-defined group continue to age.
@@ -101,7 +101,7 @@ impl WinsServer {
         for &address in addresses {
             members.remove(address);
             while members.len() >= self.core.profile.members_max.max(1) {
-                let about = About::name(name, address);
+                let about = EventSubject::name(name, address);
                 self.core.log_about(list_full(kind), about, out);
                 members.evict_for_local(own, |_| false);
             }
@@ -196,7 +196,11 @@ impl WinsServer {
             }
             Ok((entries, skips)) => {
                 skips.iter().for_each(|skip| skipped(self, skip, out));
-                self.statics.extend(imported(&entries).into_iter().flat_map(StaticMapping::typed));
+                self.statics.extend(
+                    mappings_from_lmhosts(&entries)
+                        .into_iter()
+                        .flat_map(StaticMapping::split_to_fit),
+                );
             }
         }
     }
@@ -206,7 +210,7 @@ impl WinsServer {
 ///
 /// The lines of one multihomed host or group are merged into one mapping, with addresses in file
 /// order.
-pub fn imported(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
+pub fn mappings_from_lmhosts(entries: &[LmhostsEntry]) -> Vec<StaticMapping> {
     let mut list: Vec<StaticMapping> = Vec::new();
     let mut places = BTreeMap::new();
     for entry in entries {

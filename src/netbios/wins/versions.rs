@@ -22,13 +22,13 @@ pub struct VersionCounter {
     durable_reserve: VersionId,
     /// The end of a reservation that is not yet durable, and the ticket of the commit that will
     /// make it so.
-    asked: Option<(VersionId, u64)>,
+    pending_reserve: Option<(VersionId, u64)>,
 }
 
 impl VersionCounter {
     /// Creates a counter that continues after `last`, with nothing reserved.
     pub fn after(last: VersionId) -> VersionCounter {
-        VersionCounter { last, durable_reserve: last, asked: None }
+        VersionCounter { last, durable_reserve: last, pending_reserve: None }
     }
 
     /// Returns the last version assigned.
@@ -54,24 +54,24 @@ impl VersionCounter {
     ///
     /// After a large pull, a commit writes every page of the database. The block therefore grows
     /// with `records`, so that clients do not wait while a slow disk catches up.
-    pub fn wanted(&self, records: usize) -> Option<VersionId> {
+    pub fn next_reservation(&self, records: usize) -> Option<VersionId> {
         let block = VERSION_RESERVE.max(2 * records as u64);
-        let due = self.asked.is_none() && self.available() <= block / 2;
+        let due = self.pending_reserve.is_none() && self.available() <= block / 2;
         due.then_some(VersionId(self.last.0.saturating_add(block)))
     }
 
     /// Records that `reserve` was sent to the store under `ticket`.
-    pub fn asked(&mut self, reserve: VersionId, ticket: u64) {
-        self.asked = Some((reserve, ticket));
+    pub fn reservation_requested(&mut self, reserve: VersionId, ticket: u64) {
+        self.pending_reserve = Some((reserve, ticket));
     }
 
     /// Records that all writes up to `ticket` are durable.
-    pub fn durable(&mut self, ticket: u64) {
-        if let Some((reserve, needed)) = self.asked
+    pub fn on_durable(&mut self, ticket: u64) {
+        if let Some((reserve, needed)) = self.pending_reserve
             && ticket >= needed
         {
             self.durable_reserve = reserve.max(self.durable_reserve);
-            self.asked = None;
+            self.pending_reserve = None;
         }
     }
 
@@ -96,23 +96,23 @@ mod tests {
     #[test]
     fn nothing_is_handed_out_before_the_reserve_is_durable() {
         let mut counter = VersionCounter::after(VersionId(7));
-        let reserve = counter.wanted(0).unwrap();
+        let reserve = counter.next_reservation(0).unwrap();
         assert_eq!(reserve, VersionId(7 + VERSION_RESERVE));
-        counter.asked(reserve, 3);
+        counter.reservation_requested(reserve, 3);
         assert_eq!(counter.assign(), None);
-        counter.durable(2);
+        counter.on_durable(2);
         assert_eq!(counter.assign(), None);
-        counter.durable(3);
+        counter.on_durable(3);
         assert_eq!(counter.assign(), Some(VersionId(8)));
     }
 
     #[test]
     fn the_next_block_is_asked_for_at_half_and_the_counter_stops_at_the_end() {
         let mut counter = VersionCounter::after(VersionId(0));
-        counter.asked(counter.wanted(0).unwrap(), 1);
-        counter.durable(1);
+        counter.reservation_requested(counter.next_reservation(0).unwrap(), 1);
+        counter.on_durable(1);
         for n in 1..=VERSION_RESERVE {
-            assert_eq!(counter.wanted(0).is_some(), n > VERSION_RESERVE / 2, "at {n}");
+            assert_eq!(counter.next_reservation(0).is_some(), n > VERSION_RESERVE / 2, "at {n}");
             assert_eq!(counter.assign(), Some(VersionId(n)));
         }
         assert_eq!(counter.assign(), None);
@@ -121,10 +121,10 @@ mod tests {
     #[test]
     fn a_large_database_has_a_version_ahead_for_each_record() {
         let mut counter = VersionCounter::after(VersionId(0));
-        counter.asked(counter.wanted(0).unwrap(), 1);
-        counter.durable(1);
+        counter.reservation_requested(counter.next_reservation(0).unwrap(), 1);
+        counter.on_durable(1);
         assert_eq!(
-            (counter.wanted(65_535), counter.wanted(65_536)),
+            (counter.next_reservation(65_535), counter.next_reservation(65_536)),
             (None, Some(VersionId(131_072)))
         );
     }
@@ -132,10 +132,10 @@ mod tests {
     #[test]
     fn a_raised_counter_never_uses_unreserved_versions() {
         let mut counter = VersionCounter::after(VersionId(0));
-        counter.asked(VersionId(10), 1);
-        counter.durable(1);
+        counter.reservation_requested(VersionId(10), 1);
+        counter.on_durable(1);
         assert!(counter.raise(VersionId(500)) && !counter.raise(VersionId(4)));
         assert_eq!(counter.assign(), None);
-        assert_eq!(counter.wanted(0), Some(VersionId(500 + VERSION_RESERVE)));
+        assert_eq!(counter.next_reservation(0), Some(VersionId(500 + VERSION_RESERVE)));
     }
 }

@@ -97,7 +97,7 @@ mod tests {
 
     // rule: repl-wire/discovery-signature, repl-wire/discovery-opcode, repl-wire/discovery-list
     #[test]
-    fn odd_announcements_are_taken_as_windows_takes_them() {
+    fn malformed_announcements_are_handled_as_in_windows() {
         let base = [0xCD, 0xAB, 0, 0, 0, 0, 0, 0, 10, 0, 0, 1];
         let of = |bytes: &[u8]| Announcement::decode(bytes);
         let one = |up| Ok(Announcement { up, addresses: vec![Ipv4Addr::new(10, 0, 0, 1)] });

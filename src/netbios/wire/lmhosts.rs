@@ -14,7 +14,7 @@
 //! #END_ALTERNATE
 //! ```
 //!
-//! Names use the common syntax of [`WrittenName`]. Keywords are upper case and may follow the name
+//! Names use the common syntax of [`ParsedName`]. Keywords are upper case and may follow the name
 //! without a space; anything else after `#` is a comment (Q150800).
 //!
 //! A file is decoded as UTF-16 if its first two bytes are a byte order mark or a single ASCII
@@ -22,12 +22,12 @@
 
 mod misread;
 
-pub use misread::misread;
+pub use misread::lint_line;
 
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use thiserror::Error;
-use winstorm_wire::{CodePage, NameError, NetbiosName, Suffix, WrittenName};
+use winstorm_wire::{CodePage, NameError, NetbiosName, ParsedName, Suffix};
 
 /// Maximum number of lines. A longer file is assumed not to be a host table and is rejected.
 pub const LMHOSTS_LINES_MAX: usize = 100_000;
@@ -81,7 +81,7 @@ pub enum LmhostsSkip {
     Name {
         /// The 1-based line number.
         line: u32,
-        why: NameError,
+        error: NameError,
     },
     /// The first word is not a host address.
     Address {
@@ -96,17 +96,17 @@ pub enum LmhostsSkip {
 
 /// An error in an LMHOSTS file, with its line number.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-#[error("line {line}: {mistake}")]
+#[error("line {line}: {kind}")]
 pub struct LmhostsError {
     /// The 1-based line number.
     pub line: u32,
     /// The kind of error; its message suggests a correction.
-    pub mistake: LmhostsMistake,
+    pub kind: LmhostsErrorKind,
 }
 
 /// The kinds of error in an LMHOSTS file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum LmhostsMistake {
+pub enum LmhostsErrorKind {
     /// No name follows the address.
     #[error("no name follows the address")]
     NoName,
@@ -134,9 +134,9 @@ impl LmhostsSkip {
     /// Returns the error message without the line number.
     pub fn reason(&self) -> String {
         match self {
-            LmhostsSkip::Name { why, .. } => why.to_string(),
+            LmhostsSkip::Name { error: why, .. } => why.to_string(),
             LmhostsSkip::Address { word, .. } => format!("`{word}` is no address"),
-            LmhostsSkip::Other(error) => error.mistake.to_string(),
+            LmhostsSkip::Other(error) => error.kind.to_string(),
         }
     }
 
@@ -157,13 +157,13 @@ impl LmhostsSkip {
 /// returned in the list.
 pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
     let mut lines = Vec::new();
-    let text = letters_of(text);
+    let text = decode_text(text);
     // DOS-era editors may end the file with ^Z.
     let text = text.strip_suffix('\x1A').unwrap_or(&text);
     for (index, content) in text.split('\n').enumerate() {
         let line = index as u32 + 1;
         if index >= LMHOSTS_LINES_MAX {
-            return Err(LmhostsError { line, mistake: LmhostsMistake::TooLong });
+            return Err(LmhostsError { line, kind: LmhostsErrorKind::TooLong });
         }
         lines.extend(parse_line(line, content.trim()).map(|read| (line, read)));
     }
@@ -172,7 +172,7 @@ pub fn read_lines(text: &[u8]) -> Result<Vec<NumberedLine>, LmhostsError> {
 
 /// Decodes the contents of a file as UTF-16, UTF-8 or the current code page, detecting the
 /// encoding.
-pub fn letters_of(bytes: &[u8]) -> Cow<'_, str> {
+pub fn decode_text(bytes: &[u8]) -> Cow<'_, str> {
     let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         // Ignore an odd trailing byte.
         let units = bytes.as_chunks().0.iter().map(|&pair| unit(pair));
@@ -219,21 +219,26 @@ fn parse_line(line: u32, text: &str) -> Option<Result<LmhostsLine, LmhostsSkip>>
 }
 
 fn parse_mapping(line: u32, word: &str, rest: &str) -> Result<LmhostsMapping, LmhostsSkip> {
-    let other = |mistake| LmhostsSkip::Other(LmhostsError { line, mistake });
-    let address = word.parse().ok().filter(|&address| winstorm_wire::is_a_host(address));
+    let other = |mistake| LmhostsSkip::Other(LmhostsError { line, kind: mistake });
+    let address = word.parse().ok().filter(|&address| winstorm_wire::is_host_address(address));
     let address = address.ok_or_else(|| LmhostsSkip::Address { line, word: word.to_string() })?;
     let (name, rest) = split_name(rest).map_err(other)?;
     let keywords = parse_keywords(rest).map_err(other)?;
-    let written: WrittenName = with_long_escapes(name).parse().map_err(|why| match why {
-        NameError::TooLong(..) | NameError::NotInPage(..) => LmhostsSkip::Name { line, why },
-        why => other(LmhostsMistake::Name(why)),
+    let written: ParsedName = expand_short_escapes(name).parse().map_err(|why| match why {
+        NameError::TooLong(..) | NameError::NotInPage(..) => LmhostsSkip::Name { line, error: why },
+        why => other(LmhostsErrorKind::Name(why)),
     })?;
     let exact = written.suffix().is_some();
-    Ok(LmhostsMapping { name: written.or(Suffix::SERVER), exact, address, keywords })
+    Ok(LmhostsMapping {
+        name: written.with_default_suffix(Suffix::SERVER),
+        exact,
+        address,
+        keywords,
+    })
 }
 
 /// Rewrites short escapes such as `\1b` to the equivalent `\0x1b` (Q104576).
-fn with_long_escapes(name: &str) -> String {
+fn expand_short_escapes(name: &str) -> String {
     let mut parts = name.split('\\');
     let mut long = parts.next().unwrap_or_default().to_string();
     for part in parts {
@@ -244,12 +249,12 @@ fn with_long_escapes(name: &str) -> String {
 }
 
 /// Splits `text` into the name, including any attached suffix, and the remainder.
-fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
+fn split_name(text: &str) -> Result<(&str, &str), LmhostsErrorKind> {
     let quoted = match text.strip_prefix('"').map(|inside| inside.find('"')) {
         None => 0,
         Some(Some(end)) => end + 2,
         Some(None) => {
-            return Err(LmhostsMistake::Name(NameError::OpenQuote(text.to_string())));
+            return Err(LmhostsErrorKind::Name(NameError::OpenQuote(text.to_string())));
         }
     };
     let word = split_word(&text[quoted..]).0;
@@ -261,23 +266,23 @@ fn split_name(text: &str) -> Result<(&str, &str), LmhostsMistake> {
     let is_suffix = digits == 2 && matches!(after.next(), None | Some('#'));
     let end = quoted + hash + if is_suffix { 3 } else { 0 };
     if end == 0 {
-        return Err(LmhostsMistake::NoName);
+        return Err(LmhostsErrorKind::NoName);
     }
     Ok((&text[..end], text[end..].trim_start()))
 }
 
 /// Parses the keywords after a name, which need not be separated by spaces. The first `#` word that
 /// is not a keyword starts a comment.
-fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsMistake> {
+fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsErrorKind> {
     let mut found = LmhostsKeywords::default();
     while !text.is_empty() {
         let Some(after) = text.strip_prefix('#') else {
-            return Err(LmhostsMistake::Trailing(split_word(text).0.to_string()));
+            return Err(LmhostsErrorKind::Trailing(split_word(text).0.to_string()));
         };
         let end = after.find(|c: char| c.is_whitespace() || c == '#').unwrap_or(after.len());
         let (word, rest) = (&text[..=end], after[end..].trim_start());
         let group = |name: &str, suffix| {
-            let bad = |why| LmhostsMistake::BadGroup(word.to_string(), why);
+            let bad = |why| LmhostsErrorKind::BadGroup(word.to_string(), why);
             NetbiosName::new(name, suffix).map(Some).map_err(bad)
         };
         if word == "#MH" {
@@ -294,7 +299,7 @@ fn parse_keywords(mut text: &str) -> Result<LmhostsKeywords, LmhostsMistake> {
         text = rest;
     }
     if found.multihomed && (found.domain.is_some() || found.group.is_some()) {
-        return Err(LmhostsMistake::MultihomedGroup);
+        return Err(LmhostsErrorKind::MultihomedGroup);
     }
     Ok(found)
 }

@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_byte_comes_back() {
+    fn every_byte_round_trips() {
         for byte in 0..=255 {
             assert_eq!(byte_of(unit_of(byte)), Some(byte));
         }

@@ -1,7 +1,7 @@
 //! Import of `.reg` files. The whole file is parsed, collecting all errors, before any change is
 //! applied.
 
-use super::super::path::{KeyPath, PathError, is_name};
+use super::super::path::{KeyPath, PathError, names_equal};
 use super::super::tree::Registry;
 use super::super::value::{
     REG_BINARY, REG_DWORD, REG_EXPAND_SZ, REG_MULTI_SZ, REG_SZ, Value, ValueError, check_value_name,
@@ -12,7 +12,7 @@ use thiserror::Error;
 /// Maximum number of lines in a file. A 30 MB export of a whole server has a million lines.
 pub const REG_LINES_MAX: usize = 2_000_000;
 /// Maximum number of errors reported. A file with more is assumed not to be a `.reg` file.
-pub const MISTAKES_MAX: usize = 1_000;
+pub const REG_ERRORS_MAX: usize = 1_000;
 /// Maximum number of lines that a quoted string may span before its closing quote is considered
 /// missing.
 const QUOTED_LINES_MAX: usize = 100;
@@ -21,13 +21,13 @@ const QUOTED_LINES_MAX: usize = 100;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegFile {
     dialect: RegDialect,
-    changes: Vec<TextChange>,
-    passed_over: Vec<PassedOver>,
+    changes: Vec<RegChange>,
+    skipped: Vec<SkippedSections>,
 }
 
 /// The sections of a file that were skipped because their root does not configure the host.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PassedOver {
+pub struct SkippedSections {
     /// The root of the sections, such as HKEY_CURRENT_USER.
     pub root: String,
     /// The 1-based line number of the first section.
@@ -38,7 +38,7 @@ pub struct PassedOver {
 
 /// A single change requested by a `.reg` file, with validated names and data.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum TextChange {
+enum RegChange {
     /// Creates a key. Holds the number of the line that names the key.
     Create(KeyPath, u32),
     DeleteTree(KeyPath),
@@ -54,11 +54,11 @@ enum TextChange {
     },
 }
 
-impl TextChange {
+impl RegChange {
     fn key(&self) -> &KeyPath {
         match self {
-            TextChange::Create(path, _) | TextChange::DeleteTree(path) => path,
-            TextChange::Set { path, .. } | TextChange::DeleteValue { path, .. } => path,
+            RegChange::Create(path, _) | RegChange::DeleteTree(path) => path,
+            RegChange::Set { path, .. } | RegChange::DeleteValue { path, .. } => path,
         }
     }
 }
@@ -66,16 +66,16 @@ impl TextChange {
 /// An error in a `.reg` file, with its line number.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("line {line}: {kind}")]
-pub struct RegMistake {
+pub struct RegParseError {
     /// The 1-based line number.
     pub line: u32,
     /// The kind of error; its message suggests a correction.
-    pub kind: RegMistakeKind,
+    pub kind: RegParseErrorKind,
 }
 
 /// The kinds of error in a `.reg` file.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
-pub enum RegMistakeKind {
+pub enum RegParseErrorKind {
     /// The first line is not a valid header.
     #[error("the first line is `REGEDIT4` or `Windows Registry Editor Version 5.00`, not `{0}`")]
     Header(String),
@@ -145,44 +145,44 @@ pub enum RegMistakeKind {
     /// The file has more than [`REG_LINES_MAX`] lines.
     #[error("the text has more than {REG_LINES_MAX} lines")]
     TooLong,
-    /// The file has more than [`MISTAKES_MAX`] errors.
-    #[error("there are more than {MISTAKES_MAX} mistakes; the rest is not read")]
+    /// The file has more than [`REG_ERRORS_MAX`] errors.
+    #[error("there are more than {REG_ERRORS_MAX} mistakes; the rest is not read")]
     TooMany,
 }
 
-use RegMistakeKind as Kind;
+use RegParseErrorKind as Kind;
 
 impl RegFile {
     /// Parses a whole `.reg` file.
     ///
     /// # Errors
     ///
-    /// Returns all errors found in the file, stopping after [`MISTAKES_MAX`].
-    pub fn parse(text: &str) -> Result<RegFile, Vec<RegMistake>> {
+    /// Returns all errors found in the file, stopping after [`REG_ERRORS_MAX`].
+    pub fn parse(text: &str) -> Result<RegFile, Vec<RegParseError>> {
         let mut parser = Parser::new(text);
         // Without a valid header this is not a `.reg` file, so further errors would be noise.
-        let Some(dialect) = parser.header() else { return Err(parser.mistakes) };
+        let Some(dialect) = parser.header() else { return Err(parser.errors) };
         while let Some((line, text)) = parser.next_line() {
-            if parser.mistakes.len() >= MISTAKES_MAX {
-                parser.mistakes.push(RegMistake { line, kind: Kind::TooMany });
+            if parser.errors.len() >= REG_ERRORS_MAX {
+                parser.errors.push(RegParseError { line, kind: Kind::TooMany });
                 break;
             }
             if line as usize > REG_LINES_MAX {
-                parser.mistakes.push(RegMistake { line, kind: Kind::TooLong });
+                parser.errors.push(RegParseError { line, kind: Kind::TooLong });
                 break;
             }
             if let Err(kind) = parser.line(text, dialect) {
                 // Report an invalid byte on its own line, not on the first line of the value.
-                parser.mistakes.push(RegMistake { line: parser.last_line, kind });
+                parser.errors.push(RegParseError { line: parser.last_line, kind });
                 parser.skip_continuation();
             }
         }
-        match parser.mistakes.is_empty() {
+        match parser.errors.is_empty() {
             true => {
-                let Parser { changes, passed_over, .. } = parser;
-                Ok(RegFile { dialect, changes, passed_over })
+                let Parser { changes, skipped: passed_over, .. } = parser;
+                Ok(RegFile { dialect, changes, skipped: passed_over })
             }
-            false => Err(parser.mistakes),
+            false => Err(parser.errors),
         }
     }
 
@@ -195,29 +195,29 @@ impl RegFile {
     /// duplicates.
     pub fn keys(&self) -> impl Iterator<Item = &KeyPath> {
         self.changes.iter().filter_map(|change| match change {
-            TextChange::Create(path, _) | TextChange::DeleteTree(path) => Some(path),
+            RegChange::Create(path, _) | RegChange::DeleteTree(path) => Some(path),
             _ => None,
         })
     }
 
     /// Returns the sections that were skipped because their root is per-user or is rebuilt at each
     /// boot.
-    pub fn passed_over(&self) -> &[PassedOver] {
-        &self.passed_over
+    pub fn skipped_sections(&self) -> &[SkippedSections] {
+        &self.skipped
     }
 
     /// Returns the number of the last line that sets `value` in `key` or, if there is none, of the
     /// first line that names `key`.
     pub fn line_of(&self, key: &KeyPath, value: &str) -> Option<u32> {
         let sets = self.changes.iter().rev().find_map(|change| match change {
-            TextChange::Set { path, name, line, .. } if path == key && is_name(name, value) => {
+            RegChange::Set { path, name, line, .. } if path == key && names_equal(name, value) => {
                 Some(*line)
             }
             _ => None,
         });
         sets.or_else(|| {
             self.changes.iter().find_map(|change| match change {
-                TextChange::Create(path, line) if path == key => Some(*line),
+                RegChange::Create(path, line) if path == key => Some(*line),
                 _ => None,
             })
         })
@@ -234,13 +234,13 @@ impl Registry {
     pub fn apply_where(&mut self, file: &RegFile, wanted: impl Fn(&KeyPath) -> bool) {
         for change in file.changes.iter().filter(|change| wanted(change.key())) {
             let done = match change.clone() {
-                TextChange::Create(path, _) => self.create(&path).map(|_| ()),
-                TextChange::DeleteTree(path) if self.exists(&path) => self.delete_tree(&path),
-                TextChange::Set { path, name, value, .. } => self.set(&path, &name, value),
-                TextChange::DeleteValue { path, name } if self.get(&path, &name).is_some() => {
+                RegChange::Create(path, _) => self.create(&path).map(|_| ()),
+                RegChange::DeleteTree(path) if self.exists(&path) => self.delete_tree(&path),
+                RegChange::Set { path, name, value, .. } => self.set(&path, &name, value),
+                RegChange::DeleteValue { path, name } if self.get(&path, &name).is_some() => {
                     self.delete_value(&path, &name).map(|_| ())
                 }
-                TextChange::DeleteTree(_) | TextChange::DeleteValue { .. } => Ok(()),
+                RegChange::DeleteTree(_) | RegChange::DeleteValue { .. } => Ok(()),
             };
             done.expect("limits and paths were checked when the text was read");
         }
@@ -251,7 +251,7 @@ impl Registry {
     /// # Errors
     ///
     /// Returns the parse errors, in which case nothing is changed.
-    pub fn import(&mut self, text: &str) -> Result<(), Vec<RegMistake>> {
+    pub fn import(&mut self, text: &str) -> Result<(), Vec<RegParseError>> {
         let file = RegFile::parse(text)?;
         self.apply(&file);
         Ok(())
@@ -262,10 +262,10 @@ impl Registry {
 enum Section {
     None,
     /// A key whose line was invalid. The error has already been reported.
-    Unread,
+    Invalid,
     Deleted,
     /// A key under a root that does not configure the host. Lines are ignored until the next key.
-    PassedOver,
+    Skipped,
     Key(KeyPath),
 }
 
@@ -275,11 +275,11 @@ struct Parser<'a> {
     /// Whether the last line read ends with a continuation of a byte list.
     continues: bool,
     section: Section,
-    changes: Vec<TextChange>,
-    passed_over: Vec<PassedOver>,
+    changes: Vec<RegChange>,
+    skipped: Vec<SkippedSections>,
     /// The first components of rootless key paths seen so far, so that each is reported only once.
     no_roots: Vec<&'a str>,
-    mistakes: Vec<RegMistake>,
+    errors: Vec<RegParseError>,
 }
 
 impl<'a> Parser<'a> {
@@ -294,9 +294,9 @@ impl<'a> Parser<'a> {
             continues: false,
             section: Section::None,
             changes: Vec::new(),
-            passed_over: Vec::new(),
+            skipped: Vec::new(),
             no_roots: Vec::new(),
-            mistakes: Vec::new(),
+            errors: Vec::new(),
         }
     }
 
@@ -311,7 +311,7 @@ impl<'a> Parser<'a> {
         let dialects = [RegDialect::Regedit4, RegDialect::Version5];
         let known = dialects.into_iter().find(|dialect| dialect.header() == text);
         if known.is_none() {
-            self.mistakes.push(RegMistake { line, kind: Kind::Header(shortened(text)) });
+            self.errors.push(RegParseError { line, kind: Kind::Header(shortened(text)) });
         }
         known
     }
@@ -325,7 +325,7 @@ impl<'a> Parser<'a> {
 
     fn line(&mut self, mut text: &'a str, dialect: RegDialect) -> Result<(), Kind> {
         // Iterate rather than recurse: a line may join enough values to overflow the stack.
-        while let Some((first, next)) = joined(text) {
+        while let Some((first, next)) = split_joined_values(text) {
             self.entry(first, dialect)?;
             text = next;
         }
@@ -337,10 +337,10 @@ impl<'a> Parser<'a> {
         match text.chars().next() {
             None | Some(';') => Ok(()),
             Some('[') => {
-                self.section = Section::Unread;
+                self.section = Section::Invalid;
                 self.key(text)
             }
-            Some(_) if matches!(self.section, Section::PassedOver) => Ok(()),
+            Some(_) if matches!(self.section, Section::Skipped) => Ok(()),
             Some('@') => self.value(String::new(), &text[1..], dialect),
             Some('"') => {
                 let (name, rest) = quoted(&text[1..])?;
@@ -363,8 +363,8 @@ impl<'a> Parser<'a> {
         let key = key.strip_suffix('\\').filter(|key| !key.ends_with('\\')).unwrap_or(key);
         let path = match KeyPath::parse_rooted(key) {
             Err(PathError::OtherRoot { root, .. }) => {
-                self.section = Section::PassedOver;
-                self.pass_over(root);
+                self.section = Section::Skipped;
+                self.skip_section(root);
                 return Ok(());
             }
             Err(PathError::NoRoot(path)) => {
@@ -387,20 +387,20 @@ impl<'a> Parser<'a> {
                     return Err(Kind::RootDeleted);
                 }
                 self.section = Section::Deleted;
-                self.changes.push(TextChange::DeleteTree(path));
+                self.changes.push(RegChange::DeleteTree(path));
             }
             false => {
                 self.section = Section::Key(path.clone());
-                self.changes.push(TextChange::Create(path, self.last_line));
+                self.changes.push(RegChange::Create(path, self.last_line));
             }
         }
         Ok(())
     }
 
-    fn pass_over(&mut self, root: String) {
-        match self.passed_over.iter_mut().find(|known| known.root == root) {
+    fn skip_section(&mut self, root: String) {
+        match self.skipped.iter_mut().find(|known| known.root == root) {
             Some(known) => known.sections += 1,
-            None => self.passed_over.push(PassedOver { root, line: self.last_line, sections: 1 }),
+            None => self.skipped.push(SkippedSections { root, line: self.last_line, sections: 1 }),
         }
     }
 
@@ -413,14 +413,14 @@ impl<'a> Parser<'a> {
         // The data was parsed first, so that its errors are reported even without a valid key.
         let path = match &self.section {
             Section::None => return Err(Kind::NoKey),
-            Section::Unread | Section::PassedOver => return Ok(()),
+            Section::Invalid | Section::Skipped => return Ok(()),
             Section::Deleted => return Err(Kind::DeletedKey),
             Section::Key(path) if path.is_root() => return Err(Kind::RootValue),
             Section::Key(path) => path.clone(),
         };
         self.changes.push(match value {
-            Some(value) => TextChange::Set { path, name, value: value.checked()?, line },
-            None => TextChange::DeleteValue { path, name },
+            Some(value) => RegChange::Set { path, name, value: value.checked()?, line },
+            None => RegChange::DeleteValue { path, name },
         });
         Ok(())
     }
@@ -430,7 +430,7 @@ impl<'a> Parser<'a> {
         if let Some(text) = text.strip_prefix('"') {
             return Ok(Some(Value::Sz(self.text(text)?.into())));
         }
-        if let Some(rest) = after_word(text, "str") {
+        if let Some(rest) = strip_prefix_ignore_case(text, "str") {
             // hivexregedit and Wine write all string types in quotes.
             let (kind, text) = match rest.strip_prefix('(').and_then(|rest| rest.split_once("):")) {
                 Some((kind, text)) => (kind, Some(text)),
@@ -452,13 +452,15 @@ impl<'a> Parser<'a> {
             end_of_line(rest)?;
             return Ok(None);
         }
-        if let Some(digits) = after_word(text, "dword:") {
+        if let Some(digits) = strip_prefix_ignore_case(text, "dword:") {
             let (digits, _) = digits.split_once(';').unwrap_or((digits, ""));
             let number = hexadecimal(digits.trim(), 8);
             let number = number.ok_or_else(|| Kind::Dword(shortened(digits.trim())))?;
             return Ok(Some(Value::from_raw(REG_DWORD, &number.to_le_bytes())));
         }
-        let Some(rest) = after_word(text, "hex") else { return Err(Kind::Data(shortened(text))) };
+        let Some(rest) = strip_prefix_ignore_case(text, "hex") else {
+            return Err(Kind::Data(shortened(text)));
+        };
         self.continues = text.ends_with('\\');
         let (kind, bytes) = match rest.strip_prefix(':') {
             Some(bytes) => (REG_BINARY, bytes),
@@ -557,12 +559,12 @@ fn quoted(text: &str) -> Result<(String, &str), Kind> {
 /// Splits a line in which an empty hexadecimal value is directly followed by the next value.
 ///
 /// reged ends a value's line only if it has written at least one byte.
-fn joined(text: &str) -> Option<(&str, &str)> {
+fn split_joined_values(text: &str) -> Option<(&str, &str)> {
     let rest = match text.strip_prefix('"') {
         Some(text) => quoted(text).ok()?.1,
         None => text.strip_prefix('@')?,
     };
-    let bytes = after_word(rest.strip_prefix('=')?, "hex")?.split_once(':')?.1;
+    let bytes = strip_prefix_ignore_case(rest.strip_prefix('=')?, "hex")?.split_once(':')?.1;
     bytes.starts_with(['"', '@']).then(|| text.split_at(text.len() - bytes.len()))
 }
 
@@ -575,7 +577,7 @@ fn end_of_line(rest: &str) -> Result<(), Kind> {
 }
 
 /// Strips the prefix `word` from `text`, ignoring ASCII case.
-fn after_word<'a>(text: &'a str, word: &str) -> Option<&'a str> {
+fn strip_prefix_ignore_case<'a>(text: &'a str, word: &str) -> Option<&'a str> {
     let (start, rest) = text.split_at_checked(word.len())?;
     start.eq_ignore_ascii_case(word).then_some(rest)
 }

@@ -21,7 +21,7 @@
 //! The parser also accepts the output of other tools: `str(2):"..."` with escapes (Wine) or without
 //! (hivexregedit), a hive root with a trailing backslash, an empty value joined to the next value
 //! on one line (reged), and `ControlSet001` for the current control set. Keys under roots that do
-//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::passed_over`]).
+//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::skipped`]).
 //!
 //! A file with errors changes nothing, and every error is reported with its line number. Importing
 //! an exported file reproduces the same keys and values. Security descriptors are not part of the
@@ -32,7 +32,9 @@ mod export;
 mod import;
 
 pub use export::ExportError;
-pub use import::{MISTAKES_MAX, PassedOver, REG_LINES_MAX, RegFile, RegMistake, RegMistakeKind};
+pub use import::{
+    REG_ERRORS_MAX, REG_LINES_MAX, RegFile, RegParseError, RegParseErrorKind, SkippedSections,
+};
 
 /// The version of the `.reg` format, which determines the header line and how string types are
 /// encoded in hexadecimal.

@@ -3,7 +3,7 @@
 //! Q136712).
 
 use super::unread::{ANY, ServiceKey};
-use super::{Parameter, Reading, SettingsReader, parameters};
+use super::{Parameter, ParsedSettings, SettingsReader, parameters};
 use crate::{KeyPath, Registry, Value};
 
 /// The key of the browser's parameters.
@@ -15,10 +15,10 @@ parameters! {
     /// The browser service's registry values that winstorm uses.
     BrowserParameters {
         /// Whether the host is a browser always, never, or only when promoted.
-        maintain_server_list: WrittenSwitch = MAINTAIN_SERVER_LIST "MaintainServerList";
+        maintain_server_list: TextSwitch = MAINTAIN_SERVER_LIST "MaintainServerList";
         /// Whether the host is a preferred master. Despite its name, this value does not make the
         /// host a domain master (Q136712).
-        is_domain_master: WrittenSwitch = IS_DOMAIN_MASTER "IsDomainMaster";
+        is_domain_master: TextSwitch = IS_DOMAIN_MASTER "IsDomainMaster";
         /// Seconds between a master browser's list exchanges with the domain master.
         master_periodicity: u32 = MASTER_PERIODICITY "MasterPeriodicity";
         /// Seconds between a backup browser's list fetches.
@@ -58,7 +58,7 @@ pub static READS: [ServiceKey; 2] = [
 
 /// A setting that is stored as a string such as `Yes`, `No` or `Auto`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum WrittenSwitch {
+pub enum TextSwitch {
     /// `Yes` or `True`.
     Yes,
     /// `No` or `False`.
@@ -67,12 +67,12 @@ pub enum WrittenSwitch {
     Auto,
 }
 
-impl Parameter for WrittenSwitch {
-    fn from_value(value: &Value) -> Result<WrittenSwitch, &'static str> {
+impl Parameter for TextSwitch {
+    fn from_value(value: &Value) -> Result<TextSwitch, &'static str> {
         match value.as_text().map(str::to_ascii_lowercase).as_deref() {
-            Some("yes" | "true") => Ok(WrittenSwitch::Yes),
-            Some("no" | "false") => Ok(WrittenSwitch::No),
-            Some("auto") => Ok(WrittenSwitch::Auto),
+            Some("yes" | "true") => Ok(TextSwitch::Yes),
+            Some("no" | "false") => Ok(TextSwitch::No),
+            Some("auto") => Ok(TextSwitch::Auto),
             _ => Err("a text such as Yes or No"),
         }
     }
@@ -82,10 +82,10 @@ impl Parameter for WrittenSwitch {
 }
 
 /// Reads the browser and server parameters. Missing values are `None`.
-pub fn read(registry: &Registry) -> Reading<(BrowserParameters, AnnounceParameters)> {
+pub fn read(registry: &Registry) -> ParsedSettings<(BrowserParameters, AnnounceParameters)> {
     let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
     let mut reader = SettingsReader::new(registry);
     let browser = BrowserParameters::read_with(&mut reader, &path(PARAMETERS));
     let server = AnnounceParameters::read_with(&mut reader, &path(SERVER_PARAMETERS));
-    reader.done((browser, server))
+    reader.finish((browser, server))
 }

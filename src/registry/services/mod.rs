@@ -3,7 +3,7 @@
 //! Readers return plain structs in which each field holds the registry value, or `None` if the
 //! value is absent. Defaults, ranges and interpretation are left to the service. An unusable value
 //! is treated as absent, as a real service falls back to its default, and is reported as a
-//! [`ParameterMistake`]. Writers update the registry to match a struct, leaving matching and
+//! [`ParameterDiagnostic`]. Writers update the registry to match a struct, leaving matching and
 //! unknown values untouched.
 
 pub mod browser;
@@ -14,7 +14,7 @@ mod unread;
 pub mod wins;
 
 pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
-pub use unread::{ServiceKey, Unread};
+pub use unread::{ServiceKey, UnreadEntry};
 
 use super::error::RegistryError;
 use super::path::KeyPath;
@@ -26,11 +26,11 @@ use thiserror::Error;
 
 /// Settings read from the registry, with diagnostics for anything that was unusable.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Reading<T> {
+pub struct ParsedSettings<T> {
     /// The settings that were read.
-    pub is: T,
+    pub settings: T,
     /// Values and keys that could not be used.
-    pub mistakes: Vec<ParameterMistake>,
+    pub diagnostics: Vec<ParameterDiagnostic>,
 }
 
 /// The `expected` text of the diagnostic for a partner key whose name is not an address.
@@ -40,7 +40,7 @@ pub const ADDRESS_KEY: &str = "a key named after an address";
 /// cannot use.
 #[derive(Clone, PartialEq, Eq, Debug, Error)]
 #[error("`{name}` of key `{path}` is {found}, where {expected} is expected")]
-pub struct ParameterMistake {
+pub struct ParameterDiagnostic {
     /// The key that contains the value or subkey.
     pub path: KeyPath,
     /// The name of the value or subkey.
@@ -154,12 +154,12 @@ impl Parameter for TimeOfDay {
 /// A reader of typed parameters that collects diagnostics for unusable values.
 struct SettingsReader<'a> {
     registry: &'a Registry,
-    mistakes: Vec<ParameterMistake>,
+    diagnostics: Vec<ParameterDiagnostic>,
 }
 
 impl<'a> SettingsReader<'a> {
     fn new(registry: &'a Registry) -> SettingsReader<'a> {
-        SettingsReader { registry, mistakes: Vec::new() }
+        SettingsReader { registry, diagnostics: Vec::new() }
     }
 
     fn get<T: Parameter>(&mut self, path: &KeyPath, name: &str) -> Option<T> {
@@ -167,24 +167,24 @@ impl<'a> SettingsReader<'a> {
         match T::from_value(value) {
             Ok(parameter) => Some(parameter),
             Err(expected) => {
-                self.mistake(path, name, expected, shown(value));
+                self.report(path, name, expected, describe_value(value));
                 None
             }
         }
     }
 
-    fn mistake(&mut self, path: &KeyPath, name: &str, expected: &'static str, found: String) {
+    fn report(&mut self, path: &KeyPath, name: &str, expected: &'static str, found: String) {
         let (path, name) = (path.clone(), name.to_string());
-        self.mistakes.push(ParameterMistake { path, name, expected, found });
+        self.diagnostics.push(ParameterDiagnostic { path, name, expected, found });
     }
 
-    fn done<T>(self, is: T) -> Reading<T> {
-        Reading { is, mistakes: self.mistakes }
+    fn finish<T>(self, is: T) -> ParsedSettings<T> {
+        ParsedSettings { settings: is, diagnostics: self.diagnostics }
     }
 }
 
 /// Describes `value` for use in a diagnostic.
-fn shown(value: &Value) -> String {
+fn describe_value(value: &Value) -> String {
     match value {
         Value::Sz(text) | Value::ExpandSz(text) => format!("the text `{text}`"),
         Value::Dword(number) => format!("the number {number}"),
@@ -238,10 +238,10 @@ macro_rules! parameters {
             pub fn read(
                 registry: &$crate::Registry,
                 path: &$crate::KeyPath,
-            ) -> $crate::services::Reading<Self> {
+            ) -> $crate::services::ParsedSettings<Self> {
                 let mut reader = $crate::services::SettingsReader::new(registry);
                 let is = Self::read_with(&mut reader, path);
-                reader.done(is)
+                reader.finish(is)
             }
 
             fn read_with(

@@ -2,7 +2,7 @@
 //! are in milliseconds.
 
 use super::unread::{ANY, ServiceKey};
-use super::{Reading, SettingsReader, parameters};
+use super::{ParsedSettings, SettingsReader, parameters};
 use crate::{KeyPath, Registry};
 use std::net::Ipv4Addr;
 use winstorm_wire::{NameError, ScopeId};
@@ -118,13 +118,13 @@ pub struct NetBtSettings {
 /// # Errors
 ///
 /// Returns [`NameError::BadScope`] if `text` is not a valid scope.
-pub fn scope_of(text: &str) -> Result<ScopeId, NameError> {
+pub fn parse_scope(text: &str) -> Result<ScopeId, NameError> {
     if text == "*" { Ok(ScopeId::none()) } else { ScopeId::new(text.as_bytes()) }
 }
 
 impl NetBtSettings {
     /// Reads the client's configuration. Missing values are `None` or empty.
-    pub fn read(registry: &Registry) -> Reading<NetBtSettings> {
+    pub fn read(registry: &Registry) -> ParsedSettings<NetBtSettings> {
         let path = |text: &str| KeyPath::parse(text).expect("a constant of this file");
         let mut reader = SettingsReader::new(registry);
         let parameters = NetBtParameters::read_with(&mut reader, &path(PARAMETERS));
@@ -156,19 +156,19 @@ impl NetBtSettings {
             match text.trim().parse() {
                 Ok(address) if servers.contains(&address) => {}
                 Ok(address) => servers.push(address),
-                Err(_) => reader.mistake(&key, name, "an address", format!("the text `{text}`")),
+                Err(_) => reader.report(&key, name, "an address", format!("the text `{text}`")),
             }
         }
         let text = parameters.scope_id.as_ref().filter(|text| !text.is_empty());
-        let scope = text.and_then(|text| scope_of(text).ok());
+        let scope = text.and_then(|text| parse_scope(text).ok());
         if let (Some(text), None) = (text, &scope) {
-            reader.mistake(
+            reader.report(
                 &path(PARAMETERS),
                 NetBtParameters::SCOPE_ID,
                 "a scope",
                 format!("the text `{text}`"),
             );
         }
-        reader.done(NetBtSettings { parameters, servers, scope })
+        reader.finish(NetBtSettings { parameters, servers, scope })
     }
 }

@@ -4,7 +4,7 @@
 //! The registry accepts such values, so their author may wrongly believe that they take effect.
 
 use super::super::key::RegKey;
-use super::super::path::{KeyPath, is_name};
+use super::super::path::{KeyPath, names_equal};
 use super::super::tree::Registry;
 use super::generic::SERVICES;
 
@@ -13,7 +13,7 @@ use super::generic::SERVICES;
 pub const ANY: &[&str] = &["*"];
 
 /// Subkeys that Windows itself maintains under a service's key.
-const OF_WINDOWS: [&str; 6] =
+const WINDOWS_SUBKEYS: [&str; 6] =
     ["Enum", "Linkage", "Performance", "Security", "Setup", "TriggerInfo"];
 
 /// The schema of a registry key that a service reads.
@@ -29,7 +29,7 @@ pub struct ServiceKey {
 
 /// A value, or a whole subtree, that the service does not read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Unread {
+pub struct UnreadEntry {
     /// The unread key, or the key that contains the unread value.
     pub path: KeyPath,
     /// The value's name, or `None` if the whole key is unread.
@@ -44,7 +44,7 @@ pub struct Unread {
 impl ServiceKey {
     /// Returns the entries under this service's key that the service does not read, in registry
     /// order.
-    pub fn unread(&'static self, registry: &Registry) -> Vec<Unread> {
+    pub fn unread(&'static self, registry: &Registry) -> Vec<UnreadEntry> {
         let mut found = Vec::new();
         let services = KeyPath::parse(SERVICES).expect("a constant of this program");
         let path = services.child(self.name);
@@ -59,27 +59,29 @@ impl ServiceKey {
         key: &RegKey,
         path: &KeyPath,
         whole: &ServiceKey,
-        found: &mut Vec<Unread>,
+        found: &mut Vec<UnreadEntry>,
     ) {
         let any = self.values.contains(&ANY);
         let known: Vec<&str> = self.values.iter().flat_map(|names| names.iter().copied()).collect();
-        for (name, _) in key.values().filter(|(name, _)| !known.iter().any(|k| is_name(k, name))) {
-            let belongs_in = whole.place_of(name, "");
+        for (name, _) in
+            key.values().filter(|(name, _)| !known.iter().any(|k| names_equal(k, name)))
+        {
+            let belongs_in = whole.key_for_value(name, "");
             if !any || belongs_in.is_some() {
                 let (path, value, known) = (path.clone(), Some(name.to_string()), known.clone());
-                found.push(Unread { path, value, known, belongs_in });
+                found.push(UnreadEntry { path, value, known, belongs_in });
             }
         }
         for (name, below) in key.keys() {
             let is_it =
-                |place: &&ServiceKey| place.name.starts_with('<') || is_name(place.name, name);
+                |place: &&ServiceKey| place.name.starts_with('<') || names_equal(place.name, name);
             let path = path.child(name);
             match self.keys.iter().find(is_it) {
                 Some(place) => place.walk(below, &path, whole, found),
-                None if OF_WINDOWS.iter().any(|known| is_name(known, name)) => {}
+                None if WINDOWS_SUBKEYS.iter().any(|known| names_equal(known, name)) => {}
                 None => {
                     let known = self.keys.iter().map(|place| place.name).collect();
-                    found.push(Unread { path, value: None, known, belongs_in: None });
+                    found.push(UnreadEntry { path, value: None, known, belongs_in: None });
                 }
             }
         }
@@ -87,7 +89,7 @@ impl ServiceKey {
 
     /// Returns the relative path of the key in which `value` is read. Of several sibling keys,
     /// picks the last, which is a partner's key.
-    fn place_of(&self, value: &str, above: &str) -> Option<String> {
+    fn key_for_value(&self, value: &str, above: &str) -> Option<String> {
         let here = self.values.iter().flat_map(|names| names.iter());
         let below = self.keys.iter().rev();
         let below = below.filter_map(|place| {
@@ -95,9 +97,9 @@ impl ServiceKey {
                 "" => place.name.to_string(),
                 above => format!("{above}\\{}", place.name),
             };
-            place.place_of(value, &path)
+            place.key_for_value(value, &path)
         });
-        let here = here.copied().any(|known| is_name(known, value)).then(|| above.to_string());
+        let here = here.copied().any(|known| names_equal(known, value)).then(|| above.to_string());
         here.or_else(|| below.into_iter().next())
     }
 }

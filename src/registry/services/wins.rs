@@ -8,7 +8,7 @@ use super::super::error::RegistryError;
 use super::super::path::KeyPath;
 use super::super::tree::Registry;
 use super::unread::{ANY, ServiceKey};
-use super::{ADDRESS_KEY, Parameter, Reading, SettingsReader, TimeOfDay, parameters, put};
+use super::{ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, parameters, put};
 use crate::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -272,7 +272,7 @@ impl Paths {
 
 impl WinsSettings {
     /// Reads the server's configuration. Missing values are `None` or empty.
-    pub fn read(registry: &Registry) -> Reading<WinsSettings> {
+    pub fn read(registry: &Registry) -> ParsedSettings<WinsSettings> {
         let paths = Paths::new();
         let mut reader = SettingsReader::new(registry);
         let parameters = WinsParameters::read_with(&mut reader, &paths.parameters);
@@ -288,11 +288,11 @@ impl WinsSettings {
             datafiles: read_datafiles(&mut reader, &paths.datafiles),
             partners: PartnerRules::read_with(&mut reader, &paths.partners),
             pull: PullRules::read_with(&mut reader, &paths.pull),
-            pull_from: addresses(&mut reader, &paths.pull, PullPartner::read_with),
+            pull_from: read_partners(&mut reader, &paths.pull, PullPartner::read_with),
             push: PushRules::read_with(&mut reader, &paths.push),
-            push_to: addresses(&mut reader, &paths.push, PushPartner::read_with),
+            push_to: read_partners(&mut reader, &paths.push, PushPartner::read_with),
         };
-        reader.done(settings)
+        reader.finish(settings)
     }
 
     /// Writes the configuration to the registry, deleting any partners that it does not list.
@@ -313,12 +313,16 @@ impl WinsSettings {
         write_datafiles(registry, &paths.datafiles, &self.datafiles)?;
         self.partners.write(registry, &paths.partners)?;
         self.pull.write(registry, &paths.pull)?;
-        drop_others(registry, &paths.pull, |address| self.pull_from.contains_key(&address))?;
+        delete_other_partners(registry, &paths.pull, |address| {
+            self.pull_from.contains_key(&address)
+        })?;
         for (address, partner) in &self.pull_from {
             partner.write(registry, &paths.pull.child(&address.to_string()))?;
         }
         self.push.write(registry, &paths.push)?;
-        drop_others(registry, &paths.push, |address| self.push_to.contains_key(&address))?;
+        delete_other_partners(registry, &paths.push, |address| {
+            self.push_to.contains_key(&address)
+        })?;
         for (address, partner) in &self.push_to {
             partner.write(registry, &paths.push.child(&address.to_string()))?;
         }
@@ -328,7 +332,7 @@ impl WinsSettings {
 
 /// Reads each subkey of `path` that is named after an address, and reports the other subkeys as
 /// diagnostics.
-fn addresses<T>(
+fn read_partners<T>(
     reader: &mut SettingsReader<'_>,
     path: &KeyPath,
     read: impl Fn(&mut SettingsReader<'_>, &KeyPath) -> T,
@@ -342,7 +346,7 @@ fn addresses<T>(
                 partners.insert(address, partner);
             }
             Err(_) => {
-                reader.mistake(path, name, ADDRESS_KEY, "no address".into());
+                reader.report(path, name, ADDRESS_KEY, "no address".into());
             }
         }
     }
@@ -350,7 +354,7 @@ fn addresses<T>(
 }
 
 /// Deletes the subkeys of `path` that are named after addresses for which `wanted` returns `false`.
-fn drop_others(
+fn delete_other_partners(
     registry: &mut Registry,
     path: &KeyPath,
     wanted: impl Fn(Ipv4Addr) -> bool,

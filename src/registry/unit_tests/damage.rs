@@ -10,12 +10,15 @@ fn saved() -> Vec<u8> {
     sample().save(&path(APP), CLUSTER).expect("save")
 }
 
-fn unchecked() -> Restore<'static> {
-    Restore { checks: Checks::None, ..Restore::by(CLUSTER) }
+fn unchecked() -> RestoreOptions<'static> {
+    RestoreOptions { checks: Checks::None, ..RestoreOptions::new(CLUSTER) }
 }
 
 /// Restores over existing content, and checks that a failed restore leaves that content unchanged.
-fn restore(bytes: &[u8], how: &Restore<'_>) -> Result<(Restored, Registry), RegistryError> {
+fn restore(
+    bytes: &[u8],
+    how: &RestoreOptions<'_>,
+) -> Result<(RestoreOutcome, Registry), RegistryError> {
     let mut registry = Registry::with_hives();
     registry.set(&path(r"Software\App\Old"), "x", Value::Dword(1)).expect("set");
     let before = registry.clone();
@@ -29,14 +32,14 @@ fn restore(bytes: &[u8], how: &Restore<'_>) -> Result<(Restored, Registry), Regi
 }
 
 fn error(bytes: &[u8]) -> ImageError {
-    match restore(bytes, &Restore::by(CLUSTER)) {
+    match restore(bytes, &RestoreOptions::new(CLUSTER)) {
         Err(RegistryError::Image(error)) => error,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn kinds_of_damage_are_told_apart() {
+fn kinds_of_corruption_are_distinguished() {
     let whole = saved();
     let length = whole.len();
     assert_eq!(error(b"regf"), ImageError::Foreign);
@@ -155,7 +158,7 @@ fn bytes_with_the_right_checksum_must_keep_the_rules_too() {
     const ROOT: &[u8] = b"K\0\0\x01\0A";
     const ONE: &[u8] = b"E\x01\0\0\0";
     const VALUE: &[u8] = b"V\x03\0\0\0\x01\0x\0\0\0\0";
-    assert!(restore(&forged(&[ROOT, VALUE, ONE]), &Restore::by(CLUSTER)).is_ok());
+    assert!(restore(&forged(&[ROOT, VALUE, ONE]), &RestoreOptions::new(CLUSTER)).is_ok());
     let cases: [(&[&[u8]], &str); 18] = [
         (&[], "a record that goes beyond the end"),
         (&[b"x"], "no record begins so"),
@@ -193,7 +196,7 @@ proptest! {
 
     /// Any bytes that pass all checks are exactly what saving the resulting tree produces.
     #[test]
-    fn what_reads_is_canonical(
+    fn accepted_bytes_are_canonical(
         changes in proptest::collection::vec((24usize..2_000, 0u8..=255), 0..4),
     ) {
         let mut bytes = saved();
@@ -202,7 +205,7 @@ proptest! {
             bytes[at.max(24)] = byte;
         }
         let bytes = sealed(bytes);
-        if let Ok((_, registry)) = restore(&bytes, &Restore::by(CLUSTER)) {
+        if let Ok((_, registry)) = restore(&bytes, &RestoreOptions::new(CLUSTER)) {
             let everybody = Caller { process: "x", account: "x" };
             let saved = registry.save(&path(APP), everybody);
             if let Ok(saved) = saved {
@@ -224,13 +227,13 @@ proptest! {
         let start = start.min(damaged.len());
         let end = (start + bytes.len()).min(damaged.len());
         damaged.splice(start..end, bytes.iter().copied());
-        let _ = restore(&damaged, &Restore::by(CLUSTER));
+        let _ = restore(&damaged, &RestoreOptions::new(CLUSTER));
         let torn = restore(&damaged, &unchecked());
         if let Ok((restored, registry)) = torn {
             // A partial tree can be saved and restored like any other.
             let everybody = Caller { process: "x", account: EVERYONE };
             if let Ok(again) = registry.save(&path(APP), everybody) {
-                prop_assert!(restore(&again, &Restore::by(CLUSTER)).is_ok());
+                prop_assert!(restore(&again, &RestoreOptions::new(CLUSTER)).is_ok());
             }
             let _ = restored.complete;
         }

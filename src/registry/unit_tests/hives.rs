@@ -26,7 +26,7 @@ fn the_first_change_makes_a_hive_dirty() {
     registry.delete_value(&key, "Start").expect("delete");
     assert_eq!(registry.take_dirtied(), [system]);
     registry.flush(system).expect("flush");
-    registry.soil(system).expect("the disk did not take it");
+    registry.mark_dirty(system).expect("the disk did not take it");
     assert_eq!(registry.take_dirtied(), [system]);
 }
 
@@ -40,11 +40,13 @@ fn every_kind_of_change_makes_a_hive_dirty() {
         |r, _| assert_eq!(r.delete_tree(&path(r"Software\App\Empty")), Ok(())),
         |r, _| assert_eq!(r.delete_tree(&path(r"Software\App")), Ok(())),
         |r, _| assert_eq!(r.set_security(&path(r"Software\App\Empty"), None), Ok(())),
-        |r, s| assert!(r.restore(&path(r"Software\B"), s, &Restore::by(CLUSTER)).is_ok()),
+        |r, s| assert!(r.restore(&path(r"Software\B"), s, &RestoreOptions::new(CLUSTER)).is_ok()),
     ];
     for (n, change) in changes.iter().enumerate() {
         let mut registry = Registry::with_hives();
-        registry.restore(&path(r"Software\App"), &saved, &Restore::by(CLUSTER)).expect("restore");
+        registry
+            .restore(&path(r"Software\App"), &saved, &RestoreOptions::new(CLUSTER))
+            .expect("restore");
         let hive = registry.hive("Software").expect("mounted");
         registry.flush(hive).expect("flush");
         change(&mut registry, &saved);
@@ -68,7 +70,7 @@ fn a_crash_loses_what_was_not_flushed() {
     assert_eq!(next.get(&key, "Current").and_then(Value::as_dword), Some(1));
     assert!(!next.exists(&path("Hardware")));
     assert!(!next.is_dirty(system) && !next.has_dirtied());
-    assert_eq!(next.opened(handle), Err(RegistryError::NoSuchHandle(handle)));
+    assert_eq!(next.handle_path(handle), Err(RegistryError::NoSuchHandle(handle)));
     assert_eq!(next.image(system), Ok(on_disk));
 }
 

@@ -40,7 +40,10 @@ fn sample() -> Registry {
     }
     registry.set(&path(r"Software\App\Sub [1]\Deep"), "x", Value::Dword(1)).expect("set");
     registry.create(&path(r"Software\App\Empty")).expect("create");
-    let security = Security::of([(r"CORP\cluster", Rights::FULL), (EVERYONE, Rights::READ)]);
+    let security = SecurityDescriptor::from_grants([
+        (r"CORP\cluster", Rights::FULL),
+        (EVERYONE, Rights::READ),
+    ]);
     registry.set_security(&path(r"Software\App\Empty"), Some(security)).expect("set");
     registry
 }
@@ -58,7 +61,7 @@ fn keys_and_values_are_found_in_any_case() {
 }
 
 #[test]
-fn what_is_not_there_cannot_be_deleted() {
+fn missing_entries_cannot_be_deleted() {
     let mut registry = Registry::new();
     let key = path(r"Software\App");
     assert_eq!(registry.delete_tree(&key), Err(RegistryError::KeyNotFound(key.clone())));
@@ -81,7 +84,7 @@ fn the_root_is_fixed_and_limits_hold() {
     assert_eq!(registry.delete_tree(&root), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.set_security(&root, None), Err(RegistryError::RootIsFixed));
     assert_eq!(registry.save(&root, CLUSTER), Err(RegistryError::RootIsFixed));
-    let restored = registry.restore(&root, &[], &Restore::by(CLUSTER));
+    let restored = registry.restore(&root, &[], &RestoreOptions::new(CLUSTER));
     assert_eq!(restored, Err(RegistryError::RootIsFixed));
     assert!(registry.key(&root).is_some());
     let key = path(r"Software\New");
@@ -90,18 +93,19 @@ fn the_root_is_fixed_and_limits_hold() {
     let bad = registry.set(&key, "a\nb", Value::Dword(1));
     assert!(matches!(bad, Err(RegistryError::Value { mistake: ValueError::ControlInName, .. })));
     let many: Vec<String> = (0..=GRANTS_MAX).map(|n| format!("account {n}")).collect();
-    let many = Security::of(many.iter().map(|account| (&**account, Rights::READ)));
+    let many =
+        SecurityDescriptor::from_grants(many.iter().map(|account| (&**account, Rights::READ)));
     let bad = registry.set_security(&path("Software"), Some(many));
     assert!(matches!(bad, Err(RegistryError::BadSecurity(_))));
     assert_eq!(registry, before);
 }
 
 #[test]
-fn a_descriptor_counts_for_what_is_below() {
+fn a_descriptor_applies_to_descendants() {
     let mut registry = sample();
     let (above, below) = (path("Software"), path(r"Software\App\Sub [1]"));
     assert!(registry.allows(&below, "anybody", Rights::FULL));
-    let only = Security::of([("owner", Rights::FULL)]);
+    let only = SecurityDescriptor::from_grants([("owner", Rights::FULL)]);
     registry.set_security(&above, Some(only.clone())).expect("set");
     assert!(!registry.allows(&below, "anybody", Rights::READ));
     assert!(registry.allows(&below, "Owner", Rights::FULL));
@@ -120,12 +124,12 @@ fn a_handle_lasts_until_it_is_closed() {
     let first = registry.open(&key, "app").expect("open");
     let second = registry.open(&key, "app").expect("open");
     let other = registry.open(&path("Software"), "other").expect("open");
-    assert_eq!(registry.opened(first), Ok(&key));
+    assert_eq!(registry.handle_path(first), Ok(&key));
     assert_eq!(registry.close(first), Ok(()));
     assert_eq!(registry.close(first), Err(RegistryError::NoSuchHandle(first)));
     registry.delete_tree(&path(r"Software\App")).expect("delete");
-    assert_eq!(registry.opened(second), Err(RegistryError::KeyDeleted(key.clone())));
-    assert!(registry.opened(other).is_ok());
+    assert_eq!(registry.handle_path(second), Err(RegistryError::KeyDeleted(key.clone())));
+    assert!(registry.handle_path(other).is_ok());
     assert_eq!(registry.close_all("app"), 1);
     assert_eq!(registry.open_count(), 1);
     assert_eq!(registry.open(&key, "app"), Err(RegistryError::KeyNotFound(key.clone())));

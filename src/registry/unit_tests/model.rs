@@ -12,7 +12,7 @@ const NAMES: [&str; 6] = ["a", "A", "ab", "ä", "Ä", "b c"];
 /// A key in the model: the spelling of its last component, and its values by upper-case name.
 #[derive(Clone, Default, PartialEq, Debug)]
 struct ModelKey {
-    writing: String,
+    spelling: String,
     values: BTreeMap<String, (String, Value)>,
 }
 
@@ -39,7 +39,7 @@ impl Model {
     fn change(&mut self, at: &[String], kind: WatchFilter) {
         for watch in &mut self.watches {
             let inside = at.starts_with(&watch.path) && (watch.subtree || at == watch.path);
-            if watch.armed && inside && watch.filter.passes(kind) {
+            if watch.armed && inside && watch.filter.matches(kind) {
                 watch.armed = false;
                 watch.told = true;
             }
@@ -51,7 +51,8 @@ impl Model {
             let path = upper(&names[..end]);
             if !self.keys.contains_key(&path) {
                 let writing = names[end - 1].clone();
-                self.keys.insert(path.clone(), ModelKey { writing, values: BTreeMap::new() });
+                self.keys
+                    .insert(path.clone(), ModelKey { spelling: writing, values: BTreeMap::new() });
                 self.change(&path[..end - 1], WatchFilter::NAME);
             }
         }
@@ -96,12 +97,12 @@ impl Model {
         let source: Vec<_> = source.map(|(path, key)| (path.clone(), key.clone())).collect();
         let armed: Vec<_> = self.watches.clone();
         self.create(to);
-        let writing = self.keys[&target].writing.clone();
+        let writing = self.keys[&target].spelling.clone();
         self.keys.retain(|path, _| !path.starts_with(&target));
         for (path, key) in source {
             self.keys.insert([&target[..], &path[from.len()..]].concat(), key);
         }
-        self.keys.get_mut(&target).expect("just copied").writing = writing;
+        self.keys.get_mut(&target).expect("just copied").spelling = writing;
         self.watches = armed;
     }
 }
@@ -113,7 +114,7 @@ fn flat(key: &RegKey, path: &[String], out: &mut BTreeMap<Vec<String>, ModelKey>
         let values = key
             .values()
             .map(|(name, value)| (name.to_uppercase(), (name.to_string(), value.clone())));
-        let model = ModelKey { writing: name.to_string(), values: values.collect() };
+        let model = ModelKey { spelling: name.to_string(), values: values.collect() };
         let twice = out.insert(path.clone(), model);
         assert_eq!(twice, None, "two keys of one name");
         flat(key, &path, out);
@@ -202,7 +203,7 @@ impl Pair {
                     assert!(!model.keys.contains_key(&upper(&from)));
                     return;
                 };
-                registry.restore(&at(&to), &bytes, &Restore::by(CLUSTER)).expect("restore");
+                registry.restore(&at(&to), &bytes, &RestoreOptions::new(CLUSTER)).expect("restore");
                 model.copy(&from, &to);
             }
             Op::Watch(key, subtree, bits) => {
@@ -255,7 +256,7 @@ fn through_bytes(registry: &Registry) {
     let root = KeyPath::root();
     for (name, key) in registry.key(&root).expect("the root").keys() {
         let bytes = registry.save(&path(name), CLUSTER).expect("save");
-        other.restore(&path(name), &bytes, &Restore::by(CLUSTER)).expect("restore");
+        other.restore(&path(name), &bytes, &RestoreOptions::new(CLUSTER)).expect("restore");
         assert_eq!(other.key(&path(name)), Some(key));
     }
     assert_eq!(registry.digest(&root), other.digest(&root));
@@ -279,7 +280,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 1_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_registry_does_as_the_model(ops in proptest::collection::vec(op(), 1..40)) {
+    fn the_registry_matches_the_model(ops in proptest::collection::vec(op(), 1..40)) {
         let mut pair =
             Pair { registry: Registry::new(), model: Model::default(), ids: Vec::new() };
         ops.into_iter().for_each(|op| pair.step(op));

@@ -13,7 +13,7 @@ fn messages(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn an_export_comes_back() {
+fn an_export_round_trips() {
     let mut one = sample();
     one.set_security(&path(r"Software\App\Empty"), None).expect("set");
     let text = one.export(&path(APP), RegDialect::Version5).expect("export");
@@ -54,7 +54,7 @@ fn regedit4_writes_strings_in_the_code_page() {
 }
 
 #[test]
-fn a_text_does_what_it_says() {
+fn an_import_applies_its_changes() {
     let mut registry = sample();
     let text = "\u{FEFF}REGEDIT4\n\n; a comment \\\n\
         [HKEY_LOCAL_MACHINE\\SOFTWARE\\App]\n\
@@ -89,7 +89,7 @@ fn a_text_does_what_it_says() {
 }
 
 #[test]
-fn every_mistake_is_told_with_its_line() {
+fn every_error_is_reported_with_its_line() {
     let text = r#"Windows Registry Editor Version 5.00
 
 "early"=dword:1
@@ -265,18 +265,18 @@ fn strings_with_their_kind_may_lack_escapes() {
 }
 
 #[test]
-fn sections_of_users_are_passed_over_and_told() {
+fn user_sections_are_skipped_and_reported() {
     let text = "REGEDIT4\n[HKEY_CURRENT_USER\\Software]\n\"a\"=odd\n\"b\"=hex:00,\\\n  zz\n\
                 [HKEY_CURRENT_USER\\X]\n[-HKEY_USERS\\S-1]\n[HKLM\\Software]\n\"c\"=dword:1\n";
     let registry = read(text.as_bytes());
     assert_eq!(registry.key(&KeyPath::root()).map(|root| root.keys().len()), Some(1));
     let file = RegFile::parse(text).expect("a text");
-    let found = file.passed_over().iter().map(|p| (p.root.as_str(), p.line, p.sections));
+    let found = file.skipped_sections().iter().map(|p| (p.root.as_str(), p.line, p.sections));
     assert_eq!(found.collect::<Vec<_>>(), [("HKEY_CURRENT_USER", 2, 2), ("HKEY_USERS", 7, 1)]);
 }
 
 #[test]
-fn keys_without_their_hive_are_one_mistake() {
+fn keys_without_a_hive_yield_one_error() {
     // The output of `hivexregedit --export` without `--prefix`.
     let text = "Windows Registry Editor Version 5.00\n\n[\\ControlSet001\\Services]\n\n\
         [\\ControlSet001\\Services\\Wins]\n\"a\"=dword:00000001\n\n[\\ControlSet001\\Enum]\n";
@@ -296,7 +296,7 @@ fn the_first_line_is_one_of_two() {
 }
 
 #[test]
-fn limits_are_mistakes_too() {
+fn exceeded_limits_are_errors() {
     let long = format!("REGEDIT4\n[HKLM\\{}]\n", "x".repeat(256));
     assert_eq!(messages(&long), ["line 2: a key's name has 256 characters; 255 are allowed"]);
     let long = format!("REGEDIT4\n[HKLM\\x]\n\"{}\"=-\n", "x".repeat(16_384));
@@ -304,9 +304,9 @@ fn limits_are_mistakes_too() {
     assert_eq!(messages(&long), [message]);
     let long = format!("REGEDIT4\n[HKLM\\x]\n\"x\"=\"{}\"\n", "x".repeat(VALUE_DATA_MAX / 2));
     assert_eq!(messages(&long), ["line 3: a value has 1048578 bytes; 1048576 are allowed"]);
-    let many = "REGEDIT4".to_string() + &"\nx".repeat(MISTAKES_MAX + 100);
+    let many = "REGEDIT4".to_string() + &"\nx".repeat(REG_ERRORS_MAX + 100);
     let found = messages(&many);
-    assert_eq!(found.len(), MISTAKES_MAX + 1);
+    assert_eq!(found.len(), REG_ERRORS_MAX + 1);
     let last = "line 1002: there are more than 1000 mistakes; the rest is not read";
     assert_eq!(found.last().map(String::as_str), Some(last));
     let many = "REGEDIT4".to_string() + &"\n".repeat(REG_LINES_MAX);
@@ -314,7 +314,7 @@ fn limits_are_mistakes_too() {
 }
 
 #[test]
-fn an_import_is_told_to_watches() {
+fn an_import_signals_watches() {
     let mut registry = sample();
     let id = registry.watch(&path(APP), true, WatchFilter::VALUE).expect("watch");
     registry.import("REGEDIT4\n[HKLM\\Software\\App]\n\"x\"=dword:1").expect("import");

@@ -53,7 +53,7 @@ fn wins_reads_what_an_administrator_wrote() {
     let mut registry = Registry::with_hives();
     registry.import(WINS_TEXT).expect("import");
     let reading = WinsSettings::read(&registry);
-    let is = reading.is;
+    let is = reading.settings;
     let parameters = WinsParameters {
         refresh_interval: Some(518_400),
         tombstone_interval: Some(518_400),
@@ -82,7 +82,7 @@ fn wins_reads_what_an_administrator_wrote() {
         ..PushPartner::default()
     };
     assert_eq!(is.push_to.into_iter().collect::<Vec<_>>(), [(address(2), partner)]);
-    let mistakes: Vec<String> = reading.mistakes.iter().map(|m| m.to_string()).collect();
+    let mistakes: Vec<String> = reading.diagnostics.iter().map(|m| m.to_string()).collect();
     let key = r"System\CurrentControlSet\Services\Wins";
     assert_eq!(
         mistakes,
@@ -104,10 +104,10 @@ fn wins_reads_what_an_administrator_wrote() {
 }
 
 #[test]
-fn what_wins_writes_it_reads_again() {
+fn wins_settings_round_trip() {
     let mut registry = Registry::with_hives();
     registry.import(WINS_TEXT).expect("import");
-    let mut settings = WinsSettings::read(&registry).is;
+    let mut settings = WinsSettings::read(&registry).settings;
     settings.parameters.verify_interval = Some(2_073_600);
     settings.parameters.backup_path = Some(r"%SystemRoot%\wins\backup".into());
     settings.parameters.backup_on_termination = None;
@@ -116,7 +116,7 @@ fn what_wins_writes_it_reads_again() {
     settings.datafiles = vec!["b".into(), "a".into()];
     settings.write(&mut registry).expect("write");
     let reading = WinsSettings::read(&registry);
-    assert_eq!(reading.is, settings);
+    assert_eq!(reading.settings, settings);
     // Unknown values are preserved.
     let key = path(wins::PARAMETERS);
     assert_eq!(registry.get(&key, "SomethingElse").and_then(Value::as_dword), Some(7));
@@ -133,15 +133,15 @@ fn what_wins_writes_it_reads_again() {
     settings.write(&mut registry).expect("write");
     assert_eq!(registry.take_signals(), [watches[0]]);
     // `UseRplPnrs` is still in `Parameters`, but has no effect without the `ConsistencyCheck` key.
-    assert_eq!(WinsSettings::read(&registry).is, settings);
+    assert_eq!(WinsSettings::read(&registry).settings, settings);
 }
 
 #[test]
-fn an_empty_registry_says_nothing() {
+fn an_empty_registry_yields_no_settings() {
     let registry = Registry::new();
     let reading = WinsSettings::read(&registry);
-    assert_eq!(reading.is, WinsSettings::default());
-    assert_eq!(reading.mistakes, []);
+    assert_eq!(reading.settings, WinsSettings::default());
+    assert_eq!(reading.diagnostics, []);
 }
 
 #[test]
@@ -157,11 +157,11 @@ fn a_service_has_a_start_type_and_a_program() {
     };
     entry.write(&mut registry, &key).expect("write");
     assert_eq!(registry.get(&key, "Start").and_then(Value::as_dword), Some(3));
-    assert_eq!(ServiceEntry::read(&registry, &key).is, entry);
+    assert_eq!(ServiceEntry::read(&registry, &key).settings, entry);
     registry.set(&key, ServiceEntry::START, Value::Dword(9)).expect("set");
     let reading = ServiceEntry::read(&registry, &key);
-    assert_eq!(reading.is.start, None);
-    assert_eq!(reading.mistakes[0].expected, "a REG_DWORD from 0 to 4");
+    assert_eq!(reading.settings.start, None);
+    assert_eq!(reading.diagnostics[0].expected, "a REG_DWORD from 0 to 4");
     assert!(service_key("").is_err());
     assert!(service_key(r"\x").is_err());
 }

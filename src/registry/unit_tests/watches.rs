@@ -10,7 +10,7 @@ fn watched(subtree: bool, filter: WatchFilter) -> (Registry, WatchId) {
 
 // cluster rule: checkpoint/one-signal
 #[test]
-fn a_watch_tells_once() {
+fn a_watch_signals_once() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     let key = path(r"software\APP");
     assert!(registry.is_armed(id));
@@ -30,7 +30,7 @@ fn a_watch_tells_once() {
 }
 
 #[test]
-fn a_signal_nobody_took_is_not_doubled() {
+fn a_pending_signal_is_not_duplicated() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     for n in 0..3 {
         registry.set(&path(r"Software\App"), "x", Value::Dword(n)).expect("set");
@@ -41,7 +41,7 @@ fn a_signal_nobody_took_is_not_doubled() {
 }
 
 #[test]
-fn a_value_set_to_what_it_was_is_told() {
+fn setting_an_unchanged_value_signals() {
     let (mut registry, id) = watched(false, WatchFilter::VALUE);
     registry.set(&path(r"Software\App"), "Number", Value::Dword(0xDEAD_BEEF)).expect("set");
     assert_eq!(registry.take_signals(), [id]);
@@ -72,7 +72,8 @@ fn filter_and_subtree_decide() {
             r.delete_tree(&path(r"Software\App\Sub [1]")).expect("delete");
         }),
         ("a descriptor here", true, WatchFilter::SECURITY | WatchFilter::ATTRIBUTES, |r| {
-            r.set_security(&path(r"Software\App"), Some(Security::default())).expect("set");
+            r.set_security(&path(r"Software\App"), Some(SecurityDescriptor::default()))
+                .expect("set");
         }),
         ("a descriptor below", false, WatchFilter::SECURITY | WatchFilter::ATTRIBUTES, |r| {
             r.set_security(&path(r"Software\App\Empty"), None).expect("set");
@@ -86,7 +87,7 @@ fn filter_and_subtree_decide() {
                 let (mut registry, id) = watched(subtree, filter);
                 change(&mut registry);
                 let told = registry.take_signals() == [id];
-                let expected = filter.passes(kinds) && (is_here || subtree);
+                let expected = filter.matches(kinds) && (is_here || subtree);
                 assert_eq!(told, expected, "{what}, {filter:?}, subtree {subtree}");
             }
         }
@@ -94,7 +95,7 @@ fn filter_and_subtree_decide() {
 }
 
 #[test]
-fn a_deep_key_made_at_once_is_told_where_it_begins() {
+fn creating_a_deep_key_signals_its_existing_ancestor() {
     let (mut registry, id) = watched(false, WatchFilter::NAME);
     registry.create(&path(r"Software\App\a\b\c")).expect("create");
     assert_eq!(registry.take_signals(), [id]);
@@ -108,7 +109,7 @@ fn a_deep_key_made_at_once_is_told_where_it_begins() {
 }
 
 #[test]
-fn changes_beside_and_above_are_not_told() {
+fn sibling_and_ancestor_changes_do_not_signal() {
     let (mut registry, _) = watched(true, WatchFilter::ALL);
     registry.set(&path("Software"), "x", Value::Dword(1)).expect("set");
     registry.set(&path(r"Software\Apple"), "x", Value::Dword(1)).expect("set");
@@ -117,7 +118,7 @@ fn changes_beside_and_above_are_not_told() {
 }
 
 #[test]
-fn a_deleted_key_tells_its_watches() {
+fn a_deleted_key_signals_its_watches() {
     let (mut registry, id) = watched(false, WatchFilter::SECURITY);
     let inside = path(r"Software\App\Sub [1]\Deep");
     let below = registry.watch(&inside, false, WatchFilter::VALUE).expect("watch");
@@ -133,14 +134,14 @@ fn a_deleted_key_tells_its_watches() {
 }
 
 #[test]
-fn a_restore_is_not_told_and_the_watch_stays_armed() {
+fn a_restore_does_not_signal_and_the_watch_stays_armed() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     let key = path(r"Software\App");
     let saved = registry.save(&key, CLUSTER).expect("save");
     registry.set(&key, "Text", Value::sz("changed")).expect("set");
     assert_eq!(registry.take_signals(), [id]);
     registry.rearm(id).expect("arm");
-    registry.restore(&key, &saved, &Restore::by(CLUSTER)).expect("restore");
+    registry.restore(&key, &saved, &RestoreOptions::new(CLUSTER)).expect("restore");
     assert_eq!(registry.take_signals(), []);
     assert!(registry.is_armed(id));
     registry.set(&key, "Text", Value::sz("changed")).expect("set");
@@ -148,7 +149,7 @@ fn a_restore_is_not_told_and_the_watch_stays_armed() {
 }
 
 #[test]
-fn a_dropped_watch_says_nothing() {
+fn a_removed_watch_does_not_signal() {
     let (mut registry, id) = watched(true, WatchFilter::ALL);
     registry.set(&path(r"Software\App"), "x", Value::Dword(1)).expect("set");
     assert_eq!(registry.unwatch(id), Ok(()));
@@ -161,7 +162,7 @@ fn a_dropped_watch_says_nothing() {
 }
 
 #[test]
-fn several_watches_of_one_key_are_told_apart() {
+fn watches_on_one_key_are_independent() {
     let (mut registry, first) = watched(true, WatchFilter::ALL);
     let key = path(r"Software\App");
     let second = registry.watch(&key, true, WatchFilter::VALUE).expect("watch");

@@ -2,7 +2,7 @@
 
 use crate::format::{clock, escape, grouped};
 use crate::html::Html;
-use winstorm_scenario::metrics::{By, LaneTone, RunResult, TimeLane};
+use winstorm_scenario::metrics::{EventOrigin, LaneTone, RunResult, TimeLane};
 
 /// The maximum number of bars, divided among the lanes. A lane's excess is drawn as one bar
 /// labelled as such.
@@ -12,7 +12,7 @@ const BARS_MAX: usize = 8_000;
 const MARKS_MAX: usize = 500;
 const FAULT_ROWS: usize = 6;
 /// The maximum number of bars that a lane's accessible label describes.
-const TOLD_MAX: usize = 12;
+const DESCRIBED_MAX: usize = 12;
 
 const TONES: [(LaneTone, &str); 6] = [
     (LaneTone::Off, "off"),
@@ -78,10 +78,11 @@ fn marks(result: &RunResult, end: f64) -> Vec<(&'static str, String)> {
         }
     }
     let at = |seconds: f64| (seconds, seconds);
-    let steps = result.notable.iter().filter(|moment| moment.by == By::Step).take(MARKS_MAX);
+    let steps =
+        result.notable.iter().filter(|moment| moment.by == EventOrigin::Step).take(MARKS_MAX);
     let steps = steps.map(|step| mark("step", at(step.at.as_secs_f64()), &step.what));
     let failures = result.expectations.iter().filter_map(|one| {
-        Some(mark("broken", at(one.breach.as_ref()?.at.as_secs_f64()), &one.title()))
+        Some(mark("broken", at(one.violation.as_ref()?.at.as_secs_f64()), &one.title()))
     });
     let faults =
         rows.into_iter().enumerate().map(|(n, (_, row))| (if n == 0 { "faults" } else { "" }, row));
@@ -112,7 +113,7 @@ fn lane(lane: &TimeLane, end: f64, bars_max: usize) -> String {
     let told = lane
         .spans
         .iter()
-        .take(TOLD_MAX)
+        .take(DESCRIBED_MAX)
         .map(|(from, _, says)| format!("from {} {says}", clock(from.as_secs_f64())));
     let (name, told) = (escape(&lane.name), escape(&Vec::from_iter(told).join("; ")));
     let (host, label) = match lane.host {

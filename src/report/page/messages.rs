@@ -1,19 +1,19 @@
 //! Serializes the rows of the message diagram, of which `page.js` draws the visible ones.
 
-use crate::command::again;
+use crate::command::replay_command;
 use crate::format::{clock, escape};
 use crate::html::Html;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use winstorm_base::{ActorId, SimTime};
-use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, Letter, RunResult};
+use winstorm_scenario::metrics::{Excerpt, Incident, IncidentKind, MessageDelivery, RunResult};
 use winstorm_scenario::{HostRef, Plan};
 
 /// An interner that numbers values in order of first appearance. Rows refer to values by number.
-struct Numbering<T>(BTreeMap<T, usize>);
+struct Interner<T>(BTreeMap<T, usize>);
 
-impl<T: Ord> Numbering<T> {
-    fn of(&mut self, value: T) -> usize {
+impl<T: Ord> Interner<T> {
+    fn intern(&mut self, value: T) -> usize {
         let next = self.0.len();
         *self.0.entry(value).or_insert(next)
     }
@@ -21,8 +21,8 @@ impl<T: Ord> Numbering<T> {
 
 struct DiagramData<'a> {
     plan: &'a Plan,
-    texts: Numbering<String>,
-    transactions: Numbering<Option<u64>>,
+    texts: Interner<String>,
+    transactions: Interner<Option<u64>>,
     /// For each participating host, its name and the text number of its entry's name.
     hosts: BTreeMap<u32, (&'a str, usize)>,
     rows: Vec<Value>,
@@ -35,7 +35,7 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
     excerpts.sort_by_key(|excerpt| excerpt.from);
     // Number 0 stands for no text and for no transaction.
     let (texts, transactions) =
-        (Numbering([(String::new(), 0)].into()), Numbering([(None, 0)].into()));
+        (Interner([(String::new(), 0)].into()), Interner([(None, 0)].into()));
     let mut data = DiagramData {
         plan,
         texts,
@@ -53,7 +53,7 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
             first_gap.get_or_insert(from);
             let says =
                 format!("from here to {} nothing was kept", clock(excerpt.from.as_secs_f64()));
-            let row = json!([data.step_to(from), -1, "gap", data.texts.of(says), 0]);
+            let row = json!([data.step_to(from), -1, "gap", data.texts.intern(says), 0]);
             data.rows.push(row);
         }
         let new = excerpt.rows.iter().filter(|row| Some(row.0.at) > covered);
@@ -67,7 +67,7 @@ pub(super) fn messages(page: &mut Html, result: &RunResult, plan: &Plan) {
         page.markup(&format!(
             "<p class=\"soft\">This run is large: kept are its start and the time around faults, steps and its first \
              failure. Any other stretch, however long, comes with <code>{} --messages {stretch} --out DIR</code></p>",
-            escape(&again(result))
+            escape(&replay_command(result))
         ));
     }
     let texts = BTreeMap::from_iter(data.texts.0.into_iter().map(|(text, number)| (number, text)));
@@ -94,18 +94,18 @@ impl DiagramData<'_> {
         };
         let (plan, texts) = (self.plan, &mut self.texts);
         self.hosts.entry(host.0).or_insert_with(|| {
-            (plan.name_of(host), texts.of(plan.group_of(host).template.clone()))
+            (plan.name_of(host), texts.intern(plan.group_of(host).template.clone()))
         });
         host.0.into()
     }
 
     /// Adds the row `[step, host, kind, says, about]`. A message also has `label, transaction, to,
     /// [[receiver, microseconds]], [[cause, host that missed it]]`.
-    fn add(&mut self, incident: &Incident, letter: Option<&Letter>) {
+    fn add(&mut self, incident: &Incident, letter: Option<&MessageDelivery>) {
         let (step, host) = (self.step_to(incident.at), self.host(Some(incident.actor)));
         let about = incident.about.first().filter(|_| incident.kind < IncidentKind::Step).cloned();
-        let [says, about] =
-            [incident.says.clone(), about.unwrap_or_default()].map(|text| self.texts.of(text));
+        let [says, about] = [incident.description.clone(), about.unwrap_or_default()]
+            .map(|text| self.texts.intern(text));
         let Some(letter) = letter else {
             return self.rows.push(json!([step, host, incident.kind, says, about]));
         };
@@ -119,10 +119,10 @@ impl DiagramData<'_> {
             letter
                 .lost
                 .iter()
-                .map(|&(cause, by)| (self.texts.of(cause.to_string()), self.host(by))),
+                .map(|&(cause, by)| (self.texts.intern(cause.to_string()), self.host(by))),
         );
-        let (label, to) = (self.texts.of(letter.label.clone()), self.host(letter.to));
-        let transaction = self.transactions.of(letter.transaction);
+        let (label, to) = (self.texts.intern(letter.label.clone()), self.host(letter.to));
+        let transaction = self.transactions.intern(letter.transaction);
         self.rows.push(json!([
             step,
             host,

@@ -5,15 +5,17 @@ mod lanes;
 mod messages;
 mod network;
 
-use super::command::{about_failure, again};
-use super::format::{called_in, clock, date, duration, escape, grouped, so_many, title_of, value};
+use super::command::{failure_command, replay_command};
+use super::format::{
+    clock, date, duration, escape, grouped, metric_label_in, pluralize, title_of, value,
+};
 use super::html::{Html, td};
 use super::summary::{fault_time, missing, verdict_key, verdict_word};
 use super::timeline::fault_figures;
 use super::{Chart, timeline};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{
-    Explanation, FaultSpan, LaneTone, Measure, Reason, RunResult, TimeLane,
+    Explanation, FaultSpan, LaneTone, Metric, Reason, RunResult, TimeLane,
 };
 
 /// The maximum number of timeline rows on the page; `timeline.txt` has all.
@@ -30,18 +32,19 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
         0 => String::new(),
         epoch => format!(" from {}", date(epoch / 86_400)),
     };
-    let (time, events) = (duration(result.sim_time.as_secs_f64()), so_many(result.events, "event"));
+    let (time, events) =
+        (duration(result.sim_time.as_secs_f64()), pluralize(result.events, "event"));
     let facts = format!(
         "{scenario} · seed {seed} · {time} simulated{begins} · {events} · digest {digest:016x}"
     );
     let mut page = Html::begin(
-        Some(result.verdict()).filter(|_| !result.only_asks()),
+        Some(result.verdict()).filter(|_| !result.is_impact_only()),
         title_of(result),
         &facts,
         missing(result),
     );
-    result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.in_words()));
-    result.remarks.iter().for_each(|remark| page.paragraph("soft", remark));
+    result.swarm.iter().for_each(|swarm| page.paragraph("soft", &swarm.describe()));
+    result.warnings.iter().for_each(|remark| page.paragraph("soft", remark));
     result.why.iter().for_each(|why| cause(&mut page, why));
     page.links_here();
     super::impact::section(&mut page, &result.impacts());
@@ -54,12 +57,12 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
     faults(&mut page, result);
     plan.iter().for_each(|plan| messages::messages(&mut page, result, plan));
     page.charts(charts);
-    measures(&mut page, result);
-    story(&mut page, result);
+    metrics_section(&mut page, result);
+    timeline_section(&mut page, result);
     page.heading("Run it again");
     page.markup(&format!(
         "<p>The same scenario, overrides and seed give the same history on any machine: the digest must \
-         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&again(result))));
+         read <code>{digest:016x}</code>.</p>\n<pre>{}</pre>", escape(&replay_command(result))));
     if let Some(why) = &result.why {
         page.paragraph(
             "",
@@ -67,7 +70,7 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
         );
         page.lines(
             &["why", "diff", "when", "shrink"]
-                .map(|verb| about_failure(verb, result, &why.failure))
+                .map(|verb| failure_command(verb, result, &why.failure))
                 .join("\n"),
         );
     }
@@ -92,7 +95,11 @@ fn time_cell(seconds: f64, more: &str, text: &str) -> String {
 
 fn cause(page: &mut Html, why: &Explanation) {
     let row = |it: &Reason| {
-        [time_cell(it.at.as_secs_f64(), "", &it.at.to_string()), td("t", &it.who), td("", &it.says)]
+        [
+            time_cell(it.at.as_secs_f64(), "", &it.at.to_string()),
+            td("t", &it.who),
+            td("", &it.description),
+        ]
     };
     let (title, detail) = (escape(&why.failure.title()), escape(&why.failure.detail));
     page.markup(&format!(
@@ -100,7 +107,7 @@ fn cause(page: &mut Html, why: &Explanation) {
     ));
     page.markup("<h3>Because, from the latest backwards</h3>");
     page.table(&[], why.brief.iter().map(row));
-    why.remarks.iter().for_each(|remark| page.paragraph("soft", remark));
+    why.warnings.iter().for_each(|remark| page.paragraph("soft", remark));
     page.markup("<details><summary>More of what led to it</summary>");
     page.table(&[], why.chain.iter().map(row));
     page.markup("</details></section><br>");
@@ -110,7 +117,7 @@ fn cause(page: &mut Html, why: &Explanation) {
 fn about(page: &mut Html, plan: &Plan) {
     page.heading("What this is");
     page.paragraph("soft", "One run of a simulated network, made by winstorm. Its seed decides all that is left to chance.");
-    for lines in plan.story.split(String::is_empty).filter(|lines| !lines.is_empty()) {
+    for lines in plan.opening_comment.split(String::is_empty).filter(|lines| !lines.is_empty()) {
         match lines.iter().any(|line| line.starts_with([' ', '-'])) {
             true => page.lines(&lines.join("\n")),
             false => {
@@ -136,7 +143,7 @@ fn expectations(page: &mut Html, result: &RunResult) {
     let rows = result.expectations.iter().map(|e| {
         let class = format!("t verdict {}", verdict_key(e.verdict));
         let there =
-            e.breach.iter().map(|it| format!(" {}", link(it.at.as_secs_f64(), "", "messages")));
+            e.violation.iter().map(|it| format!(" {}", link(it.at.as_secs_f64(), "", "messages")));
         [
             td(&class, verdict_word(e.verdict)),
             td("", e.title()),
@@ -187,19 +194,19 @@ fn outages(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
     result.lanes.iter().filter(|lane| lane.host.is_none()).filter_map(outage).collect()
 }
 
-fn measures(page: &mut Html, result: &RunResult) {
-    if result.measures.is_empty() {
+fn metrics_section(page: &mut Html, result: &RunResult) {
+    if result.metrics.is_empty() {
         return;
     }
     page.heading("Measures");
-    let row = |m: &Measure| {
-        [td("", called_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
+    let row = |m: &Metric| {
+        [td("", metric_label_in(result, &m.name)), cells(m).map(|cell| td("n", cell)).concat()]
     };
     let head = ["measure", "#values", "#min", "#median", "#p90", "#p99", "#max"];
-    page.table(&head, result.measures.iter().map(row));
+    page.table(&head, result.metrics.iter().map(row));
 }
 
-fn cells(m: &Measure) -> [String; 6] {
+fn cells(m: &Metric) -> [String; 6] {
     let figure = |v: f64| if m.n == 0 { "-".to_string() } else { value(v, &m.unit) };
     let [min, p50, p90, p99] = if m.n == 1 {
         [const { String::new() }; 4] // one value has no distribution
@@ -209,7 +216,7 @@ fn cells(m: &Measure) -> [String; 6] {
     [grouped(m.n), min, p50, p90, p99, figure(m.max)]
 }
 
-fn story(page: &mut Html, result: &RunResult) {
+fn timeline_section(page: &mut Html, result: &RunResult) {
     let entries = timeline::entries(result);
     if entries.is_empty() {
         return;

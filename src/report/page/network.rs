@@ -1,7 +1,7 @@
 //! Draws the network diagram: a card for each subnet and router, with a rail beside them for each
 //! connection. The browser lays it out, so it fits any width and no texts overlap.
 
-use crate::format::{escape, grouped, so_many};
+use crate::format::{escape, grouped, pluralize};
 use crate::html::Html;
 use petgraph::graph::{NodeIndex, UnGraph};
 use petgraph::visit::{Dfs, EdgeRef};
@@ -13,7 +13,7 @@ const CARDS_MAX: usize = 60;
 const ENTRIES_MAX: usize = 24;
 
 /// The card of a subnet or router: its name, a short description, and its hosts as markup.
-struct PlaceCard {
+struct NetworkCard {
     name: String,
     facts: String,
     hosts: String,
@@ -50,7 +50,7 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
         );
     }
     for (row, &node) in (1..).zip(&order) {
-        let PlaceCard { name, facts, hosts } = &graph[node];
+        let NetworkCard { name, facts, hosts } = &graph[node];
         let ways = graph.edges(node).take(ENTRIES_MAX).filter_map(|edge| {
             let way = format!("to {} by {}", graph[edge.target()].name, edge.weight().as_ref()?);
             Some(format!("<div class=\"soft\">{}</div>", escape(&way)))
@@ -73,11 +73,11 @@ pub(super) fn network(page: &mut Html, plan: &Plan) {
 
 /// Builds the graph of subnets and routers. An edge that is a link carries its description. A
 /// router implied by a link is merged with its subnet.
-fn graph(plan: &Plan) -> UnGraph<PlaceCard, Option<String>> {
+fn graph(plan: &Plan) -> UnGraph<NetworkCard, Option<String>> {
     let mut graph = UnGraph::default();
     for (place, subnet) in plan.subnets.iter().enumerate() {
         let hosts = if place < CARDS_MAX { hosts_on(plan, place) } else { String::new() };
-        graph.add_node(PlaceCard {
+        graph.add_node(NetworkCard {
             name: subnet.name.clone(),
             facts: format!("subnet {}", subnet.prefix),
             hosts,
@@ -96,7 +96,7 @@ fn graph(plan: &Plan) -> UnGraph<PlaceCard, Option<String>> {
             Vec::from_iter(on.iter().map(|&it| &*graph[it].name)).join(", ")
         );
         let node =
-            graph.add_node(PlaceCard { name: router.name.clone(), facts, hosts: String::new() });
+            graph.add_node(NetworkCard { name: router.name.clone(), facts, hosts: String::new() });
         on.into_iter().for_each(|subnet| _ = graph.add_edge(node, subnet, None));
         routers.push(node);
     }
@@ -126,7 +126,7 @@ fn hosts_on(plan: &Plan, subnet: usize) -> String {
         };
         match here[..] {
             [(n, ..), _, _, _, _, ..] => {
-                chip(n, &group.template, so_many(here.len() as u64, "host"))
+                chip(n, &group.template, pluralize(here.len() as u64, "host"))
             }
             _ => here.iter().for_each(|&(n, host, address)| {
                 chip(

@@ -33,7 +33,7 @@ impl SeedBlock {
         format!("{self}.{:016x}.jsonl", hash_bytes(rows))
     }
 
-    fn named(name: &str) -> Option<SeedBlock> {
+    fn parse(name: &str) -> Option<SeedBlock> {
         let (combination, seeds) = name.split_once('_')?;
         let (from, until) = range(seeds)?.into_inner();
         Some(SeedBlock {
@@ -81,7 +81,7 @@ impl BlockList {
         let mut list = BlockList::default();
         for name in names {
             let Some((first, rest)) = name.split_once('.') else { continue };
-            match (SeedBlock::named(first), rest.rsplit('.').next()) {
+            match (SeedBlock::parse(first), rest.rsplit('.').next()) {
                 (Some(block), Some("jsonl")) => list.done.push((block, name)),
                 (Some(block), Some("claim" | "part")) => list.begun.push((block, name)),
                 (None, Some("wanted")) => list.wanted.extend(range(first)),
@@ -163,7 +163,7 @@ impl BlockList {
     }
 
     /// Returns the claims and temporary files of blocks that are now finished.
-    pub(super) fn outdone(&self) -> impl Iterator<Item = &str> {
+    pub(super) fn superseded(&self) -> impl Iterator<Item = &str> {
         let outdone = self.begun.iter().filter(|(block, _)| self.gaps(*block).is_empty());
         outdone.map(|(_, name)| name.as_str())
     }
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_open_is_what_no_block_has_however_they_lie() {
+    fn open_runs_are_those_that_no_finished_block_covers() {
         let some =
             list(&["1_9-200.a.jsonl", "1_0-3.a.jsonl", "1_10-12.a.jsonl", "2_4-199.a.jsonl"]);
         assert_eq!(open(&some, 2, 2..=201), ["1_4-7", "1_8-8", "1_201-201", "2_2-3", "2_200-201"]);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_are_none_of_ours_say_nothing() {
+    fn foreign_file_names_are_ignored() {
         let odd =
             list(&["0_1-2.a.jsonl", "1_5-2.a.jsonl", "1_1-2", "1_1-2.bak", "9-1.wanted", ".nfs1"]);
         assert_eq!(open(&odd, 1, 1..=2), ["1_1-1", "1_2-2"]);
@@ -203,7 +203,7 @@ mod tests {
     #[test]
     fn a_claim_counts_until_all_of_its_runs_are_done() {
         let some = list(&["1_0-3.2.claim", "1_4-7.1.claim", "1_0-1.f.part", "1_0-2.a.jsonl"]);
-        assert_eq!(Vec::from_iter(some.outdone()), ["1_0-1.f.part"]);
+        assert_eq!(Vec::from_iter(some.superseded()), ["1_0-1.f.part"]);
         assert_eq!(some.claims(SeedBlock { combination: 0, from: 3, until: 3 }), 1);
         let first = SeedBlock { combination: 0, from: 0, until: 3 };
         assert_eq!(list(&["1_0-3.2.claim"]).free_claim(first), "1_0-3.3.claim");

@@ -15,10 +15,10 @@ mod blocks;
 pub use blocks::{BlockList, SeedBlock};
 
 use super::folder::{
-    BLOCKS, BLOCKS_BEGUN, BLOCKS_HEAD, Folder, is_complete, is_replaceable, is_shared,
+    BLOCKS, BLOCKS_HEAD, BLOCKS_TEMP_PREFIX, Folder, is_complete, is_replaceable, is_shared,
 };
 use super::output::{OutputDisk, OutputError, RealDisk, failed, remove};
-use super::sweep::{RowWriter, SweepHeader, take_rows};
+use super::sweep::{RowWriter, SweepHeader, resume_rows};
 use std::fs::{File, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
 use std::ops::RangeInclusive;
@@ -31,7 +31,7 @@ use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{LINES_SEEDS_MAX, Row, Sweep, VERSION};
 
 /// The name of the lock file held while the results are written.
-const TURN: &str = "merging.lock";
+const MERGE_LOCK: &str = "merging.lock";
 /// The name of the stamp file that identifies the blocks from which the results were merged.
 const MERGED: &str = "merged.txt";
 
@@ -61,11 +61,11 @@ pub enum ShareError {
 
 /// A handle to a sweep in a shared folder.
 #[derive(Debug)]
-pub struct Share {
+pub struct SharedSweep {
     dir: PathBuf,
     blocks: PathBuf,
     /// The sweep without any runs, as the first process defined it.
-    begun: Sweep,
+    definition: Sweep,
     /// The blocks that this process's threads are running. Only these claims are known to be live.
     held: Mutex<Vec<SeedBlock>>,
 }
@@ -73,7 +73,7 @@ pub struct Share {
 /// This process's claim on a block, which is released on drop.
 #[derive(Debug)]
 pub struct BlockClaim<'a> {
-    share: &'a Share,
+    share: &'a SharedSweep,
     path: PathBuf,
     /// The claimed block.
     pub block: SeedBlock,
@@ -81,20 +81,20 @@ pub struct BlockClaim<'a> {
 
 /// The exclusive right to write the results, held until it is dropped or the process exits.
 #[derive(Debug)]
-pub struct MergeTurn<'a> {
-    share: &'a Share,
+pub struct MergeGuard<'a> {
+    share: &'a SharedSweep,
     _lock: File,
 }
 
-impl Share {
+impl SharedSweep {
     /// Opens the shared sweep in `dir`, or returns `None` if there is none.
     ///
     /// # Errors
     ///
     /// Returns an error if the header cannot be read, or was written by another version of
     /// winstorm, whose rows may have a different meaning.
-    pub fn find(catalogue: &Catalogue, dir: &Path) -> Result<Option<Share>, ShareError> {
-        is_shared(dir).then(|| Share::read(catalogue, dir)).transpose()
+    pub fn find(catalogue: &Catalogue, dir: &Path) -> Result<Option<SharedSweep>, ShareError> {
+        is_shared(dir).then(|| SharedSweep::read(catalogue, dir)).transpose()
     }
 
     /// Joins the sweep in `dir`, or starts it there. `begun` is the sweep without any runs.
@@ -103,7 +103,7 @@ impl Share {
     ///
     /// Returns an error if the folder is not writable, or contains foreign files, other results or
     /// another sweep.
-    pub fn join(dir: &Path, begun: &Sweep) -> Result<Share, ShareError> {
+    pub fn join(dir: &Path, begun: &Sweep) -> Result<SharedSweep, ShareError> {
         // Ignore the error if another process has created the sweep first.
         if !is_shared(dir)
             && let Err(error) = begin(dir, begun)
@@ -111,23 +111,23 @@ impl Share {
         {
             return Err(error.into());
         }
-        let share = Share::read(&begun.catalogue, dir)?;
+        let share = SharedSweep::read(&begun.catalogue, dir)?;
         let mut mine = begun.clone();
-        mine.seeds = share.begun.seeds.clone();
-        if Sweep::merge(vec![share.begun.clone(), mine]) == Err(MergeError::Plans) {
+        mine.seeds = share.definition.seeds.clone();
+        if Sweep::merge(vec![share.definition.clone(), mine]) == Err(MergeError::Plans) {
             let why = format!(
                 "holds a sweep of another scenario or other settings: {}; name another folder",
-                difference(&share.begun, begun)
+                difference(&share.definition, begun)
             );
             return Err(ShareError::Other { path: share.dir, why });
         }
         // Check the folder before running anything. Wait for a process that is writing the results
         // only if the quick check fails.
         if !is_replaceable(dir) {
-            let _turn = share.take_turn()?;
+            let _turn = share.lock_for_merge()?;
             Folder::open_shared(dir)?;
         }
-        for name in names(dir)?.iter().filter(|name| name.starts_with(BLOCKS_BEGUN)) {
+        for name in names(dir)?.iter().filter(|name| name.starts_with(BLOCKS_TEMP_PREFIX)) {
             let _ = fs::remove_dir_all(dir.join(name)); // of one who lost, or was killed
         }
         Ok(share)
@@ -147,7 +147,7 @@ impl Share {
     /// # Errors
     ///
     /// Returns an error if the folder is not writable.
-    pub fn want(&self, seeds: &RangeInclusive<u64>) -> Result<(), OutputError> {
+    pub fn request_seeds(&self, seeds: &RangeInclusive<u64>) -> Result<(), OutputError> {
         let path = self.blocks.join(blocks::wanted_name(seeds));
         create_empty(&path).map(drop)
     }
@@ -166,10 +166,10 @@ impl Share {
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         loop {
             let list = self.list()?;
-            for name in list.outdone() {
+            for name in list.superseded() {
                 let _ = fs::remove_file(self.blocks.join(name)); // gone already is as good
             }
-            let mut open = list.open(self.begun.combinations.len(), seeds);
+            let mut open = list.open(self.definition.combinations.len(), seeds);
             let left = open.iter().map(|block| block.runs()).sum();
             open.retain(|block| !held.contains(block));
             if open.is_empty() {
@@ -191,11 +191,11 @@ impl Share {
     /// # Errors
     ///
     /// Returns an error if the folder is not writable or does not support locks.
-    pub fn take_turn(&self) -> Result<MergeTurn<'_>, OutputError> {
-        let path = self.blocks.join(TURN);
+    pub fn lock_for_merge(&self) -> Result<MergeGuard<'_>, OutputError> {
+        let path = self.blocks.join(MERGE_LOCK);
         let file = OpenOptions::new().create(true).truncate(false).write(true).open(&path);
         let lock = file.and_then(|file| file.lock().map(|()| file));
-        Ok(MergeTurn { share: self, _lock: lock.map_err(failed("lock", &path))? })
+        Ok(MergeGuard { share: self, _lock: lock.map_err(failed("lock", &path))? })
     }
 
     /// Merges the finished blocks of `list` into a sweep. Also returns the damaged files, which are
@@ -206,7 +206,7 @@ impl Share {
     /// Returns an error if a file cannot be read or belongs to another sweep, or if a run appears
     /// twice with different results.
     pub fn gather(&self, list: &BlockList) -> Result<(Sweep, Vec<PathBuf>), ShareError> {
-        let (mut sweep, mut damaged) = (self.begun.clone(), Vec::new());
+        let (mut sweep, mut damaged) = (self.definition.clone(), Vec::new());
         sweep.seeds = list.seeds_or(&sweep.seeds);
         for (block, name) in &list.done {
             let path = self.blocks.join(name);
@@ -216,7 +216,7 @@ impl Share {
                 continue;
             }
             let (before, text) = (sweep.rows.len(), String::from_utf8_lossy(&bytes));
-            let taken = take_rows(&mut sweep, &self.first_line(*block), &text, &self.dir);
+            let taken = resume_rows(&mut sweep, &self.first_line(*block), &text, &self.dir);
             let runs = sweep.rows[before..].iter().map(|row| (row.combination as usize, row.seed));
             if taken.is_err()
                 || !runs.eq((block.from..=block.until).map(|s| (block.combination, s)))
@@ -232,11 +232,11 @@ impl Share {
             row.lines.clear();
         }
         sweep.finish();
-        keep_equal_runs_once(&mut sweep.rows)?;
+        dedup_runs(&mut sweep.rows)?;
         Ok((sweep, damaged))
     }
 
-    fn read(catalogue: &Catalogue, dir: &Path) -> Result<Share, ShareError> {
+    fn read(catalogue: &Catalogue, dir: &Path) -> Result<SharedSweep, ShareError> {
         let blocks = dir.join(BLOCKS);
         let path = blocks.join(BLOCKS_HEAD);
         let head = fs::read(&path).map_err(failed("read", &path))?;
@@ -259,19 +259,24 @@ impl Share {
             );
             return Err(ShareError::Other { path: dir.to_path_buf(), why });
         }
-        Ok(Share { dir: dir.to_path_buf(), blocks, begun, held: Mutex::default() })
+        Ok(SharedSweep {
+            dir: dir.to_path_buf(),
+            blocks,
+            definition: begun,
+            held: Mutex::default(),
+        })
     }
 
     /// Returns the first line of a block's rows, which exposes a block copied from another sweep.
     fn first_line(&self, block: SeedBlock) -> String {
-        let plan = self.begun.combinations.get(block.combination).and_then(|c| c.plan);
+        let plan = self.definition.combinations.get(block.combination).and_then(|c| c.plan);
         format!("{{\"version\":\"{VERSION}\",\"plan\":\"{:016x}\"}}\n", plan.unwrap_or_default())
     }
 }
 
 impl BlockClaim<'_> {
     /// Returns whether another process has finished the block in the meantime.
-    pub fn is_outdone(&self) -> bool {
+    pub fn is_superseded(&self) -> bool {
         matches!(self.path.try_exists(), Ok(false))
     }
 
@@ -285,7 +290,7 @@ impl BlockClaim<'_> {
         let block = SeedBlock { until: self.block.from + last, ..self.block };
         let text = self.share.first_line(block) + &rows.concat();
         let path = self.share.blocks.join(block.rows_name(text.as_bytes()));
-        let part = self.share.blocks.join(format!("{block}.{}.part", own_word()));
+        let part = self.share.blocks.join(format!("{block}.{}.part", unique_token()));
         let written = RealDisk.write_new(&part, text.as_bytes()).and_then(|()| {
             match fs::rename(&part, &path) {
                 // Another process has finished these runs too, and removed the temporary file.
@@ -308,7 +313,7 @@ impl Drop for BlockClaim<'_> {
     }
 }
 
-impl MergeTurn<'_> {
+impl MergeGuard<'_> {
     /// Returns whether the results are complete, and were merged from the blocks of `list` with
     /// charts of `measures`.
     pub fn is_merged(&self, list: &BlockList, measures: &[String]) -> bool {
@@ -316,7 +321,7 @@ impl MergeTurn<'_> {
         stamp.is_ok_and(|stamp| stamp == self.stamp(list, measures)) && is_complete(&self.share.dir)
     }
 
-    /// Opens the folder for new results. Until [`MergeTurn::merged`] is called, the next process
+    /// Opens the folder for new results. Until [`MergeGuard::mark_merged`] is called, the next process
     /// will write them again.
     ///
     /// # Errors
@@ -332,13 +337,13 @@ impl MergeTurn<'_> {
     /// # Errors
     ///
     /// Returns an error if the stamp file cannot be written.
-    pub fn merged(self, list: &BlockList, measures: &[String]) -> Result<(), OutputError> {
+    pub fn mark_merged(self, list: &BlockList, measures: &[String]) -> Result<(), OutputError> {
         let path = self.share.blocks.join(MERGED);
         fs::write(&path, self.stamp(list, measures)).map_err(failed("write", &path))
     }
 
     fn stamp(&self, list: &BlockList, measures: &[String]) -> String {
-        let all = (list.seeds_or(&self.share.begun.seeds), &list.done, measures);
+        let all = (list.seeds_or(&self.share.definition.seeds), &list.done, measures);
         format!("{:016x}\n", hash_bytes(format!("{all:?}").as_bytes()))
     }
 }
@@ -355,10 +360,11 @@ fn begin(dir: &Path, begun: &Sweep) -> Result<(), OutputError> {
              (`winstorm chart` shows two side by side), or remove this one",
         ));
     }
-    let (part, blocks) = (dir.join(format!("{BLOCKS_BEGUN}{}", own_word())), dir.join(BLOCKS));
+    let (part, blocks) =
+        (dir.join(format!("{BLOCKS_TEMP_PREFIX}{}", unique_token())), dir.join(BLOCKS));
     let made = fs::create_dir(&part)
         .and_then(|()| {
-            RealDisk.write_new(&part.join(BLOCKS_HEAD), RowWriter::head(begun).as_bytes())
+            RealDisk.write_new(&part.join(BLOCKS_HEAD), RowWriter::header(begun).as_bytes())
         })
         .and_then(|()| fs::rename(&part, &blocks));
     made.map_err(|error| {
@@ -400,7 +406,7 @@ fn difference(theirs: &Sweep, mine: &Sweep) -> String {
 
 /// Removes duplicate runs from sorted `rows`. Duplicates must agree in every field, not only in
 /// their digests.
-fn keep_equal_runs_once(rows: &mut Vec<Row>) -> Result<(), ShareError> {
+fn dedup_runs(rows: &mut Vec<Row>) -> Result<(), ShareError> {
     let run = |row: &Row| (row.combination, row.seed);
     // Compare as text, because gaps in a series are NaN, which is not equal to itself.
     let differ = |a: &Row, b: &Row| run(a) == run(b) && format!("{a:?}") != format!("{b:?}");
@@ -414,7 +420,7 @@ fn keep_equal_runs_once(rows: &mut Vec<Row>) -> Result<(), ShareError> {
 /// Returns a random token for a temporary name. Process IDs are all 1 in containers, and computers
 /// that start together have the same time. The standard library seeds `RandomState` from the
 /// operating system.
-fn own_word() -> String {
+fn unique_token() -> String {
     format!("{:016x}", RandomState::new().hash_one(0))
 }
 

@@ -3,18 +3,20 @@
 
 use super::contrasts::difference_charts;
 use super::losses;
-use super::stats::{Subject, is_detail, subjects};
+use super::stats::{ComparedMetric, compared_metrics, is_detail};
 use crate::Chart;
-use crate::chart::{ChartLine, finish, told_apart};
-use crate::format::{called, capital, duration, in_order_once, quantile, so_many, value};
+use crate::chart::{ChartLine, finish, with_unique_names};
+use crate::format::{
+    capitalize, duration, metric_label, pluralize, quantile, unique_in_order, value,
+};
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::definition::{Better, slug};
-use winstorm_scenario::metrics::sampled::{CELLS, Sampled, close_up};
-use winstorm_scenario::metrics::sweep::{Faults, Sweep};
+use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries, close_up};
+use winstorm_scenario::metrics::sweep::{CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue};
 
 /// The maximum number of metric charts, unless metrics are chosen explicitly.
-const MEASURES_MAX: usize = 10;
+const METRICS_MAX: usize = 10;
 /// The maximum number of time charts.
 const LINES_MAX: usize = 10;
 /// The maximum number of lines with bands in a chart. More bands would cover each other.
@@ -27,7 +29,7 @@ pub fn charts(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
     all.extend(difference_charts(sweep));
     all.extend(strips(sweep, chosen));
     all.extend(over_time(sweep));
-    told_apart(all)
+    with_unique_names(all)
 }
 
 fn subtitle(sweep: &Sweep) -> String {
@@ -37,12 +39,12 @@ fn subtitle(sweep: &Sweep) -> String {
         (n, true) => format!(" · {n} settings on the same seeds"),
         (n, false) => format!(" · {n} settings, not all on each"),
     };
-    format!("{} · {}{settings}", sweep.title, so_many(seeds, "seed"))
+    format!("{} · {}{settings}", sweep.title, pluralize(seeds, "seed"))
 }
 
 /// Returns a strip chart for each selected metric, with the values of the seeds by combination.
 fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
-    let wanted = |s: &&Subject| {
+    let wanted = |s: &&ComparedMetric| {
         if chosen.is_empty() {
             // Losses have a chart of their own.
             let beside = sweep.combinations.len() > 1 && losses::is_loss(&s.key);
@@ -50,18 +52,18 @@ fn strips(sweep: &Sweep, chosen: &[String]) -> Vec<Chart> {
         }
         chosen.iter().any(|wanted| is_meant(sweep, s, wanted))
     };
-    let all = subjects(sweep);
-    let most = if chosen.is_empty() { MEASURES_MAX } else { usize::MAX };
+    let all = compared_metrics(sweep);
+    let most = if chosen.is_empty() { METRICS_MAX } else { usize::MAX };
     all.iter().filter(wanted).take(most).map(|s| strip(sweep, s)).collect()
 }
 
 /// Returns whether any run has data for the `--measure` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
-    subjects(sweep).iter().any(|subject| is_meant(sweep, subject, wanted))
+    compared_metrics(sweep).iter().any(|subject| is_meant(sweep, subject, wanted))
 }
 
-fn is_meant(sweep: &Sweep, subject: &Subject, wanted: &str) -> bool {
-    let names = subject.measures.iter().map(|&id| &sweep.measures[id as usize].0);
+fn is_meant(sweep: &Sweep, subject: &ComparedMetric, wanted: &str) -> bool {
+    let names = subject.metrics.iter().map(|&id| &sweep.metrics[id as usize].0);
     names.chain([&subject.key]).any(|name| is_wanted(&sweep.catalogue, name, wanted))
 }
 
@@ -72,7 +74,7 @@ fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
         Some(start) => name.starts_with(start) || slug(name).starts_with(&slug(start)),
         None => {
             let printed = slug(printed_name(wanted));
-            printed == slug(name) || printed == slug(&called(catalogue, name))
+            printed == slug(name) || printed == slug(&metric_label(catalogue, name))
         }
     }
 }
@@ -83,8 +85,8 @@ pub fn printed_name(text: &str) -> &str {
     figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
 }
 
-fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
-    let (title, what) = (capital(&subject.name), subject.name.clone());
+fn strip(sweep: &Sweep, subject: &ComparedMetric) -> Chart {
+    let (title, what) = (capitalize(&subject.name), subject.name.clone());
     let mut chart = Chart::strips(&subject.name, title, what, &subject.unit);
     let dots = " · a dot: a run, or one per cent of them; bar: 10 % to 90 %; line: the median";
     chart.subtitle = subtitle(sweep) + dots;
@@ -92,7 +94,7 @@ fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
         let values = subject.values(sweep, c);
         let points = values.iter().map(|&v| (v, 0.0)).collect();
         let name = match sweep.axes.is_empty() {
-            true => so_many(sweep.rows_of(c).len() as u64, "run"),
+            true => pluralize(sweep.rows_of(c).len() as u64, "run"),
             false => combination.label(&sweep.axes),
         };
         let mut line = ChartLine::new(name, true, points);
@@ -101,7 +103,7 @@ fn strip(sweep: &Sweep, subject: &Subject) -> Chart {
             Some(s) => {
                 let end = if subject.better == Better::More { "lowest" } else { "highest" };
                 let worst = s.worst.map(|v| format!(", {end} {}", value(v, &subject.unit)));
-                let runs = subject.runs_with_it(sweep, c).map(|runs| format!("{runs}: "));
+                let runs = subject.partial_coverage(sweep, c).map(|runs| format!("{runs}: "));
                 let (runs, worst) = (runs.unwrap_or_default(), worst.unwrap_or_default());
                 format!("{runs}median {}{worst}", value(s.median, &subject.unit))
             }
@@ -117,7 +119,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     // Keep the order of the runs, so that each line has the same colour as in the charts of a
     // single run.
     let lines = sweep.rows.iter().flat_map(|row| &row.lines);
-    let mut keys = in_order_once(lines.map(|s| (&*s.chart, &*s.line, &*s.unit)));
+    let mut keys = unique_in_order(lines.map(|s| (&*s.chart, &*s.line, &*s.unit)));
     let several = (0..sweep.combinations.len()).any(|c| sweep.rows_of(c).len() > 1);
     keys.retain(|(_, _, unit)| !several || catalogue::is_quantity(unit));
     let compared = sweep.combinations.len() > 1;
@@ -134,7 +136,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
                     made.title.push_str(", median of the runs");
                     made.subtitle = subtitle(sweep);
                     made.faults = faults.clone();
-                    made.told_by = Some(seen_closely(sweep, chart, &faults));
+                    made.close_up_fault = Some(common_close_up_fault(sweep, chart, &faults));
                     all.push((chart, made));
                     all.len() - 1
                 }
@@ -149,12 +151,12 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
                 Some(ChartLine { name: name.clone(), ..line })
             };
             let end = sweep.combinations[c].duration.as_secs_f64();
-            let fault = all[place].1.told_by.and_then(|fault| faults.get(fault));
+            let fault = all[place].1.close_up_fault.and_then(|fault| faults.get(fault));
             let close = fault.and_then(|fault| close_up(chart, fault, end)).and_then(drawn);
             // Add an empty line, so that the other lines keep their colours.
             let whole =
                 drawn((0.0, end)).unwrap_or(ChartLine::new(String::new(), true, Vec::new()));
-            all[place].1.close.push(close.unwrap_or_else(|| whole.clone()));
+            all[place].1.close_up_lines.push(close.unwrap_or_else(|| whole.clone()));
             all[place].1.lines.push(whole);
         }
     }
@@ -165,11 +167,15 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     all.truncate(LINES_MAX);
     for (_, chart) in &mut all {
         if chart.lines.len() > BANDS_MAX {
-            chart.lines.iter_mut().chain(&mut chart.close).for_each(|line| line.band.clear());
+            chart
+                .lines
+                .iter_mut()
+                .chain(&mut chart.close_up_lines)
+                .for_each(|line| line.band.clear());
         } else {
             chart.subtitle.push_str(" · shade: 10 % to 90 % of the runs");
         }
-        if sweep.combinations.iter().any(|c| c.faults == Faults::Different) {
+        if sweep.combinations.iter().any(|c| c.faults == CommonFaults::Different) {
             chart.subtitle.push_str(" · faults at other times in each run");
         }
     }
@@ -178,7 +184,7 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
 
 /// Returns whether a chart has a single constant value in all settings, including its close-up.
 fn is_flat(chart: &Chart) -> bool {
-    let lines = || chart.lines.iter().chain(&chart.close);
+    let lines = || chart.lines.iter().chain(&chart.close_up_lines);
     let points =
         lines().flat_map(|l| l.points.iter().map(|p| p.1).chain(l.band.iter().map(|b| b.1)));
     let tops = lines().flat_map(|l| l.band.iter().map(|b| b.2));
@@ -189,26 +195,26 @@ fn is_flat(chart: &Chart) -> bool {
 
 /// Returns the faults if all runs had the same ones, and nothing otherwise.
 fn common_faults(sweep: &Sweep) -> Vec<FaultSpan> {
-    let mut known = Faults::Unknown;
+    let mut known = CommonFaults::Unknown;
     for combination in &sweep.combinations {
         match &combination.faults {
-            Faults::Unknown => {}
-            Faults::Same(spans) => known.add(spans),
-            Faults::Different => known = Faults::Different,
+            CommonFaults::Unknown => {}
+            CommonFaults::Same(spans) => known.add(spans),
+            CommonFaults::Different => known = CommonFaults::Different,
         }
     }
-    if let Faults::Same(spans) = known { spans } else { Vec::new() }
+    if let CommonFaults::Same(spans) = known { spans } else { Vec::new() }
 }
 
 /// Returns the index of the last fault for which every run has close-up values of `chart`. This is
 /// either the first fault or the one that was most informative in every run.
-fn seen_closely(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
+fn common_close_up_fault(sweep: &Sweep, chart: &str, faults: &[FaultSpan]) -> usize {
     let is_seen = |fault: &FaultSpan| {
         sweep.rows.iter().all(|row| {
             let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
             let mut lines = row.lines.iter().filter(|line| line.chart == chart).peekable();
             let span = close_up(chart, fault, end);
-            lines.peek().is_none() || span.is_some_and(|span| lines.any(|line| line.is_of(span)))
+            lines.peek().is_none() || span.is_some_and(|span| lines.any(|line| line.has_span(span)))
         })
     };
     faults.iter().rposition(is_seen).unwrap_or(0)
@@ -222,10 +228,11 @@ fn median_line(
     key: (&str, &str, &str),
     span: (f64, f64),
 ) -> Option<ChartLine> {
-    let same =
-        |s: &&Sampled| (s.chart.as_str(), s.line.as_str(), s.unit.as_str()) == key && s.is_of(span);
+    let same = |s: &&SampledSeries| {
+        (s.chart.as_str(), s.line.as_str(), s.unit.as_str()) == key && s.has_span(span)
+    };
     let rows = sweep.rows_of(combination).iter();
-    let runs: Vec<&Sampled> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
+    let runs: Vec<&SampledSeries> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
     let first = runs.first()?;
     let mut line = ChartLine::new(String::new(), true, Vec::new());
     for cell in 0..CELLS {
@@ -260,7 +267,7 @@ mod tests {
     use super::*;
     use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::sampled::sample;
-    use winstorm_scenario::metrics::sweep::{Combination, Finished};
+    use winstorm_scenario::metrics::sweep::{Combination, FinishedRun};
     use winstorm_scenario::metrics::{PacketsHit, RunResult, Series};
 
     /// Returns a sweep of two runs with the same series.
@@ -279,7 +286,7 @@ mod tests {
             overrides: Vec::new(),
             changes: Vec::new(),
             duration,
-            faults: Faults::Unknown,
+            faults: CommonFaults::Unknown,
         };
         let mut sweep = Sweep::new(
             Default::default(),
@@ -292,7 +299,7 @@ mod tests {
         for (seed, faults) in (1..).zip(runs) {
             let run = RunResult { faults: faults.clone(), ..RunResult::default() };
             let lines = sample(series, faults, duration);
-            sweep.add(0, seed, Finished::Result(Box::new(run), lines));
+            sweep.add(0, seed, FinishedRun::Result(Box::new(run), lines));
         }
         sweep.finish();
         sweep

@@ -1,6 +1,6 @@
 //! Combines several sweeps or runs into one comparison.
 
-use crate::format::in_order_once;
+use crate::format::unique_in_order;
 use winstorm_scenario::metrics::merge::MergeError;
 use winstorm_scenario::metrics::sweep::{Combination, Sweep, distinct};
 
@@ -17,7 +17,7 @@ const FOLDER: &str = "folder";
 /// Returns a [`MergeError`] if the parts do not belong to the same sweep.
 pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError> {
     let is_part = |s: &Sweep| s.shard.is_some() || s.missing() > 0;
-    let alike = sweeps.windows(2).all(|pair| pair[0].1.is_of_one_with(&pair[1].1));
+    let alike = sweeps.windows(2).all(|pair| pair[0].1.is_same_sweep(&pair[1].1));
     if sweeps.len() == 1
         || sweeps.iter().all(|(_, s)| s.shard.is_some())
         || alike && sweeps.iter().any(|(_, s)| is_part(s))
@@ -25,18 +25,18 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
         return Sweep::merge(sweeps.into_iter().map(|(_, sweep)| sweep).collect());
     }
     let varied = sweeps.iter().flat_map(|(_, sweep)| sweep.axes.iter().skip(folders(sweep)));
-    let mut axes = in_order_once(varied.cloned());
+    let mut axes = unique_in_order(varied.cloned());
     let mut folder = FOLDER.to_string();
     while axes.contains(&folder) {
         folder.insert_str(0, "compared ");
     }
     axes.insert(0, folder);
     let expected = sweeps.iter().flat_map(|(_, sweep)| sweep.expectations.iter().cloned());
-    let expectations = in_order_once(expected);
+    let expectations = unique_in_order(expected);
     let names = distinct(sweeps.iter().map(|(name, _)| name.as_str()));
     let seeds = sweeps.iter().map(|(_, s)| *s.seeds.start()).min().unwrap_or(0)
         ..=sweeps.iter().map(|(_, s)| *s.seeds.end()).max().unwrap_or(0);
-    let mut title = in_order_once(sweeps.iter().map(|(_, s)| s.title.clone()));
+    let mut title = unique_in_order(sweeps.iter().map(|(_, s)| s.title.clone()));
     title.truncate(3);
     let catalogue = sweeps[0].1.catalogue.clone();
     let mut whole = Sweep::new(catalogue, title.join(" / "), seeds, axes, Vec::new(), expectations);
@@ -44,7 +44,7 @@ pub fn compare_sweeps(sweeps: Vec<(String, Sweep)>) -> Result<Sweep, MergeError>
     for (name, (_, mut sweep)) in names.into_iter().zip(sweeps) {
         sweep.shard = None;
         runs = runs.saturating_add(sweep.planned());
-        place(&mut whole, &name, sweep);
+        append_sweep(&mut whole, &name, sweep);
     }
     whole.compared = Some(runs);
     whole.finish();
@@ -56,7 +56,7 @@ fn folders(sweep: &Sweep) -> usize {
     usize::from(sweep.compared.is_some())
 }
 
-fn place(whole: &mut Sweep, name: &str, sweep: Sweep) {
+fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
     let first = whole.combinations.len() as u32;
     for c in &sweep.combinations {
         let mut values = vec![String::new(); whole.axes.len()];
@@ -75,11 +75,11 @@ fn place(whole: &mut Sweep, name: &str, sweep: Sweep) {
     };
     let mut rows = sweep.rows.clone();
     for row in &mut rows {
-        row.judged.iter_mut().for_each(|(id, _)| *id = place(*id));
+        row.verdicts.iter_mut().for_each(|(id, _)| *id = place(*id));
         row.failures.iter_mut().for_each(|(id, _)| *id = id.map(place));
-        row.open.iter_mut().for_each(|(id, _)| *id = place(*id));
+        row.inconclusive.iter_mut().for_each(|(id, _)| *id = place(*id));
     }
-    whole.append(sweep.measures, rows, first);
+    whole.append(sweep.metrics, rows, first);
 }
 
 #[cfg(test)]
@@ -90,7 +90,7 @@ mod tests {
     use std::ops::RangeInclusive;
     use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::Verdict;
-    use winstorm_scenario::metrics::sweep::{Faults, Finished};
+    use winstorm_scenario::metrics::sweep::{CommonFaults, FinishedRun};
 
     /// Returns a sweep over an axis called `folder`, with runs for the seeds `run`.
     fn swept(seeds: RangeInclusive<u64>, run: &[u64]) -> Sweep {
@@ -102,7 +102,7 @@ mod tests {
             overrides: Vec::new(),
             changes: Vec::new(),
             duration: SimDuration::from_secs(60),
-            faults: Faults::Unknown,
+            faults: CommonFaults::Unknown,
         };
         let combinations = ["one", "two"].map(combination).to_vec();
         let mut sweep = Sweep::new(
@@ -114,7 +114,7 @@ mod tests {
             Vec::new(),
         );
         for (combination, &seed) in (0..2).flat_map(|c| run.iter().map(move |seed| (c, seed))) {
-            sweep.add(combination, seed, Finished::Result(Box::default(), Vec::new()));
+            sweep.add(combination, seed, FinishedRun::Result(Box::default(), Vec::new()));
         }
         sweep.finish();
         sweep

@@ -2,16 +2,16 @@
 //! axes.
 
 use super::json::tally;
-use super::stats::{Subject, telling};
+use super::stats::{ComparedMetric, informative_metrics};
 use crate::Chart;
 use crate::chart::ChartLine;
-use crate::format::{capital, escape, in_order_once, quantile, value};
+use crate::format::{capitalize, escape, quantile, unique_in_order, value};
 use crate::html::{Html, td};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
 
 /// The maximum number of metrics that get a difference chart or a heat map.
-const MEASURES_MAX: usize = 4;
+const METRICS_MAX: usize = 4;
 const OUTLIERS_MAX: usize = 20;
 /// The minimum number of runs needed to identify an outlier.
 const RUNS_MIN: usize = 8;
@@ -20,9 +20,9 @@ const PAIRS_MAX: usize = 3;
 
 /// Returns the important metrics that depend on the setting, with one statistic each. Those whose
 /// medians differ most come first.
-fn most_swayed(sweep: &Sweep) -> Vec<Subject> {
-    let mut all = telling(sweep);
-    all.retain(|subject| subject.is_swayed(sweep));
+fn most_sensitive(sweep: &Sweep) -> Vec<ComparedMetric> {
+    let mut all = informative_metrics(sweep);
+    all.retain(|subject| subject.depends_on_setting(sweep));
     all.dedup_by(|a, b| a.key == b.key);
     all.sort_by_cached_key(|subject| {
         let medians =
@@ -44,11 +44,11 @@ pub fn signed(difference: f64, unit: &str) -> String {
 /// Returns charts of how each setting differs from the first in the most sensitive metrics, with a
 /// dot for each seed.
 pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
-    let chart = |subject: &Subject| {
+    let chart = |subject: &ComparedMetric| {
         let first = sweep.combinations.first()?.label(&sweep.axes);
         let (name, what) =
             (format!("difference {}", subject.name), format!("less or more than with {first}"));
-        let title = format!("{}: difference on the same seed", capital(&subject.name));
+        let title = format!("{}: difference on the same seed", capitalize(&subject.name));
         let mut chart = Chart::strips(&name, title, what, &subject.unit);
         chart.subtitle =
             format!("{} · against {first} · a dot: a seed; line: the median", sweep.title);
@@ -67,12 +67,12 @@ pub fn difference_charts(sweep: &Sweep) -> Vec<Chart> {
         let differs = chart.lines.iter().flat_map(|line| &line.points).any(|point| point.0 != 0.0);
         differs.then_some(chart)
     };
-    most_swayed(sweep).iter().filter_map(chart).take(MEASURES_MAX).collect()
+    most_sensitive(sweep).iter().filter_map(chart).take(METRICS_MAX).collect()
 }
 
 /// A run whose value is far from those of the other runs with the same setting.
 pub struct Outlier {
-    pub subject: Subject,
+    pub subject: ComparedMetric,
     pub combination: usize,
     pub seed: u64,
     pub figure: f64,
@@ -82,7 +82,7 @@ pub struct Outlier {
 /// Returns, for each metric and setting, the run furthest beyond Tukey's outer fences, which lie
 /// three interquartile ranges outside the quartiles.
 pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
-    let farthest = |subject: &Subject, combination| {
+    let farthest = |subject: &ComparedMetric, combination| {
         let values = subject.values(sweep, combination);
         let [low, median, high] =
             (values.len() >= RUNS_MIN).then(|| [250, 500, 750].map(|q| quantile(&values, q)))?;
@@ -100,7 +100,7 @@ pub fn outliers(sweep: &Sweep) -> Vec<Outlier> {
             median,
         })
     };
-    let subjects = telling(sweep);
+    let subjects = informative_metrics(sweep);
     let all = subjects
         .iter()
         .flat_map(|it| (0..sweep.combinations.len()).filter_map(move |c| farthest(it, c)));
@@ -125,8 +125,8 @@ pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
             let runs: usize = cell.iter().map(|&c| sweep.rows_of(c).len()).sum();
             (runs > 0).then(|| failed as f64 * 100.0 / runs as f64)
         });
-        for subject in most_swayed(sweep).iter().take(MEASURES_MAX) {
-            let title = format!("{}: median of the runs", capital(&subject.name));
+        for subject in most_sensitive(sweep).iter().take(METRICS_MAX) {
+            let title = format!("{}: median of the runs", capitalize(&subject.name));
             heat_map(page, sweep, pair, (&title, &subject.unit), |cell| {
                 let mut values: Vec<f64> =
                     cell.iter().flat_map(|&c| subject.values(sweep, c)).collect();
@@ -138,7 +138,7 @@ pub fn heat_maps(page: &mut Html, sweep: &Sweep) {
 }
 
 fn values_on(sweep: &Sweep, axis: usize) -> Vec<&str> {
-    in_order_once(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
+    unique_in_order(sweep.combinations.iter().map(|combination| &*combination.values[axis]))
 }
 
 /// Appends one heat map, as a table that includes the values, so that it is readable without

@@ -3,16 +3,16 @@
 //! The first part ([`SweepHeader`]) is also the header of the rows. Its times are whole
 //! nanoseconds, which every parser preserves.
 
-use super::again;
-use super::reach::{Reached, reached};
-use super::stats::{Spread, Statistic, Subject, subjects};
+use super::reach::{CoverageItem, reached};
+use super::replay_command;
+use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
 use crate::impact;
 use crate::impact::ImpactLine;
-use crate::json::{InOrder, compact, indented};
+use crate::json::{OrderedObject, compact, indented};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::{Combination, Faults, Sweep};
+use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, Verdict};
 
 #[derive(Serialize)]
@@ -27,14 +27,14 @@ struct SweepSummary<'a> {
     failures: Vec<FailureJson>,
     /// The expectations that were inconclusive in every run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    never_judged: Vec<Open<'a>>,
+    never_judged: Vec<InconclusiveJson<'a>>,
     /// The counters and expectations, each with the number of runs in which it occurred or held.
-    reached: Vec<Reached>,
+    reached: Vec<CoverageItem>,
     /// The rows of the impact table, if the scenario requests it.
     #[serde(skip_serializing_if = "Option::is_none")]
     impact: Option<Vec<ImpactLine>>,
     /// The statistics of each metric by name, as a list with one item per combination.
-    measures: InOrder<SubjectJson>,
+    measures: OrderedObject<SubjectJson>,
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_s: Option<f64>,
 }
@@ -48,7 +48,7 @@ pub struct SweepHeader {
     pub shard: Option<(u32, u32)>,
     options: Vec<String>,
     pub vary: Vec<String>,
-    pub combinations: Vec<Tried>,
+    pub combinations: Vec<CombinationJson>,
     pub expectations: Vec<String>,
     pub units: Vec<(String, String)>,
     /// See [`Sweep::compared`].
@@ -58,7 +58,7 @@ pub struct SweepHeader {
 
 /// A serialized combination of varied values.
 #[derive(Serialize, Deserialize)]
-pub struct Tried {
+pub struct CombinationJson {
     scenario: String,
     /// The digest of the plan, as sixteen hex digits like every digest.
     plan: Option<String>,
@@ -67,14 +67,14 @@ pub struct Tried {
     overrides: Vec<String>,
     changes: Vec<String>,
     duration_ns: u64,
-    faults: Known,
+    faults: CombinationFaultsJson,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
-enum Known {
+enum CombinationFaultsJson {
     /// The faults, which were the same in all runs.
-    Spans(Vec<KeptFault>),
+    Spans(Vec<StoredFault>),
     /// The reason why no faults are listed: they were `different` between runs, or there was
     /// `no run`.
     Word(String),
@@ -82,7 +82,7 @@ enum Known {
 
 /// A serialized fault occurrence, with times in whole nanoseconds, which every parser preserves.
 #[derive(Serialize, Deserialize)]
-pub struct KeptFault {
+pub struct StoredFault {
     name: String,
     from_ns: u64,
     until_ns: u64,
@@ -114,7 +114,7 @@ struct FailureJson {
 }
 
 #[derive(Serialize)]
-struct Open<'a> {
+struct InconclusiveJson<'a> {
     expectation: &'a str,
     why: &'a str,
 }
@@ -126,8 +126,8 @@ struct SubjectJson {
     combinations: Vec<Option<Spread>>,
 }
 
-fn figures(sweep: &Sweep, subject: Subject) -> (String, SubjectJson) {
-    let which = match subject.of {
+fn figures(sweep: &Sweep, subject: ComparedMetric) -> (String, SubjectJson) {
+    let which = match subject.statistic {
         Statistic::Value => "",
         Statistic::Median => ".median",
         Statistic::Worst => ".worst",
@@ -163,16 +163,17 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
     let failures = sweep.failure_groups().into_iter().map(|g| FailureJson {
         share_percent: g.share(),
         combination: label(g.combination as usize),
-        again: again(sweep, g.combination as usize, g.first_seed),
+        again: replay_command(sweep, g.combination as usize, g.first_seed),
         expectation: g.expectation,
-        what: g.what,
+        what: g.signature,
         detail: g.detail,
         count: g.count,
         of: g.runs,
         first_seed: g.first_seed,
     });
-    let open = sweep.never_judged().into_iter();
-    let open = open.map(|(id, why)| Open { expectation: &sweep.expectations[id as usize], why });
+    let open = sweep.always_inconclusive().into_iter();
+    let open = open
+        .map(|(id, why)| InconclusiveJson { expectation: &sweep.expectations[id as usize], why });
     SweepSummary {
         header: SweepHeader::of(sweep),
         verdict: sweep.outcome(),
@@ -183,7 +184,9 @@ fn summary(sweep: &Sweep, wall_s: Option<f64>) -> SweepSummary<'_> {
         failures: failures.collect(),
         never_judged: open.collect(),
         reached: reached(sweep),
-        measures: InOrder(subjects(sweep).into_iter().map(|s| figures(sweep, s)).collect()),
+        measures: OrderedObject(
+            compared_metrics(sweep).into_iter().map(|s| figures(sweep, s)).collect(),
+        ),
         impact: Some(sweep.impacts()).filter(|all| !all.is_empty()).map(|all| impact::lines(&all)),
         wall_s,
     }
@@ -198,16 +201,17 @@ impl SweepHeader {
             shard: sweep.shard,
             options: sweep.options.clone(),
             vary: sweep.axes.clone(),
-            combinations: sweep.combinations.iter().map(Tried::of).collect(),
+            combinations: sweep.combinations.iter().map(CombinationJson::of).collect(),
             expectations: sweep.expectations.clone(),
-            units: sweep.measures.clone(),
+            units: sweep.metrics.clone(),
             compared: sweep.compared,
         }
     }
 
     /// Creates a sweep with this definition and no runs.
     pub fn sweep(self, catalogue: Catalogue) -> Sweep {
-        let combinations = self.combinations.into_iter().map(Tried::combination).collect();
+        let combinations =
+            self.combinations.into_iter().map(CombinationJson::combination).collect();
         let seeds = self.seeds.0..=self.seeds.1;
         let mut sweep =
             Sweep::new(catalogue, self.title, seeds, self.vary, combinations, self.expectations);
@@ -216,10 +220,10 @@ impl SweepHeader {
     }
 }
 
-impl KeptFault {
-    pub fn of(span: &FaultSpan) -> KeptFault {
+impl StoredFault {
+    pub fn of(span: &FaultSpan) -> StoredFault {
         let ns = |seconds: f64| (seconds * 1e9).round() as u64;
-        KeptFault {
+        StoredFault {
             name: span.name.clone(),
             from_ns: ns(span.from),
             until_ns: ns(span.until),
@@ -233,15 +237,15 @@ impl KeptFault {
             from: SimTime(self.from_ns).as_secs_f64(),
             until: SimTime(self.until_ns).as_secs_f64(),
             hit: self.hit,
-            is_in_vain: false,
+            had_no_effect: false,
             packets: None,
         }
     }
 }
 
-impl Tried {
-    fn of(c: &Combination) -> Tried {
-        Tried {
+impl CombinationJson {
+    fn of(c: &Combination) -> CombinationJson {
+        CombinationJson {
             scenario: c.scenario.clone(),
             plan: c.plan.map(|digest| format!("{digest:016x}")),
             version: c.version.clone(),
@@ -250,9 +254,11 @@ impl Tried {
             changes: c.changes.clone(),
             duration_ns: c.duration.nanos(),
             faults: match &c.faults {
-                Faults::Unknown => Known::Word("no run".into()),
-                Faults::Same(spans) => Known::Spans(spans.iter().map(KeptFault::of).collect()),
-                Faults::Different => Known::Word("different".into()),
+                CommonFaults::Unknown => CombinationFaultsJson::Word("no run".into()),
+                CommonFaults::Same(spans) => {
+                    CombinationFaultsJson::Spans(spans.iter().map(StoredFault::of).collect())
+                }
+                CommonFaults::Different => CombinationFaultsJson::Word("different".into()),
             },
         }
     }
@@ -267,10 +273,10 @@ impl Tried {
             changes: self.changes,
             duration: SimDuration(self.duration_ns),
             faults: match self.faults {
-                Known::Word(word) if word == "no run" => Faults::Unknown,
-                Known::Word(_) => Faults::Different,
-                Known::Spans(faults) => {
-                    Faults::Same(faults.into_iter().map(KeptFault::span).collect())
+                CombinationFaultsJson::Word(word) if word == "no run" => CommonFaults::Unknown,
+                CombinationFaultsJson::Word(_) => CommonFaults::Different,
+                CombinationFaultsJson::Spans(faults) => {
+                    CommonFaults::Same(faults.into_iter().map(StoredFault::span).collect())
                 }
             },
         }

@@ -4,7 +4,7 @@
 //! sweeps and shards can be read together. Every row identifies its run, so shards have no row in
 //! common. Counts are signed, because users subtract them; only a seed needs all 64 bits.
 
-use super::tables::{failed_in, verdict_of};
+use super::tables::{describe_failures, verdict_of};
 use crate::parquet::ParquetCell::{Bins, Double, Float, Integer, Null, Text};
 use crate::parquet::{ParquetCell, ParquetTable};
 use crate::summary::verdict_key;
@@ -56,7 +56,7 @@ const TABLES: [LongTable; 5] = [
                     }
                 }
             }",
-        rows: measures,
+        rows: metrics,
     },
     LongTable {
         file: "runs.parquet",
@@ -113,7 +113,7 @@ pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
                 scenario,
                 Integer(number.into()),
                 Text(&setting),
-                if_any(&plan),
+                text_or_null(&plan),
                 Integer(row.seed),
             ];
             (long.rows)(sweep, row, &mut |cells| table.row(run.iter().chain(cells).copied()));
@@ -123,9 +123,9 @@ pub fn long_tables(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
     TABLES.iter().map(write).collect()
 }
 
-fn measures(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
+fn metrics(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
     for (id, f) in &row.figures {
-        let (name, unit) = &sweep.measures[*id as usize];
+        let (name, unit) = &sweep.metrics[*id as usize];
         let (mean, deviation) = match &f.dispersion {
             Some(it) => (Double(it.mean), Double(it.deviation)),
             None if f.is_single() => (Double(f.max), Double(0.0)),
@@ -144,22 +144,29 @@ fn measures(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
 
 fn runs(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
     let combination = &sweep.combinations[row.combination as usize];
-    let (failed, digest) = (failed_in(sweep, row), format!("{:016x}", row.digest));
+    let (failed, digest) = (describe_failures(sweep, row), format!("{:016x}", row.digest));
     let (digest, events) = match row.panicked() {
         true => (Null, Null),
         false => (Text(&digest), Integer(row.events)),
     };
     let (duration, version) = (combination.duration.as_secs_f64(), &combination.version);
-    add(&[Text(verdict_of(row)), if_any(&failed), digest, events, Double(duration), Text(version)]);
+    add(&[
+        Text(verdict_of(row)),
+        text_or_null(&failed),
+        digest,
+        events,
+        Double(duration),
+        Text(version),
+    ]);
 }
 
 fn expectations(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
-    let judged = row.judged.iter().map(|&(id, verdict)| (Some(id), verdict));
+    let judged = row.verdicts.iter().map(|&(id, verdict)| (Some(id), verdict));
     for (id, verdict) in judged.chain(row.panicked().then_some((None, Verdict::Fail))) {
         let failed = row.failures.iter().filter(|it| it.0 == id).map(|it| it.1.as_str());
-        let open = row.open.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
+        let open = row.inconclusive.iter().filter(|it| Some(it.0) == id).map(|it| it.1.as_str());
         let detail = Vec::from_iter(failed.chain(open)).join("; ");
-        add(&[Text(sweep.expectation_name(id)), Text(verdict_key(verdict)), if_any(&detail)]);
+        add(&[Text(sweep.expectation_name(id)), Text(verdict_key(verdict)), text_or_null(&detail)]);
     }
 }
 
@@ -176,7 +183,7 @@ fn varied(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
 fn series(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
     let end = sweep.combinations[row.combination as usize].duration.as_secs_f64();
     for it in &row.lines {
-        let span = Text(if it.is_of((0.0, end)) { "run" } else { "fault" });
+        let span = Text(if it.has_span((0.0, end)) { "run" } else { "fault" });
         let [chart, line, unit] = [&it.chart, &it.line, &it.unit].map(|text| Text(text));
         for (cell, &value) in it.values.iter().enumerate() {
             add(&[chart, line, unit, span, Double(it.at(cell)), Float(value)]);
@@ -184,6 +191,6 @@ fn series(sweep: &Sweep, row: &Row, add: AddRow<'_>) {
     }
 }
 
-fn if_any(text: &str) -> ParquetCell<'_> {
+fn text_or_null(text: &str) -> ParquetCell<'_> {
     if text.is_empty() { Null } else { Text(text) }
 }

@@ -2,10 +2,10 @@
 //! three loss metrics (see [`winstorm_scenario::metrics::losses`]). Both are produced for every
 //! sweep that compares settings and recorded these metrics.
 
-use super::stats::{Statistic, Subject};
+use super::stats::{ComparedMetric, Statistic};
 use crate::Chart;
 use crate::chart::{ChartLine, Panel};
-use crate::format::{capital, value};
+use crate::format::{capitalize, value};
 use crate::panels::BARS_MAX;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::sweep::Sweep;
@@ -23,17 +23,24 @@ pub fn is_loss(name: &str) -> bool {
 }
 
 /// Returns the loss metrics that were recorded, or nothing unless settings are compared.
-fn subjects(sweep: &Sweep) -> Vec<(Subject, &'static str)> {
+fn subjects(sweep: &Sweep) -> Vec<(ComparedMetric, &'static str)> {
     if sweep.combinations.len() < 2 {
         return Vec::new();
     }
     let measured = LOSSES.iter().filter_map(|(name, called, what)| {
-        let measure = sweep.measures.iter().position(|(own, _)| own == name)?;
-        let unit = sweep.measures[measure].1.clone();
+        let measure = sweep.metrics.iter().position(|(own, _)| own == name)?;
+        let unit = sweep.metrics[measure].1.clone();
         let (key, name) = ((*name).to_string(), (*called).to_string());
         let measures = vec![measure as u32];
         Some((
-            Subject { measures, key, of: Statistic::Value, name, unit, better: Better::Less },
+            ComparedMetric {
+                metrics: measures,
+                key,
+                statistic: Statistic::Value,
+                name,
+                unit,
+                better: Better::Less,
+            },
             *what,
         ))
     });
@@ -75,14 +82,14 @@ pub fn chart(sweep: &Sweep, subtitle: String) -> Option<Chart> {
     if subjects.is_empty() || count > BARS_MAX {
         return None;
     }
-    let panel = |(subject, what): (Subject, &str)| {
+    let panel = |(subject, what): (ComparedMetric, &str)| {
         let line = |c: usize| {
             let points = subject.by_seed(sweep, c).into_iter().map(|(_, v)| (v, 0.0)).collect();
             ChartLine::new(sweep.combinations[c].label(&sweep.axes), true, points)
         };
         Panel {
-            title: capital(&subject.name),
-            what: what.to_string(),
+            title: capitalize(&subject.name),
+            subtitle: what.to_string(),
             unit: subject.unit.clone(),
             lines: (0..count).map(line).collect(),
         }

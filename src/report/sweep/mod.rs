@@ -20,16 +20,18 @@ pub use charts::{is_measured, printed_name};
 pub use compare::compare_sweeps;
 pub(super) use json::SweepHeader;
 pub use json::sweep_json;
-pub(super) use rows::unfinished;
-pub use rows::{ReadError, RowWriter, read_sweep, take_rows};
+pub(super) use rows::unfinished_sweep_message;
+pub use rows::{ReadError, RowWriter, read_sweep, resume_rows};
 pub use text::sweep_text;
 
 use super::Chart;
 use super::command::{command, failure_option, run_command};
-use super::format::{grouped, so_many};
+use super::format::{grouped, pluralize};
 use winstorm_scenario::metrics::failures::FailureGroup;
 use winstorm_scenario::metrics::sampled::sample;
-use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished, Sweep, VERSION, distinct};
+use winstorm_scenario::metrics::sweep::{
+    Combination, CommonFaults, FinishedRun, Sweep, VERSION, distinct,
+};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// Renders the files of a sweep as (relative name, contents).
@@ -77,7 +79,7 @@ fn whole_run(result: &RunResult) -> Sweep {
         overrides: result.overrides.clone(),
         changes: Vec::new(),
         duration: result.sim_time,
-        faults: Faults::Unknown,
+        faults: CommonFaults::Unknown,
     };
     let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
     let expectations = distinct(titles.iter().map(String::as_str));
@@ -92,26 +94,26 @@ fn whole_run(result: &RunResult) -> Sweep {
         expectations,
     );
     let lines = sample(&result.series, &result.faults, result.sim_time);
-    sweep.add(0, result.seed, Finished::Result(Box::new(result.clone()), lines));
+    sweep.add(0, result.seed, FinishedRun::Result(Box::new(result.clone()), lines));
     sweep.finish();
     sweep
 }
 
 /// Describes how many runs are missing, or returns `None` if the sweep is complete.
 fn missing(sweep: &Sweep) -> Option<String> {
-    let (missing, planned) = (sweep.missing(), so_many(sweep.planned(), "run"));
+    let (missing, planned) = (sweep.missing(), pluralize(sweep.planned(), "run"));
     let are = if missing == 1 { "is" } else { "are" };
     (missing > 0).then(|| format!("not complete: {} of {planned} {are} missing", grouped(missing)))
 }
 
 /// Returns the command that replays one run of a sweep.
-fn again(sweep: &Sweep, combination: usize, seed: u64) -> String {
+fn replay_command(sweep: &Sweep, combination: usize, seed: u64) -> String {
     let combination = &sweep.combinations[combination];
     run_command(&combination.scenario, seed, &combination.overrides, None)
 }
 
-/// Returns the `why` command for the first run of a failure group.
-fn why(sweep: &Sweep, group: &FailureGroup) -> String {
+/// Returns the `why_command` command for the first run of a failure group.
+fn why_command(sweep: &Sweep, group: &FailureGroup) -> String {
     let (c, seed) = (group.combination as usize, group.first_seed);
     let has_several = sweep.rows_of(c).iter().any(|row| row.seed == seed && row.failures.len() > 1);
     let which = has_several.then(|| failure_option(&group.expectation));

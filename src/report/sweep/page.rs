@@ -5,11 +5,11 @@ use super::charts::run_length;
 use super::contrasts::{heat_maps, outliers, signed};
 use super::json::tally;
 use super::reach::reached;
-use super::stats::{Subject, subjects};
-use super::tables::failed_in;
-use super::{again, losses, missing, why};
+use super::stats::{ComparedMetric, compared_metrics};
+use super::tables::describe_failures;
+use super::{losses, missing, replay_command, why_command};
 use crate::Chart;
-use crate::format::{escape, grouped, in_order_once, quantile, so_many, value};
+use crate::format::{escape, grouped, pluralize, quantile, unique_in_order, value};
 use crate::html::{Html, td};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
@@ -22,7 +22,7 @@ const FAILED_MAX: usize = 200;
 /// missing runs.
 pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     let mut page = Html::begin(
-        Some(sweep.outcome()).filter(|_| !sweep.only_asks()),
+        Some(sweep.outcome()).filter(|_| !sweep.is_impact_only()),
         &sweep.title,
         &facts(sweep),
         missing(sweep),
@@ -32,12 +32,12 @@ pub fn page(sweep: &Sweep, charts: &[Chart], completing: &[String]) -> String {
     }
     crate::impact::section(&mut page, &sweep.impacts());
     settings(&mut page, sweep);
-    if !sweep.only_asks() {
+    if !sweep.is_impact_only() {
         failures(&mut page, sweep);
     }
     side_by_side(&mut page, sweep);
     heat_maps(&mut page, sweep);
-    far_out(&mut page, sweep);
+    outliers_section(&mut page, sweep);
     page.charts(charts);
     comparison(&mut page, sweep);
     expectations(&mut page, sweep);
@@ -71,18 +71,18 @@ fn side_by_side(page: &mut Html, sweep: &Sweep) {
 
 /// Describes in one line what was run.
 pub fn facts(sweep: &Sweep) -> String {
-    let scenarios = in_order_once(sweep.combinations.iter().map(|c| c.scenario.as_str()));
+    let scenarios = unique_in_order(sweep.combinations.iter().map(|c| c.scenario.as_str()));
     let runs = sweep.rows.len() as u64;
     let runs = match sweep.missing() {
-        0 => so_many(runs, "run"),
-        _ => format!("{} of {}", grouped(runs), so_many(sweep.planned(), "run")),
+        0 => pluralize(runs, "run"),
+        _ => format!("{} of {}", grouped(runs), pluralize(sweep.planned(), "run")),
     };
     let each = if sweep.rows.len() == 1 { "" } else { " each" };
     let seeds = match (sweep.seeds.start(), sweep.seeds.end(), sweep.seeds_run().0) {
         (one, last, _) if one == last => format!("seed {one}"),
         // Sweeps that are compared may have any seeds.
         (first, last, seeds) if sweep.compared.is_some() && last - first >= seeds => {
-            format!("{} from {first} to {last}", so_many(seeds, "seed"))
+            format!("{} from {first} to {last}", pluralize(seeds, "seed"))
         }
         (first, last, _) => format!("seeds {first} to {last}"),
     };
@@ -105,7 +105,7 @@ fn setting(sweep: &Sweep, combination: usize) -> String {
 
 /// Returns the table cell with the command that replays a run.
 fn command(sweep: &Sweep, combination: usize, seed: u64) -> String {
-    format!("<td><code>{}</code></td>", escape(&again(sweep, combination, seed)))
+    format!("<td><code>{}</code></td>", escape(&replay_command(sweep, combination, seed)))
 }
 
 /// Returns the table cells for the numbers of passed, failed and inconclusive runs.
@@ -118,10 +118,15 @@ fn settings(page: &mut Html, sweep: &Sweep) {
     page.heading("Settings");
     let rows = sweep.combinations.iter().enumerate().map(|(c, combination)| {
         let runs = td("n", grouped(sweep.rows_of(c).len() as u64));
-        [setting(sweep, c), runs, verdicts(tally(sweep, c)), td("soft", what_is_set(combination))]
+        [
+            setting(sweep, c),
+            runs,
+            verdicts(tally(sweep, c)),
+            td("soft", describe_overrides(combination)),
+        ]
     });
     page.table(&["setting", "#runs", "#passed", "#failed", "#not judged", "what it sets"], rows);
-    if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.open).next() {
+    if let Some((id, why)) = sweep.rows.iter().flat_map(|row| &row.inconclusive).next() {
         let name = &sweep.expectations[*id as usize];
         page.paragraph("not-judged", &format!("The first that was not judged: {name}: {why}"));
     }
@@ -129,7 +134,7 @@ fn settings(page: &mut Html, sweep: &Sweep) {
 
 /// Describes the overrides of a combination, including the changes that its named alternatives
 /// make.
-fn what_is_set(combination: &Combination) -> String {
+fn describe_overrides(combination: &Combination) -> String {
     let set = combination.overrides.join(" · ");
     match combination.changes.is_empty() {
         true => set,
@@ -154,7 +159,8 @@ fn failures(page: &mut Html, sweep: &Sweep) {
         let figures = [grouped(g.count), grouped(g.runs), value(g.share(), "%"), seed.to_string()];
         let figures = figures.map(|figure| td("n", figure)).concat();
         let what = td("fail", &g.expectation) + &td("", &g.detail);
-        let [again, why] = [again(sweep, c, seed), why(sweep, g)].map(|command| escape(&command));
+        let [again, why] =
+            [replay_command(sweep, c, seed), why_command(sweep, g)].map(|command| escape(&command));
         [
             setting(sweep, c),
             what,
@@ -187,10 +193,11 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     } else {
         columns.remove(1);
     }
-    let (constant, differing): (Vec<Subject>, Vec<Subject>) =
-        subjects(sweep).into_iter().partition(|s| s.is_constant(sweep));
-    let is_swayed = |s: &&Subject| !compared || s.is_swayed(sweep);
-    let (swayed, unswayed): (Vec<&Subject>, Vec<&Subject>) = differing.iter().partition(is_swayed);
+    let (constant, differing): (Vec<ComparedMetric>, Vec<ComparedMetric>) =
+        compared_metrics(sweep).into_iter().partition(|s| s.is_constant(sweep));
+    let is_swayed = |s: &&ComparedMetric| !compared || s.depends_on_setting(sweep);
+    let (swayed, unswayed): (Vec<&ComparedMetric>, Vec<&ComparedMetric>) =
+        differing.iter().partition(is_swayed);
     let rows = |s| (0..sweep.combinations.len()).map(move |c| subject_row(sweep, s, c));
     if !swayed.is_empty() {
         page.table(&columns, swayed.into_iter().flat_map(rows));
@@ -200,7 +207,7 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
         page.table(&columns, unswayed.into_iter().flat_map(rows));
         page.markup("</details>");
     }
-    let figure = |s: &Subject| {
+    let figure = |s: &ComparedMetric| {
         let spread = (0..sweep.combinations.len()).find_map(|c| s.spread(sweep, c))?;
         Some(format!("{} {}", s.name, value(spread.median, &s.unit)))
     };
@@ -210,7 +217,7 @@ fn comparison(page: &mut Html, sweep: &Sweep) {
     }
 }
 
-fn subject_row(sweep: &Sweep, subject: &Subject, c: usize) -> Vec<String> {
+fn subject_row(sweep: &Sweep, subject: &ComparedMetric, c: usize) -> Vec<String> {
     let count = sweep.combinations.len();
     let name = || format!("<td rowspan=\"{count}\">{}</td>", escape(&subject.name));
     let mut row = Vec::from_iter((c == 0).then(name));
@@ -251,7 +258,7 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
     for (id, name) in sweep.expectations.iter().enumerate() {
         for c in 0..sweep.combinations.len() {
             let count = |wanted: Verdict| {
-                let rows = sweep.rows_of(c).iter().flat_map(|row| &row.judged);
+                let rows = sweep.rows_of(c).iter().flat_map(|row| &row.verdicts);
                 rows.filter(|(e, verdict)| *e as usize == id && *verdict == wanted).count() as u64
             };
             match [Verdict::Pass, Verdict::Fail, Verdict::NotJudged].map(count) {
@@ -261,7 +268,7 @@ fn expectations(page: &mut Html, sweep: &Sweep) {
         }
     }
     page.table(&["expectation", "setting", "#held", "#failed", "#not judged"], rows.iter());
-    for (id, why) in sweep.never_judged() {
+    for (id, why) in sweep.always_inconclusive() {
         let name = &sweep.expectations[id as usize];
         page.paragraph("not-judged", &format!("{name}: judged in no run: {why}"));
     }
@@ -275,13 +282,18 @@ fn failed_runs(page: &mut Html, sweep: &Sweep) {
     page.heading("Failed runs");
     let rows = failed.iter().take(FAILED_MAX).map(|row| {
         let (c, seed) = (row.combination as usize, row.seed);
-        [setting(sweep, c), td("n", seed), td("", failed_in(sweep, row)), command(sweep, c, seed)]
+        [
+            setting(sweep, c),
+            td("n", seed),
+            td("", describe_failures(sweep, row)),
+            command(sweep, c, seed),
+        ]
     });
     page.table(&["setting", "#seed", "what failed", "again"], rows);
     page.more(failed.len(), FAILED_MAX, "in failures.csv");
 }
 
-fn far_out(page: &mut Html, sweep: &Sweep) {
+fn outliers_section(page: &mut Html, sweep: &Sweep) {
     let all = outliers(sweep);
     if all.is_empty() {
         return;

@@ -1,14 +1,14 @@
 //! The coverage of a sweep: what its runs reached, and what none did. A passing sweep says little
 //! about situations that it never produced.
 
-use crate::format::{called, grouped};
+use crate::format::{grouped, metric_label};
 use serde::Serialize;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::sweep::Sweep;
 
 /// The coverage of one counter or expectation.
 #[derive(Serialize)]
-pub struct Reached {
+pub struct CoverageItem {
     pub what: String,
     /// The number of runs in which it occurred or held.
     pub runs: u64,
@@ -19,14 +19,14 @@ pub struct Reached {
 
 /// Returns the coverage of the fault families, the expectations and the counters, in that order,
 /// with the rarest first in each group.
-pub fn reached(sweep: &Sweep) -> Vec<Reached> {
-    let new = |what| Reached { what, runs: 0, first: None };
-    let mut counted: Vec<Reached> =
-        sweep.measures.iter().map(|(name, _)| new(called(&sweep.catalogue, name))).collect();
-    let mut held: Vec<Reached> =
+pub fn reached(sweep: &Sweep) -> Vec<CoverageItem> {
+    let new = |what| CoverageItem { what, runs: 0, first: None };
+    let mut counted: Vec<CoverageItem> =
+        sweep.metrics.iter().map(|(name, _)| new(metric_label(&sweep.catalogue, name))).collect();
+    let mut held: Vec<CoverageItem> =
         sweep.expectations.iter().map(|name| new(format!("\"{name}\""))).collect();
     for row in &sweep.rows {
-        let add = |it: &mut Reached| {
+        let add = |it: &mut CoverageItem| {
             it.runs += 1;
             it.first.get_or_insert((row.combination as usize, row.seed));
         };
@@ -34,12 +34,12 @@ pub fn reached(sweep: &Sweep) -> Vec<Reached> {
             .iter()
             .filter(|it| it.1.max > 0.0)
             .for_each(|it| add(&mut counted[it.0 as usize]));
-        row.judged
+        row.verdicts
             .iter()
             .filter(|it| it.1 == Verdict::Pass)
             .for_each(|it| add(&mut held[it.0 as usize]));
     }
-    let counted = sweep.measures.iter().zip(counted);
+    let counted = sweep.metrics.iter().zip(counted);
     let counted = counted.filter(|((name, unit), _)| unit == "1" && !name.starts_with("fault."));
     let counted =
         counted.map(|((name, _), it)| (if name.starts_with("swarm.") { 0 } else { 2 }, it));
@@ -50,7 +50,7 @@ pub fn reached(sweep: &Sweep) -> Vec<Reached> {
 
 /// Returns two lists: the items that were reached, each with its number of runs, and the items that
 /// never were.
-pub fn in_words(sweep: &Sweep) -> [Vec<String>; 2] {
+pub fn describe_coverage(sweep: &Sweep) -> [Vec<String>; 2] {
     let (never, some): (Vec<_>, Vec<_>) = reached(sweep).into_iter().partition(|it| it.runs == 0);
     let (all, some): (Vec<_>, Vec<_>) =
         some.into_iter().partition(|it| it.runs == sweep.rows.len() as u64);

@@ -6,7 +6,7 @@
 //! The first line identifies the sweep, so rows of another sweep are never accepted by accident.
 //! Metrics are numbered in the order in which the lines first name them.
 
-use super::json::{KeptFault, SweepHeader};
+use super::json::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
 use crate::json::compact;
 use serde::{Deserialize, Serialize};
@@ -14,8 +14,8 @@ use std::fmt::Write;
 use std::path::Path;
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
-use winstorm_scenario::metrics::sampled::{CELLS, Sampled};
-use winstorm_scenario::metrics::sweep::{Figures, Row, Sweep};
+use winstorm_scenario::metrics::sampled::{CELLS, SampledSeries};
+use winstorm_scenario::metrics::sweep::{MetricValues, Row, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
@@ -28,7 +28,7 @@ pub struct ReadError(String);
 
 /// A stored distribution: metric index, sample count, `[min, median, p90, p99, max]` and
 /// dispersion.
-type KeptDistribution = (u32, u64, [f64; 5], Option<Box<Dispersion>>);
+type StoredDistribution = (u32, u64, [f64; 5], Option<Box<Dispersion>>);
 
 #[derive(Serialize, Deserialize)]
 struct RowJson {
@@ -46,11 +46,11 @@ struct RowJson {
     open: Vec<(u32, String)>,
     /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
-    distributions: Vec<KeptDistribution>,
+    distributions: Vec<StoredDistribution>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    faults: Vec<KeptFault>,
-    /// Time series as `(chart, line, unit, start, end, values)`. Times are in seconds, and values
-    /// are encoded by [`packed`].
+    faults: Vec<StoredFault>,
+    /// Time series as `(chart, encode_row, unit, start, end, values)`. Times are in seconds, and values
+    /// are encoded by [`pack_values`].
     series: Vec<(String, String, String, f64, f64, String)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     impact: Option<Impact>,
@@ -60,12 +60,12 @@ struct RowJson {
 #[derive(Default)]
 pub struct RowWriter {
     /// Number of metrics that earlier lines have already named.
-    measures: usize,
+    metrics_written: usize,
 }
 
 impl RowWriter {
     /// Returns the header line for a sweep that has no runs yet.
-    pub fn head(sweep: &Sweep) -> String {
+    pub fn header(sweep: &Sweep) -> String {
         compact(&SweepHeader::of(sweep)) + "\n"
     }
 
@@ -73,16 +73,16 @@ impl RowWriter {
     /// run.
     pub fn row(&mut self, sweep: &Sweep, faults: &[FaultSpan]) -> String {
         let Some(row) = sweep.rows.last() else { return String::new() };
-        let measures = sweep.measures[self.measures..].to_vec();
-        self.measures = sweep.measures.len();
-        line(row, measures, faults)
+        let measures = sweep.metrics[self.metrics_written..].to_vec();
+        self.metrics_written = sweep.metrics.len();
+        encode_row(row, measures, faults)
     }
 }
 
 /// Returns the contents of [`ROWS`]. The header line lists all metrics and faults.
 pub(super) fn all_rows(sweep: &Sweep) -> String {
-    let lines = sweep.rows.iter().map(|row| line(row, Vec::new(), &[]));
-    lines.fold(RowWriter::head(sweep), |all, line| all + &line)
+    let lines = sweep.rows.iter().map(|row| encode_row(row, Vec::new(), &[]));
+    lines.fold(RowWriter::header(sweep), |all, line| all + &line)
 }
 
 /// Reads a sweep, or a single run, from its output folder. `read` returns the contents of a file in
@@ -115,19 +115,19 @@ pub fn read_sweep(
     Ok(sweep)
 }
 
-/// Adds the rows of an unfinished sweep, given as `text`, to `sweep`, whose header line is `head`.
+/// Adds the rows of an unfinished sweep, given as `text`, to `sweep`, whose header line is `header`.
 /// A truncated last line is ignored.
 ///
 /// # Errors
 ///
 /// If the rows belong to another sweep, returns a message that explains what to do with `folder`,
 /// which holds them.
-pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
+pub fn resume_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Result<(), String> {
     let Some((first, lines)) = text.split_once('\n') else {
         return Ok(()); // it was killed before it had written anything
     };
     if first != head.trim_end() {
-        return Err(unfinished(first, folder));
+        return Err(unfinished_sweep_message(first, folder));
     }
     let (mut measures, mut rows) = (Vec::new(), Vec::new());
     for line in lines.split_inclusive('\n').filter(|line| line.ends_with('\n')) {
@@ -142,7 +142,7 @@ pub fn take_rows(sweep: &mut Sweep, head: &str, text: &str, folder: &Path) -> Re
 
 /// Returns a message explaining that `folder` holds an unfinished sweep and how to resume it.
 /// `first` is the header line of that sweep.
-pub fn unfinished(first: &str, folder: &Path) -> String {
+pub fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
     let how = match serde_json::from_str::<SweepHeader>(first) {
         Ok(header) => {
             let (shard, sweep) = (header.shard, header.sweep(Catalogue::default()));
@@ -153,19 +153,19 @@ pub fn unfinished(first: &str, folder: &Path) -> String {
     format!("it holds a sweep that is not finished; {how}, or remove the folder")
 }
 
-fn line(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
+fn encode_row(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> String {
     let (mut numbers, mut distributions) = (Vec::new(), Vec::new());
     for (id, f) in &row.figures {
-        if *f == Figures::single(f.max) {
+        if *f == MetricValues::single(f.max) {
             numbers.push((*id, f.max));
         } else {
             let figures = [f.min, f.p50, f.p90, f.p99, f.max];
             distributions.push((*id, f.n, figures, f.dispersion.clone()));
         }
     }
-    let series = |s: &Sampled| {
+    let series = |s: &SampledSeries| {
         let named = (s.chart.clone(), s.line.clone(), s.unit.clone());
-        (named.0, named.1, named.2, s.from, s.until, packed(&s.values))
+        (named.0, named.1, named.2, s.from, s.until, pack_values(&s.values))
     };
     let line = RowJson {
         combination: row.combination,
@@ -174,13 +174,13 @@ fn line(row: &Row, measures: Vec<(String, String)>, faults: &[FaultSpan]) -> Str
         digest: format!("{:016x}", row.digest),
         events: row.events,
         measures,
-        judged: row.judged.clone(),
+        judged: row.verdicts.clone(),
         failures: row.failures.clone(),
-        open: row.open.clone(),
+        open: row.inconclusive.clone(),
         impact: row.impact.clone(),
         numbers,
         distributions,
-        faults: faults.iter().map(KeptFault::of).collect(),
+        faults: faults.iter().map(StoredFault::of).collect(),
         series: row.lines.iter().map(series).collect(),
     };
     compact(&line) + "\n"
@@ -199,12 +199,12 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     if !known || !all.chain(open).all(expected) {
         return None;
     }
-    let numbers = line.numbers.into_iter().map(|(id, value)| (id, Figures::single(value)));
-    let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): KeptDistribution| {
-        (id, Figures { n, min, p50, p90, p99, max, dispersion })
+    let numbers = line.numbers.into_iter().map(|(id, value)| (id, MetricValues::single(value)));
+    let distribution = |(id, n, [min, p50, p90, p99, max], dispersion): StoredDistribution| {
+        (id, MetricValues { n, min, p50, p90, p99, max, dispersion })
     };
     let figures = Vec::from_iter(numbers.chain(line.distributions.into_iter().map(distribution)));
-    let is_sound = |(id, figures): &(u32, Figures)| {
+    let is_sound = |(id, figures): &(u32, MetricValues)| {
         let mut bins = figures.dispersion.iter().flat_map(|it| &it.bins);
         (*id as usize) < named + line.measures.len() && bins.all(|(bin, _)| *bin <= BIN_MAX)
     };
@@ -212,7 +212,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         return None;
     }
     let series = line.series.into_iter().map(|(chart, line, unit, from, until, values)| {
-        Some(Sampled { chart, line, unit, from, until, values: unpacked(&values)? })
+        Some(SampledSeries { chart, line, unit, from, until, values: unpack_values(&values)? })
     });
     let row = Row {
         combination: line.combination,
@@ -220,19 +220,19 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         verdict: line.verdict,
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
-        judged: line.judged,
+        verdicts: line.judged,
         failures: line.failures,
-        open: line.open,
+        inconclusive: line.open,
         impact: line.impact,
         figures,
         lines: series.collect::<Option<_>>()?,
     };
-    Some((row, line.measures, line.faults.into_iter().map(KeptFault::span).collect()))
+    Some((row, line.measures, line.faults.into_iter().map(StoredFault::span).collect()))
 }
 
 /// Run-length encodes `values`, separated by spaces: `v*n` stands for `n` repetitions of `v`, and
 /// `-` for a missing value.
-fn packed(values: &[f32]) -> String {
+fn pack_values(values: &[f32]) -> String {
     let mut out = String::new();
     for same in values.chunk_by(|a, b| a.to_bits() == b.to_bits()) {
         if !out.is_empty() {
@@ -249,7 +249,7 @@ fn packed(values: &[f32]) -> String {
     out
 }
 
-fn unpacked(text: &str) -> Option<Vec<f32>> {
+fn unpack_values(text: &str) -> Option<Vec<f32>> {
     let mut values = Vec::new();
     for part in text.split(' ') {
         let (value, times) = part.split_once('*').unwrap_or((part, "1"));
@@ -272,9 +272,9 @@ mod tests {
         let mut values = vec![f32::NAN; 5];
         values.resize(CELLS, 99.7);
         values.push(0.1);
-        assert_eq!(packed(&values), "-*5 99.7*235 0.1");
-        let back = unpacked(&packed(&values)).unwrap();
+        assert_eq!(pack_values(&values), "-*5 99.7*235 0.1");
+        let back = unpack_values(&pack_values(&values)).unwrap();
         assert!(back.iter().zip(&values).all(|(a, b)| a.to_bits() == b.to_bits()));
-        assert!(unpacked("1*99999999999").is_none() && unpacked("").is_none());
+        assert!(unpack_values("1*99999999999").is_none() && unpack_values("").is_none());
     }
 }

@@ -1,21 +1,21 @@
 //! Statistics across the seeds of each combination of a sweep.
 
-use crate::format::{called, grouped, quantile, so_many};
+use crate::format::{grouped, metric_label, pluralize, quantile};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::sweep::{Figures, Sweep};
+use winstorm_scenario::metrics::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Rank};
 
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
-pub struct Subject {
+pub struct ComparedMetric {
     /// Indexes of the underlying metrics. A repeating fault has one for each occurrence.
-    pub measures: Vec<u32>,
+    pub metrics: Vec<u32>,
     /// The metric name, without the occurrence number of a repeating fault.
     pub key: String,
     /// The statistic that is taken from the metric in each run.
-    pub of: Statistic,
+    pub statistic: Statistic,
     /// The display name, such as `lookup time, worst in the run`.
     pub name: String,
     pub unit: String,
@@ -48,18 +48,18 @@ pub struct Spread {
 }
 
 /// Returns every statistic by which settings can be compared, most important first.
-pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
+pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     let better: Vec<Better> =
-        sweep.measures.iter().map(|(name, _)| better(&sweep.catalogue, name)).collect();
+        sweep.metrics.iter().map(|(name, _)| preferred_direction(&sweep.catalogue, name)).collect();
     // If the median equals the worst value in every run, one statistic is enough.
-    let mut single = vec![true; sweep.measures.len()];
+    let mut single = vec![true; sweep.metrics.len()];
     for (id, f) in sweep.rows.iter().flat_map(|row| &row.figures) {
         let worst = if better[*id as usize] == Better::More { f.min } else { f.max };
         single[*id as usize] &= f.p50 == worst;
     }
     let mut groups: BTreeMap<String, Vec<u32>> = BTreeMap::new();
-    for (id, (name, _)) in (0..).zip(&sweep.measures) {
-        groups.entry(each_time(name)).or_default().push(id);
+    for (id, (name, _)) in (0..).zip(&sweep.metrics) {
+        groups.entry(without_occurrence(name)).or_default().push(id);
     }
     // Metrics with a preferred direction are more informative, so they come first.
     let mut order: Vec<(String, Vec<u32>)> = groups.into_iter().collect();
@@ -73,10 +73,17 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
     let mut all = Vec::new();
     for (key, measures) in order {
         let i = measures[0] as usize;
-        let (unit, name) = (&sweep.measures[i].1, called(&sweep.catalogue, &key));
+        let (unit, name) = (&sweep.metrics[i].1, metric_label(&sweep.catalogue, &key));
         let mut add = |of, name: String| {
             let (measures, key, unit) = (measures.clone(), key.clone(), unit.clone());
-            all.push(Subject { measures, key, of, name, unit, better: better[i] });
+            all.push(ComparedMetric {
+                metrics: measures,
+                key,
+                statistic: of,
+                name,
+                unit,
+                better: better[i],
+            });
         };
         if single[i] && measures.len() == 1 {
             add(Statistic::Value, name);
@@ -90,8 +97,8 @@ pub fn subjects(sweep: &Sweep) -> Vec<Subject> {
 }
 
 /// Returns the compared metrics that are not details and that differ between runs.
-pub fn telling(sweep: &Sweep) -> Vec<Subject> {
-    subjects(sweep)
+pub fn informative_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+    compared_metrics(sweep)
         .into_iter()
         .filter(|it| !is_detail(&sweep.catalogue, &it.key) && !it.is_constant(sweep))
         .collect()
@@ -101,7 +108,7 @@ pub fn telling(sweep: &Sweep) -> Vec<Subject> {
 /// `fault.outage.recover_time`.
 ///
 /// A comparison of settings is about a fault's overall effect, not that of one occurrence.
-fn each_time(name: &str) -> String {
+fn without_occurrence(name: &str) -> String {
     let parts = name.strip_prefix("fault.").and_then(|rest| rest.split_once('.'));
     let numbered = parts.and_then(|(label, rest)| Some((label, rest.split_once('.')?)));
     match numbered {
@@ -119,19 +126,19 @@ pub fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
 
 /// Returns the preferred direction of a metric, or `Better::Neither` if this version does not know
 /// the metric.
-fn better(catalogue: &Catalogue, name: &str) -> Better {
+fn preferred_direction(catalogue: &Catalogue, name: &str) -> Better {
     catalogue.find(name).map_or(Better::Neither, |definition| definition.better)
 }
 
-impl Subject {
+impl ComparedMetric {
     /// Returns whether any combination differs from the first one on some seed.
-    pub fn is_swayed(&self, sweep: &Sweep) -> bool {
+    pub fn depends_on_setting(&self, sweep: &Sweep) -> bool {
         (1..sweep.combinations.len()).any(|c| self.by_seed(sweep, c) != self.by_seed(sweep, 0))
     }
 
     /// Selects this statistic from the figures of one run.
-    pub fn value(&self, figures: &Figures) -> f64 {
-        match (self.of, self.better) {
+    pub fn value(&self, figures: &MetricValues) -> f64 {
+        match (self.statistic, self.better) {
             (Statistic::Value | Statistic::Median, _) => figures.p50,
             (Statistic::Worst, Better::More) => figures.min,
             (Statistic::Worst, Better::Less | Better::Neither) => figures.max,
@@ -146,9 +153,9 @@ impl Subject {
                 let i = row.figures.binary_search_by_key(id, |(id, _)| *id).ok()?;
                 Some(self.value(&row.figures[i].1)).filter(|value| value.is_finite())
             };
-            let mut values: Vec<f64> = self.measures.iter().filter_map(figure).collect();
+            let mut values: Vec<f64> = self.metrics.iter().filter_map(figure).collect();
             values.sort_by(f64::total_cmp);
-            let value = match (self.of, self.better) {
+            let value = match (self.statistic, self.better) {
                 (Statistic::Worst, Better::More) => values.first().copied(),
                 (Statistic::Worst, _) => values.last().copied(),
                 (Statistic::Value | Statistic::Median, _) => Some(quantile(&values, 500)),
@@ -186,11 +193,11 @@ impl Subject {
 
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
     /// has no value if the measured event never occurred.
-    pub fn runs_with_it(&self, sweep: &Sweep, combination: usize) -> Option<String> {
+    pub fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let all = sweep.rows_of(combination).len();
         let with_it = self.by_seed(sweep, combination).len();
         (0 < with_it && with_it < all)
-            .then(|| format!("{} of {}", grouped(with_it as u64), so_many(all as u64, "run")))
+            .then(|| format!("{} of {}", grouped(with_it as u64), pluralize(all as u64, "run")))
     }
 
     /// Returns the differences from the first combination on each seed that both have, in ascending
@@ -216,7 +223,7 @@ impl Subject {
 mod tests {
     use super::*;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::sweep::{Combination, Faults, Finished};
+    use winstorm_scenario::metrics::sweep::{Combination, CommonFaults, FinishedRun};
     use winstorm_scenario::metrics::{RunResult, faults};
 
     #[test]
@@ -232,9 +239,9 @@ mod tests {
 
     #[test]
     fn a_fault_that_repeats_is_one_subject() {
-        assert_eq!(each_time("fault.outage.12.recover_time"), "fault.outage.recover_time");
-        assert_eq!(each_time("fault.outage.recover_time"), "fault.outage.recover_time");
-        assert_eq!(each_time("cluster.2.x.downtime"), "cluster.2.x.downtime");
+        assert_eq!(without_occurrence("fault.outage.12.recover_time"), "fault.outage.recover_time");
+        assert_eq!(without_occurrence("fault.outage.recover_time"), "fault.outage.recover_time");
+        assert_eq!(without_occurrence("cluster.2.x.downtime"), "cluster.2.x.downtime");
         let combination = Combination {
             scenario: String::new(),
             plan: None,
@@ -243,7 +250,7 @@ mod tests {
             overrides: Vec::new(),
             changes: Vec::new(),
             duration: SimDuration::ZERO,
-            faults: Faults::Unknown,
+            faults: CommonFaults::Unknown,
         };
         let mut sweep = Sweep::new(
             Default::default(),
@@ -256,33 +263,36 @@ mod tests {
         let of =
             |time: &str, value| faults::RECOVER_TIME.count(&[&format!("outage.{time}")], value);
         let measures = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
-        let run = RunResult { measures, ..RunResult::default() };
-        sweep.add(0, 1, Finished::Result(Box::new(run), Vec::new()));
+        let run = RunResult { metrics: measures, ..RunResult::default() };
+        sweep.add(0, 1, FinishedRun::Result(Box::new(run), Vec::new()));
         // The second occurrence never recovered.
         sweep.add(
             0,
             2,
-            Finished::Result(Box::new(RunResult { seed: 2, ..RunResult::default() }), Vec::new()),
+            FinishedRun::Result(
+                Box::new(RunResult { seed: 2, ..RunResult::default() }),
+                Vec::new(),
+            ),
         );
         sweep.finish();
-        let all = subjects(&sweep);
+        let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.by_seed(&sweep, 0)[0].1)).collect();
         let (median, worst) =
             ("outage: recover time, median of a run", "outage: recover time, worst of a run");
         assert_eq!(seen, [(median, 5.0), (worst, 9.0)]);
-        assert_eq!(all[0].runs_with_it(&sweep, 0).as_deref(), Some("1 of 2 runs"));
+        assert_eq!(all[0].partial_coverage(&sweep, 0).as_deref(), Some("1 of 2 runs"));
     }
 
     #[test]
-    fn faults_and_look_ups_come_before_a_server_s_counters() {
+    fn faults_and_lookups_come_before_server_counters() {
         let catalogue = Catalogue::default();
         let rank = |name| catalogue.rank(name);
         assert!(rank("fault.outage.recover_time") < rank("lookup.time"));
         assert!(rank("something.new") < rank("net.packets"));
         let words = ["lookup.success", "lookup.failed", "wins.answered_yes", "something.new"];
         assert_eq!(
-            words.map(|name| better(&catalogue, name)),
+            words.map(|name| preferred_direction(&catalogue, name)),
             [Better::More, Better::Less, Better::Neither, Better::Neither]
         );
     }

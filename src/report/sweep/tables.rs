@@ -8,15 +8,15 @@
 use crate::summary::verdict_key;
 use winstorm_base::csv_row;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::failures::what_failed;
+use winstorm_scenario::metrics::failures::failure_signature;
 use winstorm_scenario::metrics::sweep::{Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];
 
 /// Returns, for each metric, whether it is a scalar in every run.
-fn singles(sweep: &Sweep) -> Vec<bool> {
-    let mut single = vec![true; sweep.measures.len()];
+fn scalar_flags(sweep: &Sweep) -> Vec<bool> {
+    let mut single = vec![true; sweep.metrics.len()];
     for (id, figures) in sweep.rows.iter().flat_map(|row| &row.figures) {
         single[*id as usize] &= figures.is_single();
     }
@@ -24,17 +24,17 @@ fn singles(sweep: &Sweep) -> Vec<bool> {
 }
 
 /// Returns the headings of the metric columns.
-fn measure_columns(sweep: &Sweep) -> Vec<String> {
+fn metric_columns(sweep: &Sweep) -> Vec<String> {
     let columns = |((name, _), single): (&(String, String), bool)| match single {
         true => vec![name.clone()],
         false => FIGURES.iter().map(|figure| format!("{name}.{figure}")).collect(),
     };
-    sweep.measures.iter().zip(singles(sweep)).flat_map(columns).collect()
+    sweep.metrics.iter().zip(scalar_flags(sweep)).flat_map(columns).collect()
 }
 
 /// Returns a row's cells for the metric columns, with `None` where the run did not record the
 /// metric.
-fn measure_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
+fn metric_cells(row: &Row, singles: &[bool]) -> Vec<Option<f64>> {
     let mut cells = Vec::new();
     for (id, single) in singles.iter().enumerate() {
         let found = row.figures.binary_search_by_key(&(id as u32), |(id, _)| *id);
@@ -57,9 +57,9 @@ pub fn verdict_of(row: &Row) -> &'static str {
 }
 
 /// Describes the failures of a run: each failed expectation and what was observed.
-pub fn failed_in(sweep: &Sweep, row: &Row) -> String {
+pub fn describe_failures(sweep: &Sweep, row: &Row) -> String {
     let one = |(expectation, detail): &(Option<u32>, String)| {
-        format!("{}: {}", sweep.expectation_name(*expectation), what_failed(detail))
+        format!("{}: {}", sweep.expectation_name(*expectation), failure_signature(detail))
     };
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }
@@ -73,9 +73,9 @@ pub fn runs_csv(sweep: &Sweep) -> String {
     let expectations = sweep.expectations.iter().map(|name| format!("expect.{name}"));
     csv_row(
         &mut out,
-        fixed.chain(axes).chain(run).chain(expectations).chain(measure_columns(sweep)),
+        fixed.chain(axes).chain(run).chain(expectations).chain(metric_columns(sweep)),
     );
-    let singles = singles(sweep);
+    let singles = scalar_flags(sweep);
     for row in &sweep.rows {
         let combination = &sweep.combinations[row.combination as usize];
         let mut cells = vec![(row.combination + 1).to_string()];
@@ -85,15 +85,15 @@ pub fn runs_csv(sweep: &Sweep) -> String {
             verdict_of(row).to_string(),
             format!("{:016x}", row.digest),
             row.events.to_string(),
-            failed_in(sweep, row),
+            describe_failures(sweep, row),
         ]);
         let mut judged = vec![String::new(); sweep.expectations.len()];
-        for (id, verdict) in &row.judged {
+        for (id, verdict) in &row.verdicts {
             judged[*id as usize] = verdict_key(*verdict).to_string();
         }
         cells.extend(judged);
         let figure = |v: Option<f64>| v.map_or(String::new(), |v| v.to_string());
-        cells.extend(measure_cells(row, &singles).into_iter().map(figure));
+        cells.extend(metric_cells(row, &singles).into_iter().map(figure));
         csv_row(&mut out, cells);
     }
     out
@@ -106,7 +106,7 @@ pub fn failures_csv(sweep: &Sweep) -> String {
     csv_row(&mut out, head);
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|(id, why)| (*id, why, Verdict::Fail));
-        let open = row.open.iter().map(|(id, why)| (Some(*id), why, Verdict::NotJudged));
+        let open = row.inconclusive.iter().map(|(id, why)| (Some(*id), why, Verdict::NotJudged));
         for (expectation, detail, verdict) in failed.chain(open) {
             csv_row(
                 &mut out,
@@ -114,9 +114,9 @@ pub fn failures_csv(sweep: &Sweep) -> String {
                     (row.combination + 1).to_string(),
                     row.seed.to_string(),
                     sweep.expectation_name(expectation).to_string(),
-                    what_failed(detail),
+                    failure_signature(detail),
                     detail.clone(),
-                    super::again(sweep, row.combination as usize, row.seed),
+                    super::replay_command(sweep, row.combination as usize, row.seed),
                     verdict_key(verdict).to_string(),
                 ],
             );

@@ -3,36 +3,36 @@
 
 use super::json::tally;
 use super::page::facts;
-use super::stats::{Subject, is_detail, subjects};
-use super::{again, losses, missing, reach, why};
-use crate::format::{duration, grouped, seconds_per, so_many, value};
+use super::stats::{ComparedMetric, compared_metrics, is_detail};
+use super::{losses, missing, reach, replay_command, why_command};
+use crate::format::{duration, grouped, pluralize, seconds_per, value};
 use crate::summary::{
-    DONE, Extras, Paint, Style, WIDTH_MIN, files, heading, more, verdict_paint, verdict_word,
+    DONE, Paint, Style, SummaryExtras, WIDTH_MIN, files, heading, more, verdict_paint, verdict_word,
 };
 use winstorm_base::text::{columns, hanging, one_line, wrap};
-use winstorm_scenario::metrics::sweep::{PROGRAM, Sweep};
+use winstorm_scenario::metrics::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
 /// Maximum number of entries printed under "reached" and under "never reached".
 const REACHED_MAX: usize = 16;
-/// Maximum number of metric lines printed, unless more are needed to show `MEASURES_MIN` metrics.
+/// Maximum number of metric lines printed, unless more are needed to show `METRICS_MIN` metrics.
 const LINES_MAX: usize = 42;
-const MEASURES_MIN: usize = 4;
+const METRICS_MIN: usize = 4;
 /// Maximum number of settings compared on the terminal. Larger sweeps are compared only in the
 /// output files.
 const SETTINGS_MAX: usize = 24;
 /// Minimum width of the name column, in terminal columns.
-const FIRST_MIN: usize = 16;
+const NAME_COLUMN_MIN: usize = 16;
 /// Width at which the name of a setting is truncated, in terminal columns.
 const NAME_MAX: usize = 40;
 
 /// Renders the terminal summary of a sweep. The text ends with a newline.
-pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
+pub fn sweep_text(sweep: &Sweep, extras: &SummaryExtras, style: Style) -> String {
     let style = Style { width: style.width.max(WIDTH_MIN), ..style };
     let mut out = String::new();
     let verdict = sweep.outcome();
-    let word = if sweep.only_asks() {
+    let word = if sweep.is_impact_only() {
         DONE.into()
     } else {
         style.paint(verdict_paint(verdict), verdict_word(verdict))
@@ -45,19 +45,19 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
         out.push_str(&format!("      {}\n", style.paint(Paint::Open, &line)));
     }
     // Commands are never wrapped, because a wrapped command cannot be pasted.
-    for line in &extras.completing {
+    for line in &extras.resume_commands {
         out.push_str(&format!("      {line}\n"));
     }
-    if !sweep.only_asks() {
+    if !sweep.is_impact_only() {
         settings(&mut out, sweep, style);
     }
     failures(&mut out, sweep, style);
-    never_judged(&mut out, sweep, style);
+    always_inconclusive(&mut out, sweep, style);
     let impacts = sweep.impacts();
     // An impact analysis shows its metrics on the report page only.
     if impacts.is_empty() {
-        compared(&mut out, sweep, style);
-        measures(&mut out, sweep, style);
+        loss_comparison(&mut out, sweep, style);
+        metric_table(&mut out, sweep, style);
         reached(&mut out, sweep, style);
     }
     crate::impact::text(&mut out, &impacts, style);
@@ -68,7 +68,7 @@ pub fn sweep_text(sweep: &Sweep, extras: &Extras, style: Style) -> String {
     out
 }
 
-fn name(sweep: &Sweep, combination: usize) -> String {
+fn setting_label(sweep: &Sweep, combination: usize) -> String {
     let name = one_line(&sweep.combinations[combination].label(&sweep.axes));
     match columns(&name) > NAME_MAX {
         true => name.chars().take(NAME_MAX - 1).chain(['…']).collect(),
@@ -82,7 +82,7 @@ fn has_room(head: &[&str], rows: &[Vec<String>], style: Style) -> bool {
         rows.iter().map(|row| columns(&row[i])).max().unwrap_or(0).max(columns(head[i])) + 2
     };
     let figures: usize = (1..head.len()).map(wide).sum();
-    columns(head[0]).max(FIRST_MIN) + 2 + figures <= style.width
+    columns(head[0]).max(NAME_COLUMN_MIN) + 2 + figures <= style.width
 }
 
 /// Appends a table with the first column left-aligned and the others right-aligned. A name that is
@@ -93,7 +93,7 @@ fn table(out: &mut String, head: &[&str], rows: &[Vec<String>], style: Style) {
         .map(|i| rows.iter().chain([&head]).map(|r| columns(&r[i])).max().unwrap_or(0))
         .collect();
     let figures: usize = wide.iter().skip(1).map(|wide| wide + 2).sum();
-    let least = columns(&head[0]).max(FIRST_MIN);
+    let least = columns(&head[0]).max(NAME_COLUMN_MIN);
     wide[0] = wide[0].min(style.width.saturating_sub(figures + 2)).max(least);
     out.push('\n');
     for (n, row) in [&head].into_iter().chain(rows).enumerate() {
@@ -125,7 +125,7 @@ fn settings(out: &mut String, sweep: &Sweep, style: Style) {
         .map(|c| {
             let [passed, failed, not_judged] = tally(sweep, c);
             let counts = [passed + failed + not_judged, passed, failed, not_judged].map(grouped);
-            [name(sweep, c)].into_iter().chain(counts).collect()
+            [setting_label(sweep, c)].into_iter().chain(counts).collect()
         })
         .collect();
     table(out, &["settings", "runs", "passed", "failed", "not judged"], &rows, style);
@@ -139,25 +139,25 @@ fn failures(out: &mut String, sweep: &Sweep, style: Style) {
     }
     heading(out, "failures", style);
     for g in groups.iter().take(FAILURES_MAX) {
-        let label = name(sweep, g.combination as usize);
+        let label = setting_label(sweep, g.combination as usize);
         let of = if sweep.axes.is_empty() { String::new() } else { format!("{label}: ") };
         let what = format!(
             "{of}{} · {} of {} ({}), first with seed {}",
             one_line(&g.expectation),
             grouped(g.count),
-            so_many(g.runs, "run"),
+            pluralize(g.runs, "run"),
             value(g.share(), "%"),
             g.first_seed
         );
         finding(out, (Paint::Bad, "FAIL"), [&what, &g.detail], style);
-        let command = again(sweep, g.combination as usize, g.first_seed);
+        let command = replay_command(sweep, g.combination as usize, g.first_seed);
         out.push_str(&format!("        {command}\n"));
     }
-    if let Some(first) = groups.iter().find(|group| group.expectation != PROGRAM) {
-        out.push_str(&format!("  why?  {}\n", why(sweep, first)));
+    if let Some(first) = groups.iter().find(|group| group.expectation != INTERNAL_EXPECTATION) {
+        out.push_str(&format!("  why?  {}\n", why_command(sweep, first)));
     }
     if groups.len() > FAILURES_MAX {
-        let more = so_many((groups.len() - FAILURES_MAX) as u64, "more kind");
+        let more = pluralize((groups.len() - FAILURES_MAX) as u64, "more kind");
         out.push_str(&format!("  and {more}\n"));
     }
 }
@@ -170,8 +170,8 @@ fn finding(out: &mut String, (paint, verdict): (Paint, &str), texts: [&str; 2], 
 }
 
 /// Lists the expectations that were inconclusive in every run, with the reasons.
-fn never_judged(out: &mut String, sweep: &Sweep, style: Style) {
-    let open = sweep.never_judged();
+fn always_inconclusive(out: &mut String, sweep: &Sweep, style: Style) {
+    let open = sweep.always_inconclusive();
     if open.is_empty() {
         return;
     }
@@ -183,8 +183,9 @@ fn never_judged(out: &mut String, sweep: &Sweep, style: Style) {
 }
 
 fn reached(out: &mut String, sweep: &Sweep, style: Style) {
-    for (title, all) in
-        ["reached, in so many runs", "never reached"].into_iter().zip(reach::in_words(sweep))
+    for (title, all) in ["reached, in so many runs", "never reached"]
+        .into_iter()
+        .zip(reach::describe_coverage(sweep))
     {
         if !all.is_empty() && !sweep.rows.is_empty() {
             heading(out, title, style);
@@ -199,7 +200,7 @@ fn reached(out: &mut String, sweep: &Sweep, style: Style) {
 }
 
 /// Appends a table that compares the losses under each setting.
-fn compared(out: &mut String, sweep: &Sweep, style: Style) {
+fn loss_comparison(out: &mut String, sweep: &Sweep, style: Style) {
     let Some((head, mut rows)) = losses::table(sweep) else { return };
     if rows.len() > SETTINGS_MAX {
         return;
@@ -219,16 +220,16 @@ fn compared(out: &mut String, sweep: &Sweep, style: Style) {
     out.push_str(&format!("  {what}\n"));
 }
 
-fn measures(out: &mut String, sweep: &Sweep, style: Style) {
+fn metric_table(out: &mut String, sweep: &Sweep, style: Style) {
     let compared = sweep.combinations.len() > 1;
-    let shown_above = |s: &Subject| compared && losses::is_loss(&s.key);
-    let matters = |s: &Subject| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
-    let (constant, differing): (Vec<Subject>, Vec<Subject>) =
-        subjects(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
+    let shown_above = |s: &ComparedMetric| compared && losses::is_loss(&s.key);
+    let matters = |s: &ComparedMetric| !is_detail(&sweep.catalogue, &s.key) && !shown_above(s);
+    let (constant, differing): (Vec<ComparedMetric>, Vec<ComparedMetric>) =
+        compared_metrics(sweep).into_iter().filter(matters).partition(|s| s.is_constant(sweep));
     // If no metric differs between runs, show the constant ones instead.
     let all = if differing.is_empty() { constant } else { differing };
     let each = if compared { sweep.combinations.len() + 1 } else { 1 };
-    let most = (LINES_MAX / each).max(MEASURES_MIN).min(all.len());
+    let most = (LINES_MAX / each).max(METRICS_MIN).min(all.len());
     if sweep.combinations.len() > SETTINGS_MAX || all.is_empty() {
         return;
     }
@@ -251,10 +252,10 @@ fn measures(out: &mut String, sweep: &Sweep, style: Style) {
                 }
             };
             let label = match compared {
-                true => format!("  {}", name(sweep, c)),
+                true => format!("  {}", setting_label(sweep, c)),
                 false => subject.name.clone(),
             };
-            let label = match subject.runs_with_it(sweep, c) {
+            let label = match subject.partial_coverage(sweep, c) {
                 Some(runs) => format!("{label}, {runs}"),
                 None => label,
             };

@@ -2,47 +2,51 @@
 
 use crate::document::{Item, Table};
 use crate::grammar::Kind::*;
-use crate::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
+use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
 use crate::metrics::catalogue;
 use crate::parameters::EnumKind;
 use crate::{
-    Build, Choose, Condition, Edits, Figure, HostTarget, How, JUDGED_NODES, View, Word, amounts,
-    data_of, odd_one, table_word, value_name, word,
+    CONDITION_NODES_HELP, Condition, ConditionEvaluation, Edits, Figure, HostTarget, Keyword,
+    PlanBuilder, Selection, View, amounts, data_of, first_mismatch, keyword, table_keyword,
+    value_name,
 };
 use winstorm_registry::{KeyPath, Value as Data};
-use winstorm_sim::{Host, ProgramState, What};
+use winstorm_sim::{Host, HostEventKind, ProgramState};
 
 /// The conditions on hosts and on the whole run.
-pub static CONDITIONS: &[Word<Condition>] = &[
-    table_word(
-        key("measure", Table(&MEASURE), "A measure at the end of the run."),
+pub static CONDITIONS: &[Keyword<Condition>] = &[
+    table_keyword(
+        key("measure", Table(&METRIC), "A measure at the end of the run."),
         "A number that was counted or timed all along, such as the longest time a change took to reach every server.",
         |build, table| {
-            let measured = build.measure(table)?;
-            let says = amounts::measure(&measured.name, measured.figure, &measured.limit);
-            Some(Condition::new(says, Vec::new(), How::Measure(measured)))
+            let measured = build.metric(table)?;
+            let says = amounts::metric_limit(&measured.name, measured.figure, &measured.limit);
+            Some(Condition::new(says, Vec::new(), ConditionEvaluation::Metric(measured)))
         },
     ),
-    table_word(
+    table_keyword(
         key("event_logged", Table(&EVENT), "A host has logged an event."),
         "What an administrator finds in the Event Viewer afterwards.",
         |build, table| {
             let id = u32::try_from(table.count("id")?).ok()?;
-            event_is_logged(build, id, table.get("id")?);
+            check_event_id(build, id, table.get("id")?);
             let all = || build.plan.host_refs().collect();
             let hosts = match table.get("hosts") {
                 Some(node) => build.host_set(node),
                 None => all(),
             };
-            let on = build.words().hosts(&hosts);
+            let on = build.describer().hosts(&hosts);
+            let here = build
+                .plugins
+                .iter()
+                .filter(|of| of.setup.is_none_or(|it| it.is_used_by(&build.plan)));
             let here =
-                build.plugins.iter().filter(|of| of.setup.is_none_or(|it| it.is_in(&build.plan)));
-            let here = catalogue::sorted_events(here.flat_map(|plugin| (plugin.watching.events)()));
-            let says = format!("{} is logged on one of {on}", catalogue::event_in_words(id, &here));
-            Some(Condition::new(says, hosts.clone(), How::Event(hosts, id)))
+                catalogue::sorted_events(here.flat_map(|plugin| (plugin.instrumentation.events)()));
+            let says = format!("{} is logged on one of {on}", catalogue::describe_event(id, &here));
+            Some(Condition::new(says, hosts.clone(), ConditionEvaluation::Event(hosts, id)))
         },
     ),
-    word(
+    keyword(
         key(
             "rules_hold",
             Either(&[Switch, List(&Text)]),
@@ -54,28 +58,30 @@ pub static CONDITIONS: &[Word<Condition>] = &[
 ];
 
 /// The conditions on registries and services.
-pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
-    table_word(
+pub static REGISTRY_CONDITIONS: &[Keyword<Condition>] = &[
+    table_keyword(
         key("registry_value", Table(&REGISTRY_VALUE), "A value in the registry of hosts."),
         "What regedit would show on those machines.",
         registry_value,
     ),
-    table_word(
+    table_keyword(
         key("service_runs", Table(&SERVICE_RUNS), "A service runs on hosts."),
         "What the list of services shows as \"Started\".",
         |build, table| {
             let hosts = table.get("on").and_then(|n| build.step_hosts(n))?;
             let service = table.get("service")?;
             let program = service.text()?.to_string();
-            build.have_program(&hosts.hosts, &program, service.span);
-            let says = format!("{program} runs on {}", build.words().target(&hosts));
+            build.require_program(&hosts.hosts, &program, service.span);
+            let says = format!("{program} runs on {}", build.describer().target(&hosts));
             let wanted = program.clone();
-            let concerns = |what: &What| {
-                matches!(what, What::Program { .. } | What::Up | What::Down(_))
-                    || what.moves_roles()
+            let concerns = |what: &HostEventKind| {
+                matches!(
+                    what,
+                    HostEventKind::Program { .. } | HostEventKind::Up | HostEventKind::Down(_)
+                ) || what.moves_roles()
             };
             let holds = move |host: &Host| runs(host, &wanted);
-            Some(of_hosts(says, hosts, concerns, holds, move |host, name| {
+            Some(host_condition(says, hosts, concerns, holds, move |host, name| {
                 match runs(host, &program) {
                     true => format!("{program} runs on {name}"),
                     false => format!("{program} does not run on {name}"),
@@ -85,10 +91,10 @@ pub static REGISTRY_CONDITIONS: &[Word<Condition>] = &[
     ),
 ];
 
-static MEASURE: Spec = spec(
+static METRIC: Spec = spec(
     "a measure",
     &[
-        must("name", Text, "Its dotted name: replication.lag."),
+        required_key("name", Text, "Its dotted name: replication.lag."),
         key("figure", Figure::KIND, "Default max."),
         key("at_least", Limit, "Not below."),
         key("at_most", Limit, "Not above."),
@@ -97,14 +103,14 @@ static MEASURE: Spec = spec(
 static EVENT: Spec = spec(
     "a logged event",
     &[
-        must("id", Number(1, 65_535), "Its number: 4319."),
+        required_key("id", Number(1, 65_535), "Its number: 4319."),
         key("hosts", Hosts, "On one of these. Default: any host."),
     ],
 );
 static REGISTRY_VALUE: Spec = spec(
     "a registry value",
     &[
-        must("on", Hosts, JUDGED_NODES),
+        required_key("on", Hosts, CONDITION_NODES_HELP),
         REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key itself."),
         data("data", "What it is. Default: anything."),
@@ -113,12 +119,15 @@ static REGISTRY_VALUE: Spec = spec(
 );
 static SERVICE_RUNS: Spec = spec(
     "a running service",
-    &[must("on", Hosts, JUDGED_NODES), must("service", Text, "The service or program.")],
+    &[
+        required_key("on", Hosts, CONDITION_NODES_HELP),
+        required_key("service", Text, "The service or program."),
+    ],
 );
 
 /// Reports an error if no simulated component ever logs event `id`, since any expectation about it
 /// would be vacuous.
-fn event_is_logged(build: &mut Build<'_>, id: u32, node: &Item) {
+fn check_event_id(build: &mut PlanBuilder<'_>, id: u32, node: &Item) {
     let all = build.plugins.catalogue().events();
     if all.iter().any(|known| u32::from(known.id) == id) {
         return;
@@ -138,7 +147,7 @@ enum WantedData {
     Equals(Data),
 }
 
-fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn registry_value(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = table.get("on").and_then(|n| build.step_hosts(n));
     // A condition on a host without a registry cannot be evaluated.
     let mut all = hosts.iter().flat_map(|hosts| &hosts.hosts);
@@ -168,24 +177,26 @@ fn registry_value(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     };
     let (hosts, path) = (hosts?, path?);
     let what = value.as_ref().map_or(path.to_string(), |v| format!("{} of {path}", value_name(v)));
-    let on = build.words().target(&hosts);
+    let on = build.describer().target(&hosts);
     let says = match &wanted {
         WantedData::Absent => format!("{what} is not there on {on}"),
         WantedData::Present => format!("{what} is there on {on}"),
         WantedData::Equals(data) => format!("{what} is {} on {on}", data_of(data)),
     };
-    let moves = hosts.choose != Choose::All;
-    let concerns = move |what: &What| {
-        let told = matches!(what, What::Up | What::Down(_) | What::Registry);
+    let moves = hosts.selection != Selection::All;
+    let concerns = move |what: &HostEventKind| {
+        let told =
+            matches!(what, HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Registry);
         told || moves && what.moves_roles()
     };
     let (same, key, name) = (hosts.clone(), path.clone(), value.clone());
     let has = move |host: &Host| has_value(host, &key, name.as_deref(), &wanted);
     let (key, name) = (path.clone(), value.clone());
-    let found = move |host: &Host, name: &str| in_registry(host, name, &path, value.as_deref());
-    Some(of_hosts(says, hosts, concerns, has, found).echoes(move |step| {
+    let found =
+        move |host: &Host, name: &str| describe_registry_value(host, name, &path, value.as_deref());
+    Some(host_condition(says, hosts, concerns, has, found).echoes(move |step| {
         step.facts.of::<Edits>().any(|Edits(written, set)| {
-            let here = same.choose == written.choose
+            let here = same.selection == written.selection
                 && same.hosts.iter().all(|host| written.hosts.contains(host));
             let is_it =
                 |(k, v): &(KeyPath, String)| *k == key && name.as_ref().is_none_or(|n| n == v);
@@ -205,7 +216,7 @@ fn has_value(host: &Host, key: &KeyPath, name: Option<&str>, wanted: &WantedData
     }
 }
 
-fn in_registry(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {
+fn describe_registry_value(host: &Host, name: &str, key: &KeyPath, value: Option<&str>) -> String {
     let Some(registry) = host.system().map(|system| system.registry()) else {
         return format!("{name} has no registry");
     };
@@ -228,22 +239,24 @@ fn runs(host: &Host, program: &str) -> bool {
 
 /// Creates a condition that `holds` for every currently targeted host. `found` describes the actual
 /// state of a host that is up, given the host and its name.
-fn of_hosts(
+fn host_condition(
     says: String,
     hosts: HostTarget,
-    concerns: impl Fn(&What) -> bool + Send + Sync + 'static,
+    concerns: impl Fn(&HostEventKind) -> bool + Send + Sync + 'static,
     holds: impl Fn(&Host) -> bool + Clone + Send + Sync + 'static,
     found: impl Fn(&Host, &str) -> String + Send + Sync + 'static,
 ) -> Condition {
     let (same, fits) = (hosts.clone(), holds.clone());
-    let now = move |view: &View<'_>| same.each_now(view.world, &holds);
+    let now = move |view: &View<'_>| same.holds_for_all(view.world, &holds);
     Condition::level(
         says,
         hosts.hosts.clone(),
         concerns,
         now,
         move |View { plan, world, .. }| {
-            let odd = odd_one(&hosts.now(&hosts.hosts, world), |host| fits(world.host(host.id())))?;
+            let odd = first_mismatch(&hosts.resolve(&hosts.hosts, world), |host| {
+                fits(world.host(host.id()))
+            })?;
             let (host, name) = (world.host(odd.id()), plan.name_of(odd));
             Some(if host.is_up() { found(host, name) } else { format!("{name} is not up") })
         },

@@ -6,21 +6,18 @@ mod rules;
 mod steps;
 mod workloads;
 
-use crate::{Protocol, Watching};
+use crate::{Instrumentation, Plugin};
 
 /// The plugin for the faults, steps, workloads and conditions of hosts and the network.
-pub static COMMON: Protocol = Protocol {
+pub static COMMON: Plugin = Plugin {
     faults: crate::faults::FAULTS,
     steps: steps::STEPS,
     workloads: workloads::WORKLOADS,
     conditions: conditions::CONDITIONS,
-    watching: Watching { witness: rules::witness, ..Watching::NOTHING },
-    ..Protocol::NOTHING
+    instrumentation: Instrumentation { oracle: rules::oracle, ..Instrumentation::EMPTY },
+    ..Plugin::EMPTY
 };
 
 /// The plugin for registry steps and conditions.
-pub static REGISTRIES: Protocol = Protocol {
-    steps: registry::STEPS,
-    conditions: conditions::REGISTRY_CONDITIONS,
-    ..Protocol::NOTHING
-};
+pub static REGISTRIES: Plugin =
+    Plugin { steps: registry::STEPS, conditions: conditions::REGISTRY_CONDITIONS, ..Plugin::EMPTY };

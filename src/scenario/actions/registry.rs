@@ -2,21 +2,21 @@
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
-use crate::grammar::{REGISTRY_KEY, Spec, data, key, must, spec};
+use crate::grammar::{REGISTRY_KEY, Spec, data, key, required_key, spec};
 use crate::{
-    Build, Edits, HostTarget, NODES, SaidIn, Step, Values, Word, away, data_of, known_key,
-    table_word, value_name,
+    Edits, HostTarget, Keyword, NODES_HELP, PlanBuilder, RegistryOrigin, RegistryValues, Step,
+    data_of, known_key, table_keyword, unavailable_reason, value_name,
 };
 use winstorm_registry::services::SERVICES;
-use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, Security};
+use winstorm_registry::{KeyPath, Registry, RegistryError, Rights, SecurityDescriptor};
 
 /// The registry step keywords, most common first.
-pub static STEPS: &[Word<Step>] = &[
-    table_word(
+pub static STEPS: &[Keyword<Step>] = &[
+    table_keyword(
         key("set_registry", Table(&SET), "Sets a registry value."),
         "An administrator opens regedit and changes a value, or a setup program does.",
         |build, table| {
-            let place = place(build, table);
+            let place = hosts_and_key(build, table);
             let name = table.text("value").unwrap_or_default().to_string();
             let node = table.get("data");
             let data = node.and_then(|node| build.registry_data(node));
@@ -27,20 +27,20 @@ pub static STEPS: &[Word<Step>] = &[
             let ((hosts, path), data) = (place?, data?);
             let mut written = Registry::new();
             if written.set(&path, &name, data.clone()).is_ok() {
-                let origin = SaidIn::Step(node?, None);
-                build.check_edit(&hosts.hosts, &Values { registry: written, origin });
+                let origin = RegistryOrigin::Step(node?, None);
+                build.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             }
             let what = format!("{} of {path} set to {}", value_name(&name), data_of(&data));
             let fact = Edits(hosts.clone(), Some((path.clone(), name.clone())));
             let change = move |registry: &mut Registry| registry.set(&path, &name, data.clone());
-            Some(edit(build, hosts, |on| format!("{what} on {on}"), change).tells(fact))
+            Some(edit(build, hosts, |on| format!("{what} on {on}"), change).with_fact(fact))
         },
     ),
-    table_word(
+    table_keyword(
         key("delete_registry", Table(&DELETE), "Deletes a registry value or key."),
         "Somebody tidies up with regedit, or a program is removed and takes its keys with it.",
         |build, table| {
-            let (hosts, path) = place(build, table)?;
+            let (hosts, path) = hosts_and_key(build, table)?;
             let name = table.text("value").map(str::to_string);
             let of =
                 name.as_ref().map_or(String::new(), |name| format!("{} of ", value_name(name)));
@@ -52,23 +52,23 @@ pub static STEPS: &[Word<Step>] = &[
             Some(edit(build, hosts, |on| format!("{says} on {on}"), change))
         },
     ),
-    table_word(
+    table_keyword(
         key("protect_registry", Table(&PROTECT), "Gives a registry key a descriptor of its own."),
         "Somebody hardens a server and takes away rights on a key; a service that needs it fails at its next start.",
         |build, table| {
-            let (hosts, path) = place(build, table)?;
+            let (hosts, path) = hosts_and_key(build, table)?;
             let accounts = table.items("accounts").iter().filter_map(|node| node.text());
             let accounts: Vec<String> = accounts.map(str::to_string).collect();
             let (what, alone) = (format!("rights on {path}"), accounts.join(", "));
             let change = move |registry: &mut Registry| {
                 let grants = accounts.iter().map(|account| (account.as_str(), Rights::FULL));
-                registry.set_security(&path, Some(Security::of(grants)))
+                registry.set_security(&path, Some(SecurityDescriptor::from_grants(grants)))
             };
             let says = |on: &str| format!("{what} on {on}: {alone} alone");
             Some(edit(build, hosts, says, change))
         },
     ),
-    table_word(
+    table_keyword(
         key("import_reg", Table(&IMPORT), "Imports a `.reg` file."),
         "Somebody double-clicks a .reg file: all its values are set at once.",
         |build, table| {
@@ -78,8 +78,8 @@ pub static STEPS: &[Word<Step>] = &[
             let (hosts, file) = (hosts?, file?);
             let (mut written, services) = (Registry::new(), known_key(SERVICES));
             written.apply_where(&file.contents, |at| at.is_within(&services));
-            let origin = SaidIn::Step(node, Some(&file));
-            build.check_edit(&hosts.hosts, &Values { registry: written, origin });
+            let origin = RegistryOrigin::Step(node, Some(&file));
+            build.check_edit(&hosts.hosts, &RegistryValues { registry: written, origin });
             let what = if file.path.is_empty() { "a text" } else { &file.path }.to_string();
             let change = move |registry: &mut Registry| {
                 registry.apply(&file.contents);
@@ -93,7 +93,7 @@ pub static STEPS: &[Word<Step>] = &[
 static SET: Spec = spec(
     "a registry edit",
     &[
-        must("on", Hosts, NODES),
+        required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "The data: 7, \"text\", [\"a\", \"b\"], { hex = \"0a ff\" }."),
@@ -103,7 +103,7 @@ static SET: Spec = spec(
 static DELETE: Spec = spec(
     "a registry deletion",
     &[
-        must("on", Hosts, NODES),
+        required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
         key("value", Text, "The value's name. Default: the key itself, with all below it."),
     ],
@@ -112,9 +112,9 @@ static DELETE: Spec = spec(
 static PROTECT: Spec = spec(
     "a change of a key's rights",
     &[
-        must("on", Hosts, NODES),
+        required_key("on", Hosts, NODES_HELP),
         REGISTRY_KEY,
-        must(
+        required_key(
             "accounts",
             List(&Text),
             "Who has all rights on it; nobody else has any. The service is \"Cluster Service\".",
@@ -124,11 +124,14 @@ static PROTECT: Spec = spec(
 
 static IMPORT: Spec = spec(
     "a registry import",
-    &[must("on", Hosts, NODES), must("file", Text, "A `.reg` file, or a text of several lines.")],
+    &[
+        required_key("on", Hosts, NODES_HELP),
+        required_key("file", Text, "A `.reg` file, or a text of several lines."),
+    ],
 );
 
 /// Reads the target hosts (`on`) and the registry key (`key`) from `table`.
-fn place(build: &mut Build<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
+fn hosts_and_key(build: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> {
     let hosts = table.get("on").and_then(|n| build.step_hosts(n));
     let path = table.get("key").and_then(|n| build.registry_key(n));
     Some((hosts?, path?))
@@ -137,20 +140,20 @@ fn place(build: &mut Build<'_>, table: &Table) -> Option<(HostTarget, KeyPath)> 
 /// Creates a step that applies `change` to the registries of `hosts`. If the change fails on a
 /// host, the error is noted and the run continues.
 fn edit(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     hosts: HostTarget,
     says: impl Fn(&str) -> String,
     change: impl Fn(&mut Registry) -> Result<(), RegistryError> + Send + Sync + 'static,
 ) -> Step {
-    let says = says(&build.words().target(&hosts));
+    let says = says(&build.describer().target(&hosts));
     let bare = hosts.hosts.iter().copied().find(|host| !build.plan.has_registry(*host));
     let fact = Edits(hosts.clone(), None);
     let step = Step::new(says, move |stage| {
         let hosts = stage.targets(&hosts);
-        stage.remark_idle(&hosts, |host, world| match world.host(host.id()).system() {
+        stage.note_no_effect(&hosts, |host, world| match world.host(host.id()).system() {
             None => Some("has no registry"),
             // A host that is shutting down still has its registry.
-            Some(_) => away(host, world).filter(|_| !world.host(host.id()).is_up()),
+            Some(_) => unavailable_reason(host, world).filter(|_| !world.host(host.id()).is_up()),
         });
         for host in hosts {
             let mut error = None;
@@ -158,14 +161,14 @@ fn edit(
             stage.world.edit_registry(host.id(), change, stage.sched);
             if let Some(error) = error {
                 let name = stage.plan.name_of(host);
-                stage.remark(format!("not on {name}: {error}"));
+                stage.note(format!("not on {name}: {error}"));
             }
         }
     });
-    build.idle_if(move |build| {
+    build.warn_no_effect_if(move |build| {
         let name = &build.plan.hosts[bare?.index()].name;
         let message = format!("this step does nothing at `{name}`: it has no registry");
         Some((message, "give the host a `registry` or a `service`"))
     });
-    step.tells(fact)
+    step.with_fact(fact)
 }

@@ -1,131 +1,153 @@
 //! The `rules_hold` condition, and the oracle that runs the checkers of the requested invariants.
 
 use crate::document::{Entry, Item, Toml};
-use crate::metrics::{Breach, ExpectationResult};
+use crate::metrics::{ExpectationResult, Violation};
 use crate::{
-    Audience, Build, Condition, How, NamedRule, Plan, Referee, Refereed, RuleBook, Stretch, View,
-    Witness,
+    Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantChecker,
+    InvariantContext, InvariantSet, Oracle, OracleSink, Plan, PlanBuilder, View,
 };
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_sim::{Happening, World};
+use winstorm_sim::{HostEvent, World};
 
 /// The maximum number of violations kept. Once the limit is reached, any period that extends beyond
 /// the last one counts as violated.
-const BREACHES_MAX: usize = 100_000;
+const VIOLATIONS_MAX: usize = 100_000;
 
 /// The invariants that a condition requests.
-struct AskedRules(Vec<NamedRule>);
+struct RequestedInvariants(Vec<Invariant>);
 
-fn books(plan: &Plan) -> impl Iterator<Item = &'static RuleBook> + use<> {
-    plan.plugins().iter().flat_map(|protocol| protocol.watching.rule_books)
+fn invariant_sets(plan: &Plan) -> impl Iterator<Item = &'static InvariantSet> + use<> {
+    plan.plugins().iter().flat_map(|protocol| protocol.instrumentation.invariant_sets)
 }
 
-pub(super) fn rules_hold(build: &mut Build<'_>, entry: &Entry) -> Option<Condition> {
-    let here = books(&build.plan).filter(|book| (book.apply_to)(&build.plan));
-    let here: Vec<NamedRule> = here.flat_map(|book| book.rules).copied().collect();
+pub(super) fn rules_hold(build: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Condition> {
+    let here = invariant_sets(&build.plan).filter(|book| (book.apply_to)(&build.plan));
+    let here: Vec<Invariant> = here.flat_map(|book| book.invariants).copied().collect();
     let rules = match entry.node.value {
         Toml::Switch(_) => here,
         _ => {
-            let named = entry.node.items().iter().map(|item| rule_named(build, item, &here));
+            let named = entry.node.items().iter().map(|item| invariant_named(build, item, &here));
             named.collect::<Vec<_>>().into_iter().collect::<Option<_>>()?
         }
     };
     let says = match &rules[..] {
         [] => {
-            build.mistake(entry.node.span, "there is no rule to hold here");
+            build.report_error(entry.node.span, "there is no rule to hold here");
             return None;
         }
-        [only] => format!("{} (rule {})", only.says, only.name),
+        [only] => format!("{} (rule {})", only.description, only.name),
         several => format!("these rules hold: {}", names_of(several)),
     };
     let (judged, told) = (rules.clone(), rules.clone());
-    let stretch = Stretch {
-        judge: Box::new(move |view, within| match first_breach(&judged, view, within) {
+    let stretch = IntervalCondition {
+        evaluate: Box::new(move |view, within| match first_violation(&judged, view, within) {
             Some((rule, at, what)) => (false, format!("{} broken at {at}: {what}", rule.name)),
             None => (true, format!("nothing broken from {} to {}", within.0, within.1)),
         }),
-        open: Box::new(|_| None),
+        inconclusive_reason: Box::new(|_| None),
         is_final: Box::new(|holds| !holds),
     };
-    let mut condition = Condition::new(says, Vec::new(), How::Stretch(stretch));
-    condition.breach = Some(Box::new(move |view, within| {
-        let (rule, at, what) = first_breach(&told, view, within)?.clone();
-        Some(Breach { at, rule: Some(rule.name.into()), what })
+    let mut condition = Condition::new(says, Vec::new(), ConditionEvaluation::Interval(stretch));
+    condition.first_violation = Some(Box::new(move |view, within| {
+        let (rule, at, what) = first_violation(&told, view, within)?.clone();
+        Some(Violation { at, invariant: Some(rule.name.into()), description: what })
     }));
-    Some(condition.tells(AskedRules(rules)))
+    Some(condition.with_fact(RequestedInvariants(rules)))
 }
 
-fn rule_named(build: &mut Build<'_>, item: &Item, here: &[NamedRule]) -> Option<NamedRule> {
+fn invariant_named(
+    build: &mut PlanBuilder<'_>,
+    item: &Item,
+    here: &[Invariant],
+) -> Option<Invariant> {
     let name = item.text()?;
     let found = here.iter().copied().find(|rule| rule.name == name);
     if found.is_none() {
-        let message =
-            match books(&build.plan).flat_map(|book| book.rules).any(|rule| rule.name == name) {
-                true => format!("this scenario has nothing that the rule `{name}` is about"),
-                false => format!("unknown rule `{name}`"),
-            };
+        let message = match invariant_sets(&build.plan)
+            .flat_map(|book| book.invariants)
+            .any(|rule| rule.name == name)
+        {
+            true => format!("this scenario has nothing that the rule `{name}` is about"),
+            false => format!("unknown rule `{name}`"),
+        };
         let known = if here.is_empty() { "none".into() } else { names_of(here) };
         build.out.refuse(item.span, message, format!("rules of this scenario: {known}"));
     }
     found
 }
 
-fn names_of(rules: &[NamedRule]) -> String {
+fn names_of(rules: &[Invariant]) -> String {
     rules.iter().map(|rule| rule.name).collect::<Vec<_>>().join(", ")
 }
 
-fn first_breach<'a>(
-    rules: &[NamedRule],
+fn first_violation<'a>(
+    rules: &[Invariant],
     view: &View<'a>,
     (from, until): (SimTime, SimTime),
-) -> Option<&'a (NamedRule, SimTime, String)> {
-    let all = &view.seen::<RuleWitness>()?.breaches;
+) -> Option<&'a (Invariant, SimTime, String)> {
+    let all = &view.seen::<InvariantOracle>()?.violations;
     let found =
         all.iter().find(|(rule, at, _)| (from..=until).contains(at) && rules.contains(rule));
-    found.or(all.get(BREACHES_MAX - 1).filter(|(_, at, _)| *at <= until))
+    found.or(all.get(VIOLATIONS_MAX - 1).filter(|(_, at, _)| *at <= until))
 }
 
-struct RuleWitness {
+struct InvariantOracle {
     plan: Arc<Plan>,
-    asked: Vec<NamedRule>,
-    referees: Vec<Box<dyn Referee>>,
-    breaches: Vec<(NamedRule, SimTime, String)>,
+    requested: Vec<Invariant>,
+    checkers: Vec<Box<dyn InvariantChecker>>,
+    violations: Vec<(Invariant, SimTime, String)>,
 }
 
-pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
-    let asked: Vec<NamedRule> = facts.flat_map(|AskedRules(rules)| rules).copied().collect();
-    let needed = books(plan).filter(|book| book.rules.iter().any(|rule| asked.contains(rule)));
-    let referees: Vec<_> = needed.map(|book| (book.referee)()).collect();
-    let witness = RuleWitness { plan: plan.clone(), asked, referees, breaches: Vec::new() };
-    (!witness.referees.is_empty()).then(|| Box::new(witness) as _)
+    let asked: Vec<Invariant> =
+        facts.flat_map(|RequestedInvariants(rules)| rules).copied().collect();
+    let needed =
+        invariant_sets(plan).filter(|book| book.invariants.iter().any(|rule| asked.contains(rule)));
+    let referees: Vec<_> = needed.map(|book| (book.new_checker)()).collect();
+    let witness = InvariantOracle {
+        plan: plan.clone(),
+        requested: asked,
+        checkers: referees,
+        violations: Vec::new(),
+    };
+    (!witness.checkers.is_empty()).then(|| Box::new(witness) as _)
 }
 
-impl RuleWitness {
-    fn ask(&mut self, world: &World, ask: impl Fn(&mut dyn Referee, &mut Refereed<'_>)) {
+impl InvariantOracle {
+    fn for_each_checker(
+        &mut self,
+        world: &World,
+        ask: impl Fn(&mut dyn InvariantChecker, &mut InvariantContext<'_>),
+    ) {
         let broken = &mut |rule, at, what| {
-            if self.asked.contains(&rule) && self.breaches.len() < BREACHES_MAX {
-                self.breaches.push((rule, at, what));
+            if self.requested.contains(&rule) && self.violations.len() < VIOLATIONS_MAX {
+                self.violations.push((rule, at, what));
             }
         };
-        let mut run = Refereed { plan: &self.plan, world, broken };
-        self.referees.iter_mut().for_each(|referee| ask(&mut **referee, &mut run));
+        let mut run = InvariantContext { plan: &self.plan, world, report_violation: broken };
+        self.checkers.iter_mut().for_each(|referee| ask(&mut **referee, &mut run));
     }
 }
 
-impl Witness for RuleWitness {
-    fn happened(&mut self, happening: &Happening<'_>, world: &World, _: &mut dyn Audience) {
-        self.ask(world, |referee, run| referee.time_passed(happening.at, run));
-        self.ask(world, |referee, run| referee.happened(happening, run));
+impl Oracle for InvariantOracle {
+    fn on_event(&mut self, happening: &HostEvent<'_>, world: &World, _: &mut dyn OracleSink) {
+        self.for_each_checker(world, |referee, run| referee.time_passed(happening.at, run));
+        self.for_each_checker(world, |referee, run| referee.on_event(happening, run));
     }
 
-    fn end(&mut self, at: SimTime, world: &World, _: &mut dyn Audience) -> Vec<ExpectationResult> {
-        self.ask(world, |referee, run| referee.time_passed(at, run));
+    fn end(
+        &mut self,
+        at: SimTime,
+        world: &World,
+        _: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
+        self.for_each_checker(world, |referee, run| referee.time_passed(at, run));
         Vec::new()
     }
 
-    fn cause(&self, _: &Happening<'_>, _: &str) -> Option<String> {
+    fn cause(&self, _: &HostEvent<'_>, _: &str) -> Option<String> {
         None
     }
 }

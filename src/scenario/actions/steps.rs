@@ -2,41 +2,50 @@
 
 use crate::document::Table;
 use crate::grammar::Kind::*;
-use crate::grammar::{Spec, key, must, spec};
-use crate::{Boots, Build, HostRef, Moves, Step, Word, away, table_word, values, word};
+use crate::grammar::{Spec, key, required_key, spec};
+use crate::{
+    Boots, HostRef, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
+    values,
+};
 use std::net::Ipv4Addr;
-use winstorm_sim::{Life, World};
+use winstorm_sim::{HostState, World};
 
 /// The host step keywords, most common first.
-pub static STEPS: &[Word<Step>] = &[
-    table_word(
+pub static STEPS: &[Keyword<Step>] = &[
+    table_keyword(
         key("roam", Table(&ROAM), "Moves hosts to another subnet."),
         "Somebody carries a laptop to another building, or a desk moves: the machine gets an address there, and \
          whoever remembers the old one does not find it.",
         roam,
     ),
-    word(
+    keyword(
         key("shut_down", Hosts, "Shuts hosts down cleanly."),
         "Somebody chooses \"Shut down\" and goes home: services end in order, and names are given up.",
         |build, entry| {
             let hosts = build.host_set(&entry.node);
-            let says = format!("{} shut down cleanly", build.words().hosts(&hosts));
-            let why_not = |host, world: &World| away(host, world).filter(|_| !is_on(host, world));
+            let says = format!("{} shut down cleanly", build.describer().hosts(&hosts));
+            let why_not = |host, world: &World| {
+                unavailable_reason(host, world).filter(|_| !is_on(host, world))
+            };
             let step = Step::at_each(&hosts, says, why_not, |host, stage| {
                 stage.world.shut_down(host.id(), stage.sched);
             });
-            Some(step.takes_away(move |w| hosts.iter().all(|host| !w.host(host.id()).is_up())))
+            Some(
+                step.with_removal_check(move |w| {
+                    hosts.iter().all(|host| !w.host(host.id()).is_up())
+                }),
+            )
         },
     ),
-    word(
+    keyword(
         key("boot", Hosts, "Switches hosts on."),
         "Somebody presses the button. A machine that hangs is switched off first.",
         |build, entry| {
             let hosts = build.host_set(&entry.node);
-            let says = format!("{} switched on", build.words().hosts(&hosts));
+            let says = format!("{} switched on", build.describer().hosts(&hosts));
             let why_not = |host, world: &World| is_on(host, world).then_some("is on already");
             let step = Step::at_each(&hosts, says, why_not, |host, stage| stage.boot(host));
-            Some(step.tells(Boots(hosts)))
+            Some(step.with_fact(Boots(hosts)))
         },
     ),
 ];
@@ -44,13 +53,13 @@ pub static STEPS: &[Word<Step>] = &[
 static ROAM: Spec = spec(
     "a move",
     &[
-        must("host", Hosts, "Which hosts."),
-        must("to", Ref("subnet"), "Where to."),
+        required_key("host", Hosts, "Which hosts."),
+        required_key("to", Ref("subnet"), "Where to."),
         key("address", Address, "The address there, of one host. Default: the next free."),
     ],
 );
 
-fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn roam(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let hosts = build.host_set(table.get("host")?);
     let to_node = table.get("to")?;
     let to = build.subnet(to_node)?;
@@ -59,10 +68,10 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     if let Some(node) = given {
         let address = node.text().and_then(|t| values::address(t).ok())?;
         if hosts.len() > 1 {
-            build.mistake(node.span, "one address is not enough for several hosts");
+            build.report_error(node.span, "one address is not enough for several hosts");
         }
         if hosts.iter().any(|host| build.plan.hosts[host.index()].address.is_unspecified()) {
-            build.mistake(node.span, "the host finds its address there by itself");
+            build.report_error(node.span, "the host finds its address there by itself");
         }
         if let Some(host) = hosts.first() {
             let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
@@ -77,7 +86,7 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
             continue;
         }
         let owner = format!("host `{}`, moved", build.plan.hosts[host.index()].name);
-        let Some(address) = build.needs_address(to, &owner, to_node.span) else { break };
+        let Some(address) = build.require_free_address(to, &owner, to_node.span) else { break };
         addresses.push(address);
     }
     let subnet = &build.plan.subnets[to.index()].name;
@@ -85,19 +94,19 @@ fn roam(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         [one] if !one.is_unspecified() => format!("{one} on {subnet}"),
         _ => subnet.clone(),
     };
-    let says = format!("{} moves to {there}", build.words().hosts(&hosts));
+    let says = format!("{} moves to {there}", build.describer().hosts(&hosts));
     let step = Step::new(says, move |stage| {
         for (host, &address) in hosts.iter().zip(&addresses) {
             // If another host has taken the address in the meantime, this host stays where it is.
             if stage.world.roam(host.id(), to, address, stage.sched).is_err() {
                 let name = stage.plan.name_of(*host);
-                stage.remark(format!("{name} stays where it is: {address} is taken"));
+                stage.note(format!("{name} stays where it is: {address} is taken"));
             }
         }
     });
-    Some(step.tells(Moves))
+    Some(step.with_fact(Moves))
 }
 
 fn is_on(host: HostRef, world: &World) -> bool {
-    matches!(world.host(host.id()).life(), Life::On | Life::Booting)
+    matches!(world.host(host.id()).state(), HostState::On | HostState::Booting)
 }

@@ -3,7 +3,7 @@
 use crate::limits::{Amount, CountRange, Figure, Limit, LimitValue};
 use crate::types::DurationRange;
 use crate::values::SIZES;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_base::{Odds, SimDuration, SimTime};
 
 pub fn span(from: SimTime, until: SimTime) -> String {
@@ -20,12 +20,12 @@ pub fn clock(at: SimTime) -> String {
 
 /// Formats a duration without rounding, such as `1h 5min 30s`.
 pub fn time(d: SimDuration) -> String {
-    d.exactly()
+    d.to_exact_string()
 }
 
 /// Formats a fixed duration or a range of durations.
 pub fn drawn(range: DurationRange) -> String {
-    between(range.ends())
+    between(range.bounds())
 }
 
 /// Formats the range from `low` to `high`, or a single duration if they are equal.
@@ -76,7 +76,7 @@ pub fn ppm(ppb: i64) -> String {
 
 /// Formats a count with its noun: `1 host`, `2 hosts`, `2 addresses`.
 pub fn plural(count: usize, word: &str) -> String {
-    so_many(count as u64, word)
+    pluralize(count as u64, word)
 }
 
 /// Formats a range of counts, such as `at least 2`.
@@ -91,14 +91,14 @@ pub fn count_range(within: &CountRange) -> String {
 }
 
 /// Describes the limit that an expectation places on a metric.
-pub fn measure(name: &str, figure: Figure, limit: &Limit) -> String {
+pub fn metric_limit(name: &str, figure: Figure, limit: &Limit) -> String {
     let value = |v: LimitValue| match v {
         LimitValue::Duration(d) => time(d),
         LimitValue::Count(n) => n.to_string(),
         LimitValue::Share(o) => odds(o),
     };
     let figure = format!("{figure:?}").to_lowercase();
-    format!("{figure} of {name} is {}", limit.in_words(" and ", value))
+    format!("{figure} of {name} is {}", limit.describe(" and ", value))
 }
 
 /// Formats a range of counts with its noun, such as `at least 2 nodes`.

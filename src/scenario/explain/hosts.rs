@@ -4,7 +4,7 @@ use super::amounts::{clock, drawn, signed, size, time};
 use crate::plan::Plan;
 use crate::registry_file::RegistryFile;
 use crate::setup::Cells;
-use crate::types::{Changed, GroupRef, HostRef};
+use crate::types::{GroupRef, HostRef, ParameterOverride};
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use std::collections::BTreeMap;
 use winstorm_sim::AdapterSpec;
@@ -15,7 +15,7 @@ pub fn host_row(plan: &Plan, host: HostRef, said: Vec<String>) -> Cells {
     let (own, group) = (&plan.hosts[host.index()], plan.group_of(host));
     let mut lines = vec![format!("{}, {}", group.profile.to_string(), boot(plan, own))];
     lines.extend(said.into_iter().chain(adapters(plan, own)).chain(registry(group)));
-    machine(group, &mut lines);
+    push_hardware_lines(group, &mut lines);
     let subnet = plan.subnets[own.subnet.index()].name.clone();
     vec![own.name.clone(), address(own), subnet, lines.join("\n")]
 }
@@ -26,7 +26,7 @@ pub(super) fn groups(plan: &Plan, mut said: BTreeMap<GroupRef, Vec<String>>) -> 
     let mut rows = Vec::new();
     for (host, hosts) in plan.by_group() {
         let (first, group) = (&hosts[0], plan.group_of(host));
-        if group.is_apart || first.computer.is_empty() {
+        if group.is_individual || first.computer.is_empty() {
             continue;
         }
         let mut row = host_row(plan, host, said.remove(&first.group).unwrap_or_default());
@@ -49,7 +49,7 @@ fn address(host: &HostPlan) -> String {
     }
 }
 
-pub fn changes(whose: &str, changed: &[Changed]) -> Option<String> {
+pub fn changes(whose: &str, changed: &[ParameterOverride]) -> Option<String> {
     let list: Vec<String> = changed.iter().map(|c| format!("{} = {}", c.key, c.value)).collect();
     (!list.is_empty()).then(|| format!("{whose} {}", list.join(", ")).trim().to_string())
 }
@@ -82,7 +82,7 @@ fn registry(group: &GroupPlan) -> Option<String> {
 
 /// Appends a line for each of the clock, processor, disk and boot time that differs from the
 /// default.
-fn machine(group: &GroupPlan, lines: &mut Vec<String>) {
+fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
     let pair = |(low, high): (i64, i64), text: fn(i64) -> String| match low == high {
         true => text(low),
         false => format!("{}..{}", text(low), text(high)),

@@ -13,7 +13,7 @@ mod words;
 use super::expectation::{ExpectKind, Moment, Period};
 use super::fault::FaultSchedule;
 use super::plan::Plan;
-use super::setup::{Cells, Explained};
+use super::setup::{Cells, ExplainSections};
 use super::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use super::world_plan::LinkPlan;
 use crate::expectation::ExpectPlan;
@@ -28,21 +28,21 @@ use std::fmt::Write;
 use winstorm_base::SimTime;
 use winstorm_sim::net::{MediumConfig, SubnetId};
 use winstorm_wire::CodePage;
-pub use words::{Words, hosts_by_name, hosts_in_words};
+pub use words::{Describer, describe_hosts, hosts_by_name};
 
 /// Lines are wrapped to this width.
 const WIDTH: usize = 100;
 /// The minimum width of the last column, however wide the preceding ones are.
-const LAST_MIN: usize = 30;
+const LAST_COLUMN_WIDTH_MIN: usize = 30;
 
 /// Returns the description of `plan` that `winstorm explain` prints.
 pub fn explain(plan: &Plan) -> String {
     let mut out = String::new();
-    let words = Words { plan };
+    let words = Describer { plan };
     let _ = writeln!(out, "{}", plan.title);
     let hosts = plural(plan.host_count(), "host");
     let _ = writeln!(out, "{} of simulated time, {hosts}, seed {}", plan.duration, plan.seed);
-    let mut said = Explained::default();
+    let mut said = ExplainSections::default();
     plan.plugins().setups().for_each(|setup| setup.explain(plan, &mut said));
     if plan.code_page != CodePage::DEFAULT || said.needs_code_page {
         let _ = writeln!(out, "names in code page {}", plan.code_page.number());
@@ -52,24 +52,26 @@ pub fn explain(plan: &Plan) -> String {
     section(&mut out, "routers", plan.routers.iter().map(|one| router(plan, one)));
     section(&mut out, "links", plan.links.iter().map(|one| link(plan, one)));
     said.before_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
-    section(&mut out, "hosts", hosts::groups(plan, said.of_hosts));
+    section(&mut out, "hosts", hosts::groups(plan, said.host_lines));
     section(&mut out, "services", programs::services(&words));
-    said.behind_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
-    let rows = plan.workloads.iter().map(|w| happening(&w.name, &w.what.says, &w.background));
+    said.after_hosts.into_iter().for_each(|(title, rows)| section(&mut out, title, rows));
+    let rows =
+        plan.workloads.iter().map(|w| action_row(&w.name, &w.workload.description, &w.background));
     section(&mut out, "workloads", rows);
     section(&mut out, "faults", plan.faults.iter().map(fault));
     section(&mut out, "swarm", plan.swarm.iter().flat_map(swarm));
-    let rows = plan.installed.iter().map(|i| vec![words.hosts(&i.hosts), i.what.says.clone()]);
+    let rows =
+        plan.installed.iter().map(|i| vec![words.hosts(&i.hosts), i.what.description.clone()]);
     section(&mut out, "services", rows);
     let mut steps: Vec<_> = plan.steps.iter().collect();
     steps.sort_by_key(|step| step.at);
-    let rows = steps.iter().map(|s| happening(&clock(s.at), &s.what.says, &s.background));
+    let rows = steps.iter().map(|s| action_row(&clock(s.at), &s.action.description, &s.background));
     section(&mut out, "steps", rows);
     let rows = (0..).map(BundleRef).zip(&plan.bundles);
     let rows =
-        rows.map(|(at, b)| happening(&b.label, &plan.parts_of(at).join("; "), &b.background));
+        rows.map(|(at, b)| action_row(&b.label, &plan.parts_of(at).join("; "), &b.background));
     section(&mut out, "what belongs together", rows);
-    let probe = |p: &ProbePlan| format!("every {}: {}", time(p.every), p.what.says);
+    let probe = |p: &ProbePlan| format!("every {}: {}", time(p.every), p.probe.description);
     section(&mut out, "probes", plan.probes.iter().map(|p| vec![p.name.clone(), probe(p)]));
     section(&mut out, "expectations", plan.expects.iter().map(|one| expectation(plan, one)));
     section(&mut out, "values a sweep tries", plan.vary.iter().map(varied));
@@ -85,7 +87,7 @@ fn swarm(swarm: &super::swarm::SwarmPlan) -> Vec<Cells> {
     let budgets = swarm
         .budgets
         .iter()
-        .map(|it| vec!["budget".into(), format!("{}; beyond it {beyond}", it.says)]);
+        .map(|it| vec!["budget".into(), format!("{}; beyond it {beyond}", it.description)]);
     families
         .chain(budgets)
         .chain([vec!["healing".into(), format!("from {} on", clock(swarm.heal_at))]])
@@ -141,7 +143,7 @@ fn section(out: &mut String, title: &str, rows: impl IntoIterator<Item = Cells>)
         for (cell, width) in cells.iter().zip(&widths) {
             let _ = write!(line, "{cell:<width$}  ");
         }
-        let room = WIDTH.saturating_sub(indent).max(LAST_MIN);
+        let room = WIDTH.saturating_sub(indent).max(LAST_COLUMN_WIDTH_MIN);
         for (n, part) in last.lines().flat_map(|text| wrap(text, room)).enumerate() {
             if n > 0 {
                 line = " ".repeat(indent);
@@ -225,21 +227,21 @@ fn fault(fault: &FaultPlan) -> Cells {
             format!("{}..{} every {}", clock(first), clock(until), drawn(every))
         }
     };
-    let mut text = fault.what.says.clone();
+    let mut text = fault.what.description.clone();
     if let Some(lasts) = fault.lasts {
         let _ = write!(text, ", for {}", drawn(lasts));
     }
-    [vec![when], happening(&fault.label, &text, &fault.background)].concat()
+    [vec![when], action_row(&fault.label, &text, &fault.background)].concat()
 }
 
 /// Returns the row for an action, including the reason why it is background, if it is.
-fn happening(label: &str, text: &str, background: &Option<String>) -> Cells {
+fn action_row(label: &str, text: &str, background: &Option<String>) -> Cells {
     let reason = background.as_ref().map_or(String::new(), |why| format!("\nbackground: {why}"));
     vec![label.to_string(), format!("{text}{reason}")]
 }
 
 fn expectation(plan: &Plan, expect: &ExpectPlan) -> Cells {
-    let condition = &expect.condition.says;
+    let condition = &expect.condition.description;
     let (kind, when) = match &expect.kind {
         ExpectKind::Never(period) => ("never", between(plan, period)),
         ExpectKind::Always(period) => ("always", between(plan, period)),

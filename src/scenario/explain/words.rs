@@ -1,6 +1,6 @@
 //! Describes hosts, addresses and subnets by their names in the scenario.
 
-use crate::target::{Choose, HostTarget};
+use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use crate::world_plan::WorldPlan;
 use std::collections::BTreeSet;
@@ -8,11 +8,11 @@ use std::net::Ipv4Addr;
 use winstorm_sim::net::SubnetId;
 
 /// Describes the hosts and subnets of one plan for users.
-pub struct Words<'a> {
+pub struct Describer<'a> {
     pub plan: &'a WorldPlan,
 }
 
-impl Words<'_> {
+impl Describer<'_> {
     /// The maximum number of names listed; longer lists are truncated.
     pub const LISTED: usize = 6;
 
@@ -60,12 +60,12 @@ impl Words<'_> {
 
     pub fn target(&self, target: &HostTarget) -> String {
         let hosts = self.hosts(&target.hosts);
-        match &target.choose {
-            Choose::All => hosts,
-            Choose::One => format!("one of {hosts}"),
-            Choose::Half => format!("half of {hosts}"),
-            Choose::Count(n) => format!("{n} of {hosts}"),
-            Choose::Whoever(who) => who.says.clone(),
+        match &target.selection {
+            Selection::All => hosts,
+            Selection::One => format!("one of {hosts}"),
+            Selection::Half => format!("half of {hosts}"),
+            Selection::Count(n) => format!("{n} of {hosts}"),
+            Selection::Dynamic(who) => who.description.clone(),
         }
     }
 
@@ -87,8 +87,8 @@ const NAMED_MAX: usize = 4;
 
 /// Describes `hosts` by name, using an entry's template where all of its hosts are included.
 /// Returns `nobody` for an empty list.
-pub fn hosts_in_words(plan: &WorldPlan, hosts: &[HostRef]) -> String {
-    if hosts.is_empty() { "nobody".to_string() } else { Words { plan }.hosts(hosts) }
+pub fn describe_hosts(plan: &WorldPlan, hosts: &[HostRef]) -> String {
+    if hosts.is_empty() { "nobody".to_string() } else { Describer { plan }.hosts(hosts) }
 }
 
 /// Lists `hosts` by their individual names, truncating a long list.

@@ -5,10 +5,10 @@ use super::partition::Side;
 use super::*;
 use crate::document::Table;
 use crate::parameters::Setting;
-use crate::table_word;
+use crate::table_keyword;
 use winstorm_sim::net::PacketFilter;
 
-pub(super) const BLOCK: Word<Fault> = table_word(
+pub(super) const BLOCK: Keyword<Fault> = table_keyword(
     key("block", Table(&FILTER), "Packets to some ports, or broadcasts, do not arrive."),
     "A firewall closes a port, or a machine with a wrong subnet mask does not take its neighbours' broadcasts \
      for its own. `ping` works, so nobody suspects the network.",
@@ -18,14 +18,14 @@ pub(super) const BLOCK: Word<Fault> = table_word(
 static FILTER: Spec = spec(
     "a packet filter",
     &[
-        must("to", Hosts, "Who does not get them: subnets or hosts."),
+        required_key("to", Hosts, "Who does not get them: subnets or hosts."),
         key("from", Hosts, "Whose packets: subnets or hosts. Default: everybody's."),
         key("ports", List(&Number(1, 65_535)), "Destination ports, of UDP and TCP. Default: all."),
         key("only_broadcasts", Switch, "Whether what is sent to one host passes. Default false."),
     ],
 );
 
-fn block(build: &mut Build<'_>, table: &Table) -> Option<Fault> {
+fn block(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Fault> {
     let to = Side::read(build, table.get("to")?);
     let from = table.get("from").map(|node| Side::read(build, node));
     let ports =
@@ -35,9 +35,9 @@ fn block(build: &mut Build<'_>, table: &Table) -> Option<Fault> {
         let hint = "add `ports` or `only_broadcasts`; a `partition` stops everything";
         build.out.refuse(table.start(), "nothing says what is blocked", hint);
     }
-    let words = build.words();
+    let words = build.describer();
     let mut says = String::from(if only_broadcasts { "broadcasts" } else { "packets" });
-    says.extend(from.as_ref().map(|from| format!(" of {}", from.says(&words))));
+    says.extend(from.as_ref().map(|from| format!(" of {}", from.describe(&words))));
     if !ports.is_empty() {
         says +=
             &format!(" to port {}", Vec::from_iter(ports.iter().map(u16::to_string)).join(" or "));
@@ -48,8 +48,8 @@ fn block(build: &mut Build<'_>, table: &Table) -> Option<Fault> {
         ports,
         only_broadcasts,
     };
-    Some(Fault::new(format!("{says} do not reach {}", to.says(&words)), move |hit, stage| {
-        hit.rule("", RuleEffect::Block(filter.clone()), stage);
+    Some(Fault::new(format!("{says} do not reach {}", to.describe(&words)), move |hit, stage| {
+        hit.add_rule("", RuleEffect::Block(filter.clone()), stage);
         Undo::NOTHING
     }))
 }

@@ -1,9 +1,9 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 
-pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
+pub(super) const CLOCK_DRIFT: Keyword<Fault> = table_keyword(
     key("clock_drift", Table(&DRIFT), "Clocks run fast or slow."),
     "A cheap quartz, or a virtual machine that misses ticks of its clock: right today, minutes off in a month.",
     |build, table| {
@@ -11,11 +11,11 @@ pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
         // The drift is in parts per billion.
         let (low, high) = table.parse("by", values::drift_range)?;
         if low != high {
-            build.mistake(table.span("by"), "a fault's drift is one value, not a range");
+            build.report_error(table.span("by"), "a fault's drift is one value, not a range");
         }
-        let who = build.words().target(hosts.as_ref()?);
+        let who = build.describer().target(hosts.as_ref()?);
         let says = format!("the clock of {who} gains {}", amounts::ppm(low));
-        Some(Fault::at_each(hosts?, says, move |host, begins, stage| {
+        Some(Fault::for_each_host(hosts?, says, move |host, begins, stage| {
             stage.world.clock_drift(host.id(), if begins { low } else { -low }, stage.sched);
         }))
     },
@@ -23,5 +23,8 @@ pub(super) const CLOCK_DRIFT: Word<Fault> = table_word(
 
 static DRIFT: Spec = spec(
     "a clock drift",
-    &[must("hosts", Hosts, "Whose clocks."), must("by", Drift, "How much they gain: +200ppm.")],
+    &[
+        required_key("hosts", Hosts, "Whose clocks."),
+        required_key("by", Drift, "How much they gain: +200ppm."),
+    ],
 );

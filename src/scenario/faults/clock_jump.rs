@@ -2,25 +2,28 @@
 //! jump is reversed at its end.
 
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 
-pub(super) const CLOCK_JUMP: Word<Fault> = table_word(
+pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
     key("clock_jump", Table(&JUMP), "Clocks jump."),
     "Somebody sets the clock by hand, or its battery was empty: what is counted in hours and days is due at once, \
      or not for a long time.",
     |build, table| {
         let hosts = build.target(table.get("hosts")?);
         let by = table.parse("by", values::signed)?;
-        let who = build.words().target(hosts.as_ref()?);
+        let who = build.describer().target(hosts.as_ref()?);
         let says = format!("the clock of {who} jumps by {}", amounts::signed(by));
-        let fault = Fault::at_each(hosts?, says, move |host, begins, stage| {
+        let fault = Fault::for_each_host(hosts?, says, move |host, begins, stage| {
             stage.world.clock_jump(host.id(), if begins { by } else { -by }, stage.sched);
         });
-        Some(fault.over_at_once())
+        Some(fault.instantaneous())
     },
 );
 
 static JUMP: Spec = spec(
     "a clock jump",
-    &[must("hosts", Hosts, "Whose clocks."), must("by", Signed, "How far: +2h, -30min.")],
+    &[
+        required_key("hosts", Hosts, "Whose clocks."),
+        required_key("by", Signed, "How far: +2h, -30min."),
+    ],
 );

@@ -2,11 +2,11 @@
 
 use super::outage::outage;
 use super::*;
-use winstorm_sim::Death;
+use winstorm_sim::StopKind;
 
-pub(super) const CRASH: Word<Fault> = word(
+pub(super) const CRASH: Keyword<Fault> = keyword(
     key("crash", Hosts, "The system stops; the disk keeps what it was given."),
     "A server shows a blue screen, or hangs until somebody presses reset. Nobody is told: its names stay \
      registered until others find out.",
-    |build, entry| outage(build, entry, Death::Crash, "crashes"),
+    |build, entry| outage(build, entry, StopKind::Crash, "crashes"),
 );

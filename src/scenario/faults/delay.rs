@@ -2,10 +2,10 @@
 
 use super::packets::impaired;
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 use winstorm_sim::net::Impairment;
 
-pub(super) const DELAY: Word<Fault> = table_word(
+pub(super) const DELAY: Keyword<Fault> = table_keyword(
     key("delay", Table(&WINDOW), "Datagrams take longer."),
     "The direct line is down and traffic goes the long way round, or a backup fills the line: everything arrives, \
      but late.",
@@ -19,5 +19,8 @@ pub(super) const DELAY: Word<Fault> = table_word(
 
 static WINDOW: Spec = spec(
     "a delay window",
-    &[must("on", Hosts, "Links, subnets or hosts."), must("by", Range, "By how much.")],
+    &[
+        required_key("on", Hosts, "Links, subnets or hosts."),
+        required_key("by", Range, "By how much."),
+    ],
 );

@@ -2,13 +2,13 @@
 
 use super::*;
 
-pub(super) const LINK_DOWN: Word<Fault> = word(
+pub(super) const LINK_DOWN: Keyword<Fault> = keyword(
     key("link_down", Refs("link"), "Links carry nothing."),
     "The line between two sites is dead: the provider has a fault, or an excavator has found the cable.",
     |build, entry| {
-        let (links, which) = build.hit_links(&entry.node);
+        let (links, which) = build.target_links(&entry.node);
         Some(Fault::new(format!("{which} carries nothing"), move |hit, stage| {
-            links.iter().for_each(|&link| hit.breaks(Carrier::Link(link), stage));
+            links.iter().for_each(|&link| hit.take_down(Carrier::Link(link), stage));
             Undo::NOTHING
         }))
     },

@@ -2,10 +2,10 @@
 
 use super::packets::by_odds;
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 use winstorm_sim::net::Impairment;
 
-pub(super) const LOSS: Word<Fault> = table_word(
+pub(super) const LOSS: Keyword<Fault> = table_keyword(
     key("loss", Table(&WINDOW), "Datagrams are lost."),
     "A bad cable, a line that is full or a weak radio link: some packets never arrive, and whoever waits for them \
      has to ask again.",
@@ -14,5 +14,8 @@ pub(super) const LOSS: Word<Fault> = table_word(
 
 pub(super) static WINDOW: Spec = spec(
     "a loss window",
-    &[must("on", Hosts, "Links, subnets or hosts."), must("odds", Odds, "How often.")],
+    &[
+        required_key("on", Hosts, "Links, subnets or hosts."),
+        required_key("odds", Odds, "How often."),
+    ],
 );

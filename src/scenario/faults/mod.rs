@@ -25,14 +25,15 @@ mod wipe;
 
 use crate::document::{Entry, Item};
 use crate::grammar::Kind::*;
-use crate::grammar::{Kind, Spec, key, must, spec};
+use crate::grammar::{Kind, Spec, key, required_key, spec};
 use crate::{
-    Build, Fault, HostRef, HostTarget, NODES, Undo, Word, Words, amounts, off_already, values, word,
+    Describer, Fault, HostRef, HostTarget, Keyword, NODES_HELP, PlanBuilder, Undo, amounts,
+    keyword, off_already, values,
 };
 use winstorm_sim::net::{Carrier, RuleEffect};
 
 /// The built-in fault keywords, most common first.
-pub static FAULTS: &[Word<Fault>] = &[
+pub static FAULTS: &[Keyword<Fault>] = &[
     crash::CRASH,
     power_cut::POWER_CUT,
     pause::PAUSE,
@@ -54,7 +55,10 @@ pub static FAULTS: &[Word<Fault>] = &[
 
 /// Returns the warning (message, hint) for a disk fault whose targets never write to disk, or
 /// `None` if one does.
-fn idle_disks(hosts: &HostTarget, build: &Build<'_>) -> Option<(String, &'static str)> {
+fn unused_disk_warning(
+    hosts: &HostTarget,
+    build: &PlanBuilder<'_>,
+) -> Option<(String, &'static str)> {
     let is_idle =
         |host| !build.plan.has_registry(host) && !build.plan.hosts[host.index()].has_server;
     hosts.hosts.iter().copied().all(is_idle).then(|| {

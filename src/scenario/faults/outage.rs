@@ -3,7 +3,7 @@
 
 use super::*;
 use winstorm_base::SimDuration;
-use winstorm_sim::Death;
+use winstorm_sim::StopKind;
 
 /// The default downtime of a reboot. It covers the power-on self-test and loading, and is added to
 /// the boot time.
@@ -12,13 +12,13 @@ const REBOOT_TAKES: SimDuration = SimDuration::from_secs(60);
 /// Creates a fault that stops the hosts named by `entry` in the manner `how`. `says` is the verb
 /// phrase of its description.
 pub(super) fn outage(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     entry: &Entry,
-    how: Death,
+    how: StopKind,
     says: &str,
 ) -> Option<Fault> {
     let hosts = build.target(&entry.node)?;
-    let says = format!("{} {says}", build.words().target(&hosts));
+    let says = format!("{} {says}", build.describer().target(&hosts));
     let fault = Fault::new(says, move |hit, stage| {
         hit.silences_hosts(stage.world);
         for &host in &hit.hosts {
@@ -26,14 +26,14 @@ pub(super) fn outage(
                 stage.keep_down(host);
             }
             match how {
-                Death::ShutDown => stage.world.shut_down(host.id(), stage.sched),
+                StopKind::ShutDown => stage.world.shut_down(host.id(), stage.sched),
                 how => stage.world.kill(host.id(), how, stage.sched),
             }
         }
-        Undo::by(|hit, stage| hit.hosts.iter().for_each(|&host| stage.let_up(host)))
+        Undo::by(|hit, stage| hit.hosts.iter().for_each(|&host| stage.release_down(host)))
     });
-    let usual_length = (how == Death::ShutDown).then_some(REBOOT_TAKES);
-    let fault = Fault { hosts: Some(hosts), usual_length, ..fault };
+    let usual_length = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);
+    let fault = Fault { hosts: Some(hosts), default_duration: usual_length, ..fault };
     // A host can lose its disk even while it is off.
-    Some(if how == Death::Wipe { fault } else { fault.needs_power() })
+    Some(if how == StopKind::Wipe { fault } else { fault.needs_power() })
 }

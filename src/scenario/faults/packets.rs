@@ -2,7 +2,7 @@
 //! some subnets, or to and from some hosts.
 
 use super::*;
-use crate::diagnose::{Mistake, nearest};
+use crate::diagnose::{Diagnostic, nearest};
 use crate::document::Table;
 use winstorm_base::{ActorId, Odds};
 use winstorm_sim::net::{Impairment, RuleScope};
@@ -10,21 +10,23 @@ use winstorm_sim::net::{Impairment, RuleScope};
 /// Creates a fault that impairs datagrams on the targets of the key `on`. `how` is (impairment,
 /// description of the affected datagrams, description of the effect).
 pub(super) fn impaired(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     table: &Table,
     how: Option<(Impairment, String, String)>,
 ) -> Option<Fault> {
     let (scopes, on) = scopes(build, table.get("on")?)?;
     let (how, what, fate) = how?;
     Some(Fault::new(format!("{what} on {on} {fate}"), move |hit, stage| {
-        scopes.iter().for_each(|&scope| hit.rule("", RuleEffect::Impair { scope, how }, stage));
+        scopes.iter().for_each(|&scope| {
+            hit.add_rule("", RuleEffect::Impair { scope, impairment: how }, stage)
+        });
         Undo::NOTHING
     }))
 }
 
 /// Creates a fault that impairs the share of datagrams given by the key `odds`.
 pub(super) fn by_odds(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     table: &Table,
     how: fn(Odds) -> Impairment,
     fate: &str,
@@ -35,16 +37,17 @@ pub(super) fn by_odds(
 
 /// Reads a list of links, of subnets or of hosts (not mixed). Returns the scopes and their
 /// description.
-fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
+fn scopes(build: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
     let link = |n: &&str| build.plan.links.iter().any(|l| l.name == **n);
     if !names.is_empty() && names.iter().all(link) {
-        let (links, says) = build.hit_links(node);
+        let (links, says) = build.target_links(node);
         return Some((links.into_iter().map(RuleScope::Link).collect(), says));
     }
     let subnets: Vec<_> = names.iter().filter_map(|n| build.subnet_named(n)).collect();
     if !names.is_empty() && subnets.len() == names.len() {
-        let says = Vec::from_iter(subnets.iter().map(|s| build.words().subnet(*s))).join(" and ");
+        let says =
+            Vec::from_iter(subnets.iter().map(|s| build.describer().subnet(*s))).join(" and ");
         return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), says));
     }
     if let Some(text) = names.iter().find(|n| link(n) || build.subnet_named(n).is_some()) {
@@ -54,13 +57,13 @@ fn scopes(build: &mut Build<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)
     }
     // The name matches nothing, so suggest from hosts, links and subnets alike.
     if let Some(text) = names.iter().find(|name| !build.means_hosts(name)) {
-        let things = build.things.keys().map(String::as_str);
-        let mistake = Mistake::new(node.span, format!("unknown link, subnet or host `{text}`"));
+        let things = build.entity_kinds.keys().map(String::as_str);
+        let mistake = Diagnostic::new(node.span, format!("unknown link, subnet or host `{text}`"));
         build.out.add(mistake.suggest(nearest(text, things)));
         return None;
     }
     let hosts = build.host_set(node);
-    let says = format!("their way to and from {}", build.words().hosts(&hosts));
+    let says = format!("their way to and from {}", build.describer().hosts(&hosts));
     (!hosts.is_empty())
         .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), says))
 }

@@ -5,21 +5,21 @@ use crate::document::Toml;
 use winstorm_base::ActorId;
 use winstorm_sim::net::{SideMembers, SubnetId};
 
-pub(super) const PARTITION: Word<Fault> = word(
-    key("partition", Either(WAYS), "Two sides cannot talk."),
+pub(super) const PARTITION: Keyword<Fault> = keyword(
+    key("partition", Either(SYNTAXES), "Two sides cannot talk."),
     "A firewall rule or a wrong route parts two groups of machines, though each of them is well and every cable \
      is in.",
     |build, entry| partition(build, &entry.node),
 );
 
 /// The accepted syntaxes: a list of two sides, or a table.
-const WAYS: &[Kind] = &[List(&Hosts), Table(&SIDES)];
+const SYNTAXES: &[Kind] = &[List(&Hosts), Table(&SIDES)];
 
 static SIDES: Spec = spec(
     "a partition",
     &[
-        must("from", Hosts, "One side: subnets or hosts."),
-        must("to", Hosts, "The other side."),
+        required_key("from", Hosts, "One side: subnets or hosts."),
+        required_key("to", Hosts, "The other side."),
         key("one_way", Switch, "Whether only that direction is cut. Default false."),
     ],
 );
@@ -32,11 +32,11 @@ pub(super) struct Side {
     hosts: Vec<HostRef>,
 }
 
-fn partition(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
+fn partition(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     let (from_node, to_node, one_way) = match &node.value {
         Toml::List(items) => {
             let [from, to] = items.as_slice() else {
-                build.mistake(node.span, "a partition has two sides");
+                build.report_error(node.span, "a partition has two sides");
                 return None;
             };
             (from, to, false)
@@ -51,20 +51,20 @@ fn partition(build: &mut Build<'_>, node: &Item) -> Option<Fault> {
     let mut hosts = build.plan.host_refs();
     if let Some(host) = hosts.find(|&host| from.has(host, build) && to.has(host, build)) {
         let name = build.plan.hosts[host.index()].name.clone();
-        build.mistake(to_node.span, format!("host `{name}` is on both sides"));
+        build.report_error(to_node.span, format!("host `{name}` is on both sides"));
     }
     let (arrow, words) =
-        (if one_way { "does not reach" } else { "is cut off from" }, build.words());
-    let says = format!("{} {arrow} {}", from.says(&words), to.says(&words));
+        (if one_way { "does not reach" } else { "is cut off from" }, build.describer());
+    let says = format!("{} {arrow} {}", from.describe(&words), to.describe(&words));
     Some(Fault::new(says, move |hit, stage| {
         let (from, to) = (from.members(), to.members());
-        hit.rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, stage);
+        hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, stage);
         Undo::NOTHING
     }))
 }
 
 impl Side {
-    pub(super) fn read(build: &mut Build<'_>, node: &Item) -> Side {
+    pub(super) fn read(build: &mut PlanBuilder<'_>, node: &Item) -> Side {
         let mut side = Side::default();
         for item in node.items() {
             let Some(text) = item.text() else { continue };
@@ -78,12 +78,12 @@ impl Side {
         side
     }
 
-    fn has(&self, host: HostRef, build: &Build<'_>) -> bool {
+    fn has(&self, host: HostRef, build: &PlanBuilder<'_>) -> bool {
         let subnet = build.plan.hosts[host.index()].subnet;
         self.hosts.binary_search(&host).is_ok() || self.subnets.contains(&subnet)
     }
 
-    pub(super) fn says(&self, words: &Words<'_>) -> String {
+    pub(super) fn describe(&self, words: &Describer<'_>) -> String {
         let hosts = (!self.hosts.is_empty()).then(|| words.hosts(&self.hosts));
         let subnets = self.subnets.iter().map(|&subnet| words.subnet(subnet));
         subnets.chain(hosts).collect::<Vec<_>>().join(" and ")

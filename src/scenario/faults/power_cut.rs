@@ -2,10 +2,10 @@
 
 use super::outage::outage;
 use super::*;
-use winstorm_sim::Death;
+use winstorm_sim::StopKind;
 
-pub(super) const POWER_CUT: Word<Fault> = word(
+pub(super) const POWER_CUT: Keyword<Fault> = keyword(
     key("power_cut", Hosts, "Power goes; unflushed writes are lost, kept or torn."),
     "The power fails, or somebody pulls the plug. What the disk had not finished writing is gone, whole or torn.",
-    |build, entry| outage(build, entry, Death::PowerCut, "loses power"),
+    |build, entry| outage(build, entry, StopKind::PowerCut, "loses power"),
 );

@@ -2,11 +2,11 @@
 
 use super::outage::outage;
 use super::*;
-use winstorm_sim::Death;
+use winstorm_sim::StopKind;
 
-pub(super) const REBOOT: Word<Fault> = word(
+pub(super) const REBOOT: Keyword<Fault> = keyword(
     key("reboot", Hosts, "A clean restart."),
     "An update wants a restart: services end in order, names are given up, and a minute later the machine starts \
      again.",
-    |build, entry| outage(build, entry, Death::ShutDown, "reboots"),
+    |build, entry| outage(build, entry, StopKind::ShutDown, "reboots"),
 );

@@ -3,7 +3,7 @@
 use super::*;
 use winstorm_sim::net::RouterId;
 
-pub(super) const ROUTER_DOWN: Word<Fault> = word(
+pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
     key("router_down", Refs("router"), "Routers forward nothing."),
     "A router has lost its power or its configuration: the subnets that it joins are on their own.",
     |build, entry| {
@@ -15,7 +15,7 @@ pub(super) const ROUTER_DOWN: Word<Fault> = word(
         let says = format!("router {} forwards nothing", names.join(", "));
         Some(Fault::new(says, move |hit, stage| {
             for &router in &routers {
-                hit.breaks(Carrier::Router(RouterId(router)), stage);
+                hit.take_down(Carrier::Router(RouterId(router)), stage);
             }
             Undo::NOTHING
         }))

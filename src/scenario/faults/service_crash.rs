@@ -2,26 +2,27 @@
 //! fault is instantaneous.
 
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 use winstorm_sim::{ProgramState, World};
 
-pub(super) const SERVICE_CRASH: Word<Fault> = table_word(
+pub(super) const SERVICE_CRASH: Keyword<Fault> = table_keyword(
     key("service_crash", Table(&CRASH), "A service ends without a word."),
     "One program ends with an error while its machine runs on; who looks at the machine alone sees nothing.",
     |build, table| {
         let hosts = table.get("on").and_then(|node| build.target(node))?;
         let service = table.get("service")?;
         let program = service.text()?.to_string();
-        build.have_program(&hosts.hosts, &program, service.span);
-        let says = format!("{program} on {} crashes", build.words().target(&hosts));
+        build.require_program(&hosts.hosts, &program, service.span);
+        let says = format!("{program} on {} crashes", build.describer().target(&hosts));
         let same = program.clone();
-        let fault = Fault::at_each(hosts, says, move |host, begins, stage| {
+        let fault = Fault::for_each_host(hosts, says, move |host, begins, stage| {
             if begins {
                 stage.world.crash_program(host.id(), &program, stage.sched);
             }
         });
-        Some(fault.over_at_once().in_vain(move |hosts, world| {
-            let at_rest = !hosts.is_empty() && hosts.iter().all(|host| rests(*host, &same, world));
+        Some(fault.instantaneous().with_no_effect_check(move |hosts, world| {
+            let at_rest =
+                !hosts.is_empty() && hosts.iter().all(|host| is_stopped(*host, &same, world));
             off_already(hosts, world).or(at_rest.then_some("where it does not run"))
         }))
     },
@@ -29,10 +30,13 @@ pub(super) const SERVICE_CRASH: Word<Fault> = table_word(
 
 static CRASH: Spec = spec(
     "a crash of a service",
-    &[must("on", Hosts, NODES), must("service", Text, "The service or program.")],
+    &[
+        required_key("on", Hosts, NODES_HELP),
+        required_key("service", Text, "The service or program."),
+    ],
 );
 
-fn rests(host: HostRef, program: &str, world: &World) -> bool {
+fn is_stopped(host: HostRef, program: &str, world: &World) -> bool {
     let mut programs = world.host(host.id()).system().into_iter().flat_map(|s| s.programs());
     programs.all(|(name, now)| now == ProgramState::Stopped || !name.eq_ignore_ascii_case(program))
 }

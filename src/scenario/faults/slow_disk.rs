@@ -2,11 +2,11 @@
 //! the largest factor applies.
 
 use super::*;
-use crate::table_word;
+use crate::table_keyword;
 
 const SLOW: &str = "slow disk";
 
-pub(super) const SLOW_DISK: Word<Fault> = table_word(
+pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
     key("slow_disk", Table(&SLOWER), "Disk operations take longer."),
     "A backup runs, an array rebuilds itself, or the disk is about to die: every write takes many times as long, \
      and so does every answer that waits for it.",
@@ -14,15 +14,17 @@ pub(super) const SLOW_DISK: Word<Fault> = table_word(
         let hosts = build.target(table.get("hosts")?);
         let factor = u32::try_from(table.count("factor")?).ok()?;
         let hosts = hosts?;
-        let says =
-            format!("the disk of {} takes {factor} times as long", build.words().target(&hosts));
-        let fault = Fault::at_each(hosts.clone(), says, move |host, begins, stage| {
+        let says = format!(
+            "the disk of {} takes {factor} times as long",
+            build.describer().target(&hosts)
+        );
+        let fault = Fault::for_each_host(hosts.clone(), says, move |host, begins, stage| {
             stage.hold(host, SLOW, factor, begins);
             if let Some(server) = stage.world.host(host.id()).hardware() {
                 server.disk().set_slow(stage.held(host, SLOW).next_back().unwrap_or(1));
             }
         });
-        build.idle_if(move |build| idle_disks(&hosts, build));
+        build.warn_no_effect_if(move |build| unused_disk_warning(&hosts, build));
         Some(fault)
     },
 );
@@ -30,7 +32,7 @@ pub(super) const SLOW_DISK: Word<Fault> = table_word(
 static SLOWER: Spec = spec(
     "a slow disk",
     &[
-        must("hosts", Hosts, "Whose disks."),
-        must("factor", Number(2, 100_000), "How many times as long."),
+        required_key("hosts", Hosts, "Whose disks."),
+        required_key("factor", Number(2, 100_000), "How many times as long."),
     ],
 );

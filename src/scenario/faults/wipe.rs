@@ -2,10 +2,10 @@
 
 use super::outage::outage;
 use super::*;
-use winstorm_sim::Death;
+use winstorm_sim::StopKind;
 
-pub(super) const WIPE: Word<Fault> = word(
+pub(super) const WIPE: Keyword<Fault> = keyword(
     key("wipe", Hosts, "A power cut that leaves an empty disk."),
     "A machine is replaced, or installed anew: the same name and address, and nothing on its disk.",
-    |build, entry| outage(build, entry, Death::Wipe, "loses power and its disk"),
+    |build, entry| outage(build, entry, StopKind::Wipe, "loses power and its disk"),
 );

@@ -1,7 +1,7 @@
 //! The keys of hosts: clock, processor, disk and scenario-defined services.
 
 use super::Kind::*;
-use super::{Spec, key, must, spec};
+use super::{Spec, key, required_key, spec};
 use crate::grammar::{KeywordKind, data};
 use crate::parameters::{Parameters, parameters};
 use winstorm_sim::cpu::CpuConfig;
@@ -52,14 +52,14 @@ pub const PROFILES: &[&str] = &[
 pub static HOST: Spec = spec(
     "a host",
     &[
-        must("on", Ref("subnet"), "The subnet it stands on."),
+        required_key("on", Ref("subnet"), "The subnet it stands on."),
         key(
             "profile",
-            Word(PROFILES),
+            Keyword(PROFILES),
             "The version it behaves like. Default nt40 (service pack 6).",
         ),
         key("address", Either(&[Address, List(&Text)]), "Its address; of a template the first, or a list of addresses and ranges. Default: the next free."),
-        key("boot", Either(&[TimeRange, Word(&["off"])]), "When it is switched on. Default 00:00."),
+        key("boot", Either(&[TimeRange, Keyword(&["off"])]), "When it is switched on. Default 00:00."),
         key(
             "also_on",
             Either(&[Named("subnet", &Address), Refs("subnet")]),
@@ -100,7 +100,7 @@ static PROGRAM: Spec = spec(
 static NEED: Spec = spec(
     "a needed value",
     &[
-        must("key", Text, "The registry key, relative to HKLM."),
+        required_key("key", Text, "The registry key, relative to HKLM."),
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "What it must be. Default: anything."),
     ],
@@ -114,7 +114,7 @@ static WRITE: Spec = spec(
         key("file", Text, "Instead of a key: a file on a disk of the cluster, with its path."),
         key("value", Text, "The value's name. Default: the key's default value."),
         data("data", "What is written. Default: a number, one more each time."),
-        must("every", Range, "From one write to the next."),
+        required_key("every", Range, "From one write to the next."),
     ],
 );
 

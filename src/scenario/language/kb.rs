@@ -2,17 +2,21 @@
 //! distinguish its two sides.
 
 use super::Kind::*;
-use super::{Spec, key, must, spec};
+use super::{Spec, key, required_key, spec};
 
 pub(super) static KB: Spec = spec(
     "a reproduced failure",
     &[
-        must("article", Text, "The article that reports it: Q216585."),
+        required_key("article", Text, "The article that reports it: Q216585."),
         key("also", List(&Text), "More articles about the same failure."),
-        must("affected", Text, "Versions that have it."),
-        must("cured", Text, "The version or the workaround that has not."),
-        must("symptom", Text, "What people see."),
-        must("cure", List(&Text), "Settings path=value that cure the affected side."),
-        must("harm", List(&Text), "Settings path=value that give the failure to the other side."),
+        required_key("affected", Text, "Versions that have it."),
+        required_key("cured", Text, "The version or the workaround that has not."),
+        required_key("symptom", Text, "What people see."),
+        required_key("cure", List(&Text), "Settings path=value that cure the affected side."),
+        required_key(
+            "harm",
+            List(&Text),
+            "Settings path=value that give the failure to the other side.",
+        ),
     ],
 );

@@ -17,9 +17,11 @@ pub use super::grammar::{Choice, Key, Kind, Spec};
 pub use expects::EXPECT;
 pub use hosts::{CPU_PARAMETERS, DISK_PARAMETERS};
 pub use story::{EACH_OF, FAULT, PROBE, STEP, WORKLOAD};
-pub use words::{Lead, add_tables, all_tables, lead, meanings, synonyms, tables_of};
+pub use words::{
+    AliasTarget, add_tables, all_tables, keys_for_alias, resolve_alias, synonyms, tables_of,
+};
 
-use super::grammar::{key, must, spec};
+use super::grammar::{key, required_key, spec};
 use crate::grammar::KeywordKind;
 use Kind::*;
 pub use hosts::HOST;
@@ -29,8 +31,8 @@ use kb::KB;
 pub static SCENARIO: Spec = spec(
     "a scenario",
     &[
-        must("title", Text, "What the scenario is about, in one line."),
-        must("duration", Interval, "How much simulated time the run takes."),
+        required_key("title", Text, "What the scenario is about, in one line."),
+        required_key("duration", Interval, "How much simulated time the run takes."),
         key("subnet", Named("subnet", &Either(&[Cidr, Table(&SUBNET)])), "Broadcast domains."),
         key("host", Named("host", &Table(&HOST)), "Hosts; desk-{1..200} makes two hundred."),
         key("link", Named("link", &Table(&LINK)), "Point-to-point links."),
@@ -74,7 +76,7 @@ pub static SCENARIO: Spec = spec(
 static IMPACT: Spec = spec(
     "an impact",
     &[
-        must(
+        required_key(
             "since",
             Time,
             "When the change begins: later look-ups are compared with earlier ones.",
@@ -106,14 +108,14 @@ const MEDIUM: &[Key] = &[
 
 static SUBNET: Spec = Spec {
     more: MEDIUM,
-    ..spec("a subnet", &[must("network", Cidr, "Network address and prefix: 10.1.0.0/24.")])
+    ..spec("a subnet", &[required_key("network", Cidr, "Network address and prefix: 10.1.0.0/24.")])
 };
 
 /// The keys of a `[router.…]` entry.
 pub static ROUTER: Spec = spec(
     "a router",
     &[
-        must("on", Refs("subnet"), "The subnets it stands on."),
+        required_key("on", Refs("subnet"), "The subnets it stands on."),
         key(
             "addresses",
             Named("subnet", &Address),
@@ -129,7 +131,7 @@ static LINK: Spec = Spec {
     more: MEDIUM,
     ..spec(
         "a link",
-        &[must(
+        &[required_key(
             "joins",
             List(&Ref("subnet or router")),
             "Two routers or subnets; a subnet without a router gets one.",

@@ -2,7 +2,7 @@
 //! individual keywords come from the plugins.
 
 use super::Kind::*;
-use super::{Choice, Key, Spec, key, must, spec};
+use super::{Choice, Key, Spec, key, required_key, spec};
 use crate::grammar::KeywordKind;
 
 /// The `background` key, shared by faults, steps and workloads.
@@ -60,7 +60,11 @@ pub static STEP: Spec = Spec {
     }],
     ..spec(
         "a step",
-        &[key("label", Text, "What `after` calls it."), must("at", Time, "When."), BACKGROUND],
+        &[
+            key("label", Text, "What `after` calls it."),
+            required_key("at", Time, "When."),
+            BACKGROUND,
+        ],
     )
 };
 
@@ -83,6 +87,9 @@ pub static PROBE: Spec = Spec {
     choices: &[Choice::among("what is measured", KeywordKind::Probe)],
     ..spec(
         "a probe",
-        &[must("name", Text, "The line in the chart."), must("every", Interval, "How often.")],
+        &[
+            required_key("name", Text, "The line in the chart."),
+            required_key("every", Interval, "How often."),
+        ],
     )
 };

@@ -1,18 +1,22 @@
 //! The keys of `[swarm]`.
 
 use super::Kind::*;
-use super::{Spec, key, must, spec};
+use super::{Spec, key, required_key, spec};
 
 pub(super) static SWARM: Spec = spec(
     "a swarm",
     &[
-        must("heal_at", Time, "No fault begins from then on, and all are over: the moment `heal`."),
+        required_key(
+            "heal_at",
+            Time,
+            "No fault begins from then on, and all are over: the moment `heal`.",
+        ),
         key("odds", Odds, "How many seeds have a family of faults. Default 50%."),
         key("always", List(&Text), "Families that every seed has."),
         key("budget", List(&Table(&BUDGET)), "What is promised to be survived."),
         key(
             "beyond",
-            Word(&["withhold", "safety-only"]),
+            Keyword(&["withhold", "safety-only"]),
             "A fault beyond a budget is withheld (the default), or only rules and `never` can fail the run.",
         ),
     ],

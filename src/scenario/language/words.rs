@@ -3,10 +3,10 @@
 //! key.
 
 use super::{Key, Kind, SCENARIO, Spec};
-use crate::grammar::{OtherWords, Vocabulary};
+use crate::grammar::{Synonyms, Vocabulary};
 
 /// The aliases that are not specific to a protocol.
-const OTHER_WORDS: OtherWords = &[
+const ALIASES: Synonyms = &[
     // Networks.
     (&["latency", "lag", "rtt", "propagation_delay", "delay_ms", "latency_ms"], &["delay"]),
     (&["variation", "deviation", "delay_variation"], &["jitter"]),
@@ -145,7 +145,7 @@ const OTHER_WORDS: OtherWords = &[
 ];
 
 /// The key to suggest for an alias that is not a key of the current table.
-pub enum Lead {
+pub enum AliasTarget {
     /// A key of the same table.
     Here(&'static Key),
     /// A key of a nested table: (the key of that table, the key within it).
@@ -155,30 +155,35 @@ pub enum Lead {
 }
 
 /// Returns the keys that the alias `word` may stand for, most likely first.
-pub fn meanings(vocabulary: &Vocabulary, word: &str) -> impl Iterator<Item = &'static str> {
+pub fn keys_for_alias(vocabulary: &Vocabulary, word: &str) -> impl Iterator<Item = &'static str> {
     let word = word.trim().to_lowercase().replace([' ', '-'], "_");
     let all = synonyms(vocabulary).filter(move |(words, _)| words.contains(&word.as_str()));
     all.flat_map(|(_, keys)| *keys).copied()
 }
 
 /// Returns the key that the alias `word` stands for when it appears in the table `spec`.
-pub fn lead(vocabulary: &Vocabulary, word: &str, spec: &'static Spec) -> Option<Lead> {
-    if let Some(key) = meanings(vocabulary, word).find_map(|key| spec.find(vocabulary, key)) {
-        return Some(Lead::Here(key));
+pub fn resolve_alias(
+    vocabulary: &Vocabulary,
+    word: &str,
+    spec: &'static Spec,
+) -> Option<AliasTarget> {
+    if let Some(key) = keys_for_alias(vocabulary, word).find_map(|key| spec.find(vocabulary, key)) {
+        return Some(AliasTarget::Here(key));
     }
     let inside = |key| {
         let mut inner = spec
             .all_keys(vocabulary)
             .flat_map(|outer| tables_of(&outer.kind).map(move |t| (outer, t)));
-        inner
-            .find_map(|(outer, table)| Some(Lead::Inside(outer.name, table.find(vocabulary, key)?)))
+        inner.find_map(|(outer, table)| {
+            Some(AliasTarget::Inside(outer.name, table.find(vocabulary, key)?))
+        })
     };
-    meanings(vocabulary, word).find_map(inside).or_else(|| {
+    keys_for_alias(vocabulary, word).find_map(inside).or_else(|| {
         let all = all_tables(vocabulary);
-        meanings(vocabulary, word).find_map(|key| {
+        keys_for_alias(vocabulary, word).find_map(|key| {
             let takes = all.iter().filter(|table| table.find(vocabulary, key).is_some());
             let names: Vec<&str> = takes.map(|table| table.what).collect();
-            (!names.is_empty()).then_some(Lead::Elsewhere(key, names))
+            (!names.is_empty()).then_some(AliasTarget::Elsewhere(key, names))
         })
     })
 }
@@ -216,5 +221,5 @@ pub fn add_tables(vocabulary: &Vocabulary, kind: &Kind, all: &mut Vec<&'static S
 pub fn synonyms(
     vocabulary: &Vocabulary,
 ) -> impl Iterator<Item = &'static (&'static [&'static str], &'static [&'static str])> {
-    OTHER_WORDS.iter().chain(vocabulary.synonyms.iter().copied().flatten())
+    ALIASES.iter().chain(vocabulary.synonyms.iter().copied().flatten())
 }

@@ -1,8 +1,8 @@
 //! The state of lowering a file to a plan, and the helpers that all keyword readers share.
 
-use crate::diagnose::{Mistake, Mistakes};
+use crate::diagnose::{Diagnostic, Diagnostics};
 use crate::document::{Entry, Item, Span, Table, Toml};
-use crate::explain::Words;
+use crate::explain::Describer;
 use crate::plan::Plan;
 use crate::plugins::Plugins;
 use crate::types::{FaultRef, HostRef, KbPlan, StepRef};
@@ -16,20 +16,20 @@ use winstorm_base::{Digest, SimTime};
 pub type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
 /// The reason why a fault or step has no effect, as (message, hint), or `None` if it may have one.
-pub type Why = Option<(String, &'static str)>;
+pub type NoEffectReason = Option<(String, &'static str)>;
 
 /// The state of lowering a scenario file to a plan.
-pub struct Build<'a> {
+pub struct PlanBuilder<'a> {
     /// The plugins whose keys the scenario may use.
     pub plugins: &'a Plugins,
     pub(super) root: &'a Table,
-    pub out: &'a mut Mistakes,
+    pub out: &'a mut Diagnostics,
     pub(super) files: &'a ReadFile<'a>,
     /// The digest of the faults, steps and workloads as written, and of every file read.
-    pub(super) said: Digest,
+    pub(super) source_digest: Digest,
     pub plan: Plan,
     /// The kind of entity for each name. Subnets, routers, links and hosts share one namespace.
-    pub things: BTreeMap<String, &'static str>,
+    pub entity_kinds: BTreeMap<String, &'static str>,
     pub hosts_by_name: BTreeMap<String, HostRef>,
     pub hosts_by_computer: BTreeMap<String, HostRef>,
     /// The owner of each assigned address.
@@ -37,7 +37,7 @@ pub struct Build<'a> {
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: BTreeSet<Ipv4Addr>,
     /// The address ranges (first, last) that servers assign to clients.
-    pub(super) given_out: Vec<(Ipv4Addr, Ipv4Addr)>,
+    pub(super) address_pools: Vec<(Ipv4Addr, Ipv4Addr)>,
     /// The position at which the search for a free address resumes, by subnet.
     pub(super) next_address: Vec<u32>,
     /// The connected component of each subnet, once the links are known.
@@ -52,12 +52,12 @@ pub struct Build<'a> {
     /// punctuation.
     pub(super) plain_labels: BTreeMap<String, String>,
     /// The location of the fault or step being read.
-    pub(super) reading: Span,
+    pub(super) current_span: Span,
     /// Checks for faults and steps that may have no effect, run when the plan is complete.
-    pub(super) idle: Vec<(Span, Box<dyn Fn(&Build<'_>) -> Why>)>,
+    pub(super) no_effect_checks: Vec<(Span, Box<dyn Fn(&PlanBuilder<'_>) -> NoEffectReason>)>,
 }
 
-impl<'a> Build<'a> {
+impl<'a> PlanBuilder<'a> {
     /// Returns the entries of the top-level table `key`, which holds named entities.
     pub fn named(&self, key: &str) -> &'a [Entry] {
         &self.root.inner(key).entries
@@ -71,8 +71,8 @@ impl<'a> Build<'a> {
         items.iter().filter_map(|n| n.table().map(|t| (n, t))).collect()
     }
 
-    pub fn mistake(&mut self, span: Span, message: impl Into<String>) {
-        self.out.add(Mistake::new(span, message));
+    pub fn report_error(&mut self, span: Span, message: impl Into<String>) {
+        self.out.add(Diagnostic::new(span, message));
     }
 
     /// Reads the file that `node` names, or reports an error. `more` is appended to the note on
@@ -80,11 +80,11 @@ impl<'a> Build<'a> {
     pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
         let path = node.text()?;
         let read = (self.files)(path).map_err(|why| {
-            let mistake = Mistake::new(node.span, format!("cannot read `{path}`")).hint(why);
+            let mistake = Diagnostic::new(node.span, format!("cannot read `{path}`")).hint(why);
             let note = format!("files are looked for in the folder of the scenario{more}");
             self.out.add(mistake.note(note));
         });
-        read.ok().inspect(|bytes| self.said.fold_bytes(bytes))
+        read.ok().inspect(|bytes| self.source_digest.fold_bytes(bytes))
     }
 
     /// Returns whether `path`, relative to the scenario, is a readable file.
@@ -121,20 +121,20 @@ impl<'a> Build<'a> {
     }
 
     /// Returns a describer for the plan built so far.
-    pub fn words(&self) -> Words<'_> {
-        Words { plan: &self.plan }
+    pub fn describer(&self) -> Describer<'_> {
+        Describer { plan: &self.plan }
     }
 
     /// Claims `name` for an entity of the kind `what`. Reports an error and returns `false` if a
     /// subnet, router, link or host already has the name.
     pub(super) fn claim(&mut self, name: &str, what: &'static str, span: Span) -> bool {
-        if let Some(other) = self.things.get(name) {
+        if let Some(other) = self.entity_kinds.get(name) {
             let message = format!("the name `{name}` is already that of a {other}");
-            let mistake = Mistake::new(span, message).hint("choose another");
+            let mistake = Diagnostic::new(span, message).hint("choose another");
             self.out.add(mistake.note("subnets, routers, links and hosts share one set of names"));
             return false;
         }
-        self.things.insert(name.to_string(), what);
+        self.entity_kinds.insert(name.to_string(), what);
         true
     }
 
@@ -142,12 +142,12 @@ impl<'a> Build<'a> {
     pub(super) fn time(&mut self, table: &Table, key: &str) -> Option<SimTime> {
         let node = table.get(key)?;
         let time = values::time(node.text()?).ok()?;
-        self.in_run(time, node.span);
+        self.check_within_run(time, node.span);
         Some(time)
     }
 
     /// Reports an error if `time` is after the end of the run.
-    pub fn in_run(&mut self, time: SimTime, span: Span) {
+    pub fn check_within_run(&mut self, time: SimTime, span: Span) {
         let end = SimTime::ZERO + self.plan.duration;
         if time > end {
             let message = format!("{time} is after the end of the run");

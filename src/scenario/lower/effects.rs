@@ -1,8 +1,8 @@
 //! Warnings for steps and faults that can have no effect. The scenario still runs.
 
-use super::Build;
-use super::build::Why;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use super::build::NoEffectReason;
+use crate::diagnose::Diagnostic;
 use crate::document::Item;
 use crate::facts::{Boots, Moves};
 use crate::types::HostRef;
@@ -10,17 +10,20 @@ use crate::world_plan::Boot;
 use std::collections::BTreeMap;
 use winstorm_sim::net::LinkId;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Registers a check of the finished plan. If `why` returns a reason, a warning reports that
     /// the current fault or step has no effect.
-    pub fn idle_if(&mut self, why: impl Fn(&Build<'_>) -> Why + 'static) {
-        self.idle.push((self.reading, Box::new(why)));
+    pub fn warn_no_effect_if(
+        &mut self,
+        why: impl Fn(&PlanBuilder<'_>) -> NoEffectReason + 'static,
+    ) {
+        self.no_effect_checks.push((self.current_span, Box::new(why)));
     }
 
     /// Warns that the current step has no effect if none of the hosts `by`, which perform it, is
     /// ever on.
-    pub(super) fn idle_if_off(&mut self, by: Vec<HostRef>) {
-        self.idle_if(move |build| {
+    pub(super) fn warn_if_never_on(&mut self, by: Vec<HostRef>) {
+        self.warn_no_effect_if(move |build| {
             let name = &build.plan.hosts[by.first()?.index()].name;
             let message = format!("this step does nothing: `{name}` is never on");
             let hint = "boot it in a step before, or name another host";
@@ -28,11 +31,12 @@ impl Build<'_> {
         });
     }
 
-    pub(super) fn without_effect(&mut self) {
+    pub(super) fn report_no_effect(&mut self) {
         // If there are several reasons for one location, report the last.
-        let all = self.idle.iter().filter_map(|(place, why)| Some((*place, why(self)?)));
+        let all =
+            self.no_effect_checks.iter().filter_map(|(place, why)| Some((*place, why(self)?)));
         for (place, (message, hint)) in all.collect::<BTreeMap<_, _>>() {
-            self.out.remark(Mistake::new(place, message).hint(hint));
+            self.out.warn(Diagnostic::new(place, message).hint(hint));
         }
     }
 
@@ -45,14 +49,14 @@ impl Build<'_> {
 
     /// Returns the links that a fault names, and their description. Warns if each link has no host
     /// on one of its sides.
-    pub fn hit_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
+    pub fn target_links(&mut self, node: &Item) -> (Vec<LinkId>, String) {
         let names = Vec::from_iter(self.plan.links.iter().map(|link| link.name.clone()));
         let links = Vec::from_iter(self.refs(node, "link", &names).into_iter().map(LinkId));
         let named = Vec::from_iter(links.iter().map(|link| &*names[link.index()])).join(", ");
         let same = links.clone();
-        self.idle_if(move |build| {
+        self.warn_no_effect_if(move |build| {
             let message = "this fault does nothing: no host stands behind the link".to_string();
-            let all_blind = same.iter().all(|link| build.is_blind(*link));
+            let all_blind = same.iter().all(|link| build.is_dead_end(*link));
             all_blind.then_some((message, "nobody's packets cross it"))
         });
         (links, format!("link {named}"))
@@ -60,7 +64,7 @@ impl Build<'_> {
 
     /// Returns whether one side of `link` has no hosts. Always `false` if any host moves during the
     /// run.
-    fn is_blind(&self, link: LinkId) -> bool {
+    fn is_dead_end(&self, link: LinkId) -> bool {
         if self.plan.facts::<Moves>().next().is_some() {
             return false;
         }

@@ -1,8 +1,8 @@
 //! Lowers expectations: what must hold, and when.
 
-use super::Build;
-use crate::check::says;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::check::has_key_or_misspelling;
+use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::language::EXPECT;
@@ -13,10 +13,10 @@ use crate::values;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     pub(super) fn expects(&mut self) {
         for (node, table) in self.listed("expect") {
-            let condition = self.word(table, |p| p.conditions);
+            let condition = self.read_first_keyword(table, |p| p.conditions);
             let kind = self.expect_kind(node, table);
             if let (Some(condition), Some((name, kind))) = (condition, kind) {
                 let lookups_min = table.count("lookups_min");
@@ -39,7 +39,7 @@ impl Build<'_> {
             let kind = self.goal(node, table);
             return Some((name.to_string(), kind?));
         }
-        if !says(self.plugins.vocabulary(), table, "goal", &EXPECT) {
+        if !has_key_or_misspelling(self.plugins.vocabulary(), table, "goal", &EXPECT) {
             self.misplaced(
                 table,
                 &["after", "within", "stays"],
@@ -62,7 +62,7 @@ impl Build<'_> {
         let from = moment(self, "from").unwrap_or(Moment::At(SimTime::ZERO));
         let end = SimTime::ZERO + self.plan.duration;
         let until = moment(self, "until").unwrap_or(Moment::At(end));
-        if let (Some(begins), Some(node)) = (self.when(from), table.get("from"))
+        if let (Some(begins), Some(node)) = (self.time_bounds(from), table.get("from"))
             && begins.earliest >= end
             // A time after the end has already been reported.
             && !matches!(from, Moment::At(at) if at > end)
@@ -71,12 +71,12 @@ impl Build<'_> {
             let hint = format!("the run ends at {end}");
             self.out.refuse(node.span, message, hint);
         }
-        if let (Some(begins), Some(ends)) = (self.when(from), self.when(until))
+        if let (Some(begins), Some(ends)) = (self.time_bounds(from), self.time_bounds(until))
             && let Some(node) = table.get("until")
             && ends.latest <= begins.earliest
             && !ends.repeats
         {
-            self.mistake(node.span, "it ends before it begins");
+            self.report_error(node.span, "it ends before it begins");
         }
         Period { from, until }
     }
@@ -91,14 +91,14 @@ impl Build<'_> {
         // Read `after` first, so that one error does not hide another.
         let after = table.get("after").map_or(Some(Moment::At(SimTime::ZERO)), |n| self.moment(n));
         let Some(within_node) = table.get("within") else {
-            let mistake = Mistake::new(self.label_span(node, table), "a goal needs a deadline");
+            let mistake = Diagnostic::new(self.label_span(node, table), "a goal needs a deadline");
             self.out.add(mistake.note("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
         let within = values::duration(within_node.text()?).ok()?;
         let after = after?;
         let stays = table.parse("stays", values::duration);
-        self.deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
+        self.check_deadline(after, within + stays.unwrap_or(SimDuration::ZERO), within_node);
         if table.get("measure").is_some() {
             self.misplaced(table, &["goal"], "a measure is of the whole run: write `always`");
         }
@@ -124,7 +124,7 @@ impl Build<'_> {
             self.out.refuse(table.start(), message, format!("add {high} or {low}"));
         }
         if within.at_least.zip(within.at_most).is_some_and(|(from, to)| from > to) {
-            self.mistake(table.span(high), format!("`{high}` is below `{low}`"));
+            self.report_error(table.span(high), format!("`{high}` is below `{low}`"));
         }
         within
     }

@@ -1,8 +1,8 @@
 //! Lowers faults: what fails, when, and for how long.
 
-use super::Build;
-use crate::check::says;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::check::has_key_or_misspelling;
+use crate::diagnose::Diagnostic;
 use crate::document::{Item, Table, Toml};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::grammar::Vocabulary;
@@ -12,19 +12,19 @@ use crate::types::FaultRef;
 use crate::values;
 use winstorm_base::SimTime;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     pub fn faults(&mut self) {
-        for (node, bundle) in self.one_by_one("fault") {
+        for (node, bundle) in self.expand_bundles("fault") {
             let Some(table) = node.table() else { continue };
-            self.reading = node.span;
-            let what = self.word(table, |p| p.faults);
+            self.current_span = node.span;
+            let what = self.read_first_keyword(table, |p| p.faults);
             let schedule = self.schedule(&node, table);
             let lasts = table.parse("lasts", values::range);
             if let (Some(lasts), Some(node)) = (lasts, table.get("lasts")) {
                 if lasts.high.is_zero() {
-                    self.mistake(node.span, "a fault lasts longer than 0");
+                    self.report_error(node.span, "a fault lasts longer than 0");
                 }
-                self.within_run(lasts.low, node);
+                self.check_duration_fits_run(lasts.low, node);
                 let begins = match schedule {
                     Some(FaultSchedule::At(at) | FaultSchedule::Between(at, _)) => at,
                     _ => SimTime::ZERO,
@@ -32,12 +32,12 @@ impl Build<'_> {
                 let end = SimTime::ZERO + self.plan.duration;
                 if begins < end && begins + lasts.low > end && lasts.low <= self.plan.duration {
                     let heals = begins + lasts.low;
-                    let warning = Mistake::new(node.span, "this fault outlives the run");
-                    self.out.remark(warning.hint(format!("it would end at {heals}, not before")));
+                    let warning = Diagnostic::new(node.span, "this fault outlives the run");
+                    self.out.warn(warning.hint(format!("it would end at {heals}, not before")));
                 }
             }
             let family = self.family(table);
-            let made = made_label(self.plugins.vocabulary(), table);
+            let made = default_label(self.plugins.vocabulary(), table);
             let label = table.text("label").map(str::to_string).unwrap_or(made);
             let (Some(what), Some(schedule)) = (what, schedule) else {
                 // Register the label anyway, so that an `after` that refers to it causes no second
@@ -45,7 +45,7 @@ impl Build<'_> {
                 self.fault_labels.entry(label).or_insert(FaultRef(u32::MAX));
                 continue;
             };
-            let label = self.free_label(label, table);
+            let label = self.unique_label(label, table);
             self.plain_labels.insert(slug(&label), label.clone());
             self.fault_labels.insert(label.clone(), FaultRef(self.plan.faults.len() as u32));
             let background = table.text("background").map(str::to_string);
@@ -55,24 +55,24 @@ impl Build<'_> {
     }
 
     /// Returns whether a fault of the file is missing from the plan because it has an error.
-    pub(super) fn has_unread_faults(&self) -> bool {
+    pub(super) fn has_invalid_faults(&self) -> bool {
         self.fault_labels.values().any(|fault| fault.0 == u32::MAX)
     }
 
     /// Returns a label that is unique, also in the form used in metric names. A duplicate derived
     /// label gets a number; a duplicate explicit label is an error.
-    fn free_label(&mut self, label: String, table: &Table) -> String {
+    fn unique_label(&mut self, label: String, table: &Table) -> String {
         let node = table.get("label");
         if let Some(node) = node.filter(|_| slug(&label).is_empty()) {
-            self.mistake(
+            self.report_error(
                 node.span,
                 "a label needs a letter or a digit: measures are named after it",
             );
         }
-        let Some(twin) = self.labelled_like(&label) else { return label };
+        let Some(twin) = self.find_similar_label(&label) else { return label };
         if let Some(node) = node {
             let mistake =
-                Mistake::new(node.span, format!("another fault is labelled `{twin}` already"));
+                Diagnostic::new(node.span, format!("another fault is labelled `{twin}` already"));
             self.out.add(mistake.hint(match twin == label {
                 true => "choose another label".to_string(),
                 false => {
@@ -81,11 +81,11 @@ impl Build<'_> {
             }));
         }
         let numbered = (2u32..).map(|n| format!("{label} ({n})"));
-        numbered.into_iter().find(|l| self.labelled_like(l).is_none()).unwrap_or(label)
+        numbered.into_iter().find(|l| self.find_similar_label(l).is_none()).unwrap_or(label)
     }
 
     /// Returns the existing fault or step label that equals `label`, ignoring case and punctuation.
-    pub fn labelled_like(&self, label: &str) -> Option<String> {
+    pub fn find_similar_label(&self, label: &str) -> Option<String> {
         let same = self.fault_labels.contains_key(label) || self.step_labels.contains_key(label);
         same.then(|| label.to_string()).or_else(|| self.plain_labels.get(&slug(label)).cloned())
     }
@@ -94,21 +94,21 @@ impl Build<'_> {
         let at = self.start(table, "at");
         let between = table.get("between").and_then(|n| {
             let range = n.text().and_then(|t| values::time_range(t).ok())?;
-            self.in_run(range.1, n.span);
+            self.check_within_run(range.1, n.span);
             Some(range)
         });
         let every = table.parse("every", values::range);
         let until = self.time(table, "until");
         if let (Some(first), Some(second)) = (table.get("at"), table.get("between")) {
             let span = first.span.max(second.span);
-            self.mistake(span, "a fault takes only one of `at` and `between`");
+            self.report_error(span, "a fault takes only one of `at` and `between`");
         }
         if let (Some(until_node), None) = (table.get("until"), table.get("every")) {
             self.out.refuse(until_node.span, "`until` belongs to `every`", "use `lasts` instead");
         }
         if let (Some(node), Some(every)) = (table.get("every"), every) {
             if every.low.is_zero() {
-                self.mistake(node.span, "the gap must be longer than 0");
+                self.report_error(node.span, "the gap must be longer than 0");
             }
             let first = at.unwrap_or(SimTime::ZERO + every.low);
             let until = until.unwrap_or(SimTime::ZERO + self.plan.duration);
@@ -124,9 +124,9 @@ impl Build<'_> {
         }
         if !["at", "between", "every"]
             .iter()
-            .any(|key| says(self.plugins.vocabulary(), table, key, &FAULT))
+            .any(|key| has_key_or_misspelling(self.plugins.vocabulary(), table, key, &FAULT))
         {
-            let mistake = Mistake::new(self.label_span(node, table), "this fault has no time");
+            let mistake = Diagnostic::new(self.label_span(node, table), "this fault has no time");
             self.out.add(
                 mistake.note("write at = \"09:00\", between = \"09:00..17:00\" or every = \"2h\""),
             );
@@ -141,8 +141,8 @@ impl Build<'_> {
 }
 
 /// Derives a label from a fault's keyword and target, such as `power_cut wins-a`.
-pub fn made_label(vocabulary: &Vocabulary, table: &Table) -> String {
-    let Some(entry) = table.entries.iter().find(|e| !FAULT.is_beside(&e.key)) else {
+pub fn default_label(vocabulary: &Vocabulary, table: &Table) -> String {
+    let Some(entry) = table.entries.iter().find(|e| !FAULT.is_common_key(&e.key)) else {
         return "fault".to_string();
     };
     let texts = |node: &Item| -> String {

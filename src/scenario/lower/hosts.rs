@@ -1,11 +1,11 @@
 //! Lowers hosts: expands templates, assigns addresses, and collects the settings that the hosts of
 //! an entry share into groups.
 
-use super::Build;
-use super::names::in_capitals;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use super::names::netbios_uppercase;
+use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Table, Toml};
-use crate::expand::{Expanded, label};
+use crate::expand::{ExpandedName, label};
 use crate::language::{CPU_PARAMETERS, DISK_PARAMETERS};
 use crate::plugins::Plugins;
 use crate::types::{GroupRef, HostRef};
@@ -13,12 +13,12 @@ use crate::values;
 use crate::world_plan::{Boot, ClockPlan, GroupPlan, HostPlan, HostProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_base::figures::so_many;
+use winstorm_base::figures::pluralize;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     pub(super) fn hosts(&mut self) {
         for (index, entry) in self.named("host").iter().enumerate() {
             let Some(mut names) = self.template(&entry.key, entry.key_span) else { continue };
@@ -26,7 +26,7 @@ impl Build<'_> {
             if let (Some(count), Some(node)) = (table.count("count"), table.get("count")) {
                 if count > names.len() as u64 {
                     let message = format!("`{}` stands for {} hosts only", entry.key, names.len());
-                    self.mistake(node.span, message);
+                    self.report_error(node.span, message);
                 }
                 names.truncate(usize::try_from(count).unwrap_or(usize::MAX).max(1));
             }
@@ -37,7 +37,7 @@ impl Build<'_> {
             let Some(subnet) = subnet else { continue };
             let group = group(self.plugins, entry, table);
             for (n, made) in names.iter().enumerate() {
-                if n == 0 || group.is_apart {
+                if n == 0 || group.is_individual {
                     self.plan.groups.push(group.clone());
                     self.group_entries.push(index);
                 }
@@ -46,13 +46,13 @@ impl Build<'_> {
         }
     }
 
-    fn add_host(&mut self, entry: &Entry, made: &Expanded, count: usize, subnet: SubnetId) {
+    fn add_host(&mut self, entry: &Entry, made: &ExpandedName, count: usize, subnet: SubnetId) {
         let (table, group) = (entry.node.keys(), GroupRef(self.plan.groups.len() as u32 - 1));
         if !self.claim(&made.name, "host", entry.key_span) {
             return;
         }
         let fill = |text: &str| text.replace("{n}", &made.number);
-        let computer = in_capitals(&table.text("computer").map_or(made.name.clone(), fill));
+        let computer = netbios_uppercase(&table.text("computer").map_or(made.name.clone(), fill));
         let span = table.span_or("computer", entry.key_span);
         let host = HostRef(self.plan.hosts.len() as u32);
         if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
@@ -60,7 +60,7 @@ impl Build<'_> {
         } else if let Some(other) = self.hosts_by_computer.get(&computer) {
             let other = &self.plan.hosts[other.index()].name;
             let message = format!("computer name {computer} is already that of host `{other}`");
-            let mistake = Mistake::new(span, message);
+            let mistake = Diagnostic::new(span, message);
             let hint = if count > 1 { "use {n} in it" } else { "choose another" };
             self.out.add(mistake.hint(hint));
         }
@@ -69,7 +69,7 @@ impl Build<'_> {
             Some(node) => {
                 let range = node.text().and_then(|t| values::time_range(t).ok());
                 let (low, high) = range.unwrap_or_default();
-                self.in_run(high, node.span);
+                self.check_within_run(high, node.span);
                 Boot::Between { low, high }
             }
             None => Boot::Between { low: SimTime::ZERO, high: SimTime::ZERO },
@@ -95,7 +95,8 @@ impl Build<'_> {
     pub(super) fn assign_addresses(&mut self) {
         for (table, hosts) in self.hosts_by_entry() {
             let Some(node) = table.get("address") else { continue };
-            let addresses = self.address_each(node, hosts.len(), table.get("count").is_some());
+            let addresses =
+                self.addresses_for_hosts(node, hosts.len(), table.get("count").is_some());
             for (host, address) in hosts.iter().map(|host| host.index()).zip(addresses) {
                 let (subnet, owner) = self.owner_of(host);
                 if !self.take_address(subnet, address, &owner, node.span) {
@@ -105,15 +106,20 @@ impl Build<'_> {
             }
         }
         self.interfaces(true);
-        self.address_routers();
-        self.address_others();
+        self.assign_router_addresses();
+        self.assign_remaining_addresses();
         self.interfaces(false);
     }
 
     /// Returns one address for each of `hosts` hosts, counting up from a single address or taken
     /// from a list of addresses and ranges. `may_be_more` allows the list to have surplus
     /// addresses.
-    pub fn address_each(&mut self, node: &Item, hosts: usize, may_be_more: bool) -> Vec<Ipv4Addr> {
+    pub fn addresses_for_hosts(
+        &mut self,
+        node: &Item,
+        hosts: usize,
+        may_be_more: bool,
+    ) -> Vec<Ipv4Addr> {
         if !matches!(node.value, Toml::List(_)) {
             let first = node.text().and_then(|text| values::address(text).ok());
             return first
@@ -137,7 +143,7 @@ impl Build<'_> {
         }
         if listed < hosts as u64 || listed > hosts as u64 && !may_be_more {
             let message =
-                format!("{} for {}", so_many(listed, "address"), so_many(hosts as u64, "host"));
+                format!("{} for {}", pluralize(listed, "address"), pluralize(hosts as u64, "host"));
             self.out.refuse(node.span, message, "list one for each");
         }
         all
@@ -148,15 +154,16 @@ impl Build<'_> {
         (host.subnet, format!("host `{}`", host.name))
     }
 
-    fn address_others(&mut self) {
+    fn assign_remaining_addresses(&mut self) {
         let mut entries = self.hosts_by_entry();
-        let ranges =
-            entries.iter().flat_map(|(host, _)| self.plugins.iter().map(|p| (p.gives_out)(host)));
-        self.given_out = ranges.flatten().collect();
+        let ranges = entries
+            .iter()
+            .flat_map(|(host, _)| self.plugins.iter().map(|p| (p.address_pools)(host)));
+        self.address_pools = ranges.flatten().collect();
         // Skip hosts with an explicit address (any failure has been reported) and hosts that obtain
         // one at run time.
         entries.retain(|(host, _)| {
-            host.get("address").is_none() && !self.plugins.iter().any(|p| (p.brings_address)(host))
+            host.get("address").is_none() && !self.plugins.iter().any(|p| (p.obtains_address)(host))
         });
         let mut full: Vec<bool> = vec![false; self.plan.subnets.len()];
         for host in entries.into_iter().flat_map(|(_, hosts)| hosts) {
@@ -197,7 +204,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
         cpu: CPU_PARAMETERS.read(Some(table.inner("cpu")), GroupPlan::CPU),
         disk: DISK_PARAMETERS.read(Some(table.inner("disk")), DiskParams::default()),
         boot_takes: table.parse("boot_takes", values::range).unwrap_or(GroupPlan::BOOT_TAKES),
-        is_apart: plugins.setups().any(|setup| setup.sets_apart(table)),
+        is_individual: plugins.setups().any(|setup| setup.configures_individually(table)),
         are_clients: false,
         registry: Vec::new(),
         programs: Vec::new(),
@@ -206,7 +213,7 @@ pub(super) fn group(plugins: &Plugins, entry: &Entry, table: &Table) -> GroupPla
 
 /// Returns the operating system version that `word` names.
 fn profile(word: &str) -> HostProfile {
-    if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.word == word) {
+    if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.keyword == word) {
         return HostProfile::Later(later);
     }
     match values::version(word) {

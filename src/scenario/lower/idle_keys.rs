@@ -1,14 +1,14 @@
 //! Warnings for keys that have no effect because what they configure is absent. The scenario still
 //! runs.
 
-use super::Build;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
 use crate::document::Table;
 use crate::types::HostRef;
 use crate::world_plan::HostPlan;
 
-impl<'a> Build<'a> {
-    pub(super) fn idle_keys(&mut self) {
+impl<'a> PlanBuilder<'a> {
+    pub(super) fn warn_ineffective_keys(&mut self) {
         for kind in ["subnet", "link"] {
             for entry in self.named(kind) {
                 let Some(table) = entry.node.table() else { continue };
@@ -16,9 +16,10 @@ impl<'a> Build<'a> {
                     ("queue", "bandwidth", "without `bandwidth` nothing waits"),
                     ("reorder_by", "reorder", "without `reorder` no packet is late"),
                 ] {
-                    if table.get(needs).is_none() && !self.changes(&format!("{kind}.{}", entry.key))
+                    if table.get(needs).is_none()
+                        && !self.is_varied(&format!("{kind}.{}", entry.key))
                     {
-                        self.no_effect(table, key, why);
+                        self.warn_no_effect(table, key, why);
                     }
                 }
             }
@@ -26,19 +27,19 @@ impl<'a> Build<'a> {
         for (host, table) in self.unchanging_hosts() {
             let HostPlan { name, has_server, .. } = self.plan.hosts[host.index()].clone();
             if !has_server && !self.plan.has_registry(host) {
-                self.no_effect(table, "disk", &format!("`{name}` writes nothing to it"));
+                self.warn_no_effect(table, "disk", &format!("`{name}` writes nothing to it"));
             }
             if !has_server {
                 let why = format!("`{name}` runs no server, and only that takes time");
-                self.no_effect(table, "cpu", &why);
+                self.warn_no_effect(table, "cpu", &why);
             }
         }
     }
 
     /// Warns that `key` has no effect, if `table` contains it.
-    pub fn no_effect(&mut self, table: &Table, key: &str, why: &str) {
+    pub fn warn_no_effect(&mut self, table: &Table, key: &str, why: &str) {
         if let Some(span) = table.key_span(key) {
-            self.out.remark(Mistake::new(span, format!("`{key}` has no effect: {why}")));
+            self.out.warn(Diagnostic::new(span, format!("`{key}` has no effect: {why}")));
         }
     }
 
@@ -47,14 +48,14 @@ impl<'a> Build<'a> {
     pub fn unchanging_hosts(&self) -> Vec<(HostRef, &'a Table)> {
         let mut all = self.first_hosts();
         all.retain(|(host, _)| {
-            !self.changes(&format!("host.{}", self.plan.group_of(*host).template))
+            !self.is_varied(&format!("host.{}", self.plan.group_of(*host).template))
         });
         all
     }
 
     /// Returns whether another variant of the scenario may change the value at `path`. A key that
     /// is ineffective here may have an effect in that variant.
-    pub fn changes(&self, path: &str) -> bool {
+    pub fn is_varied(&self, path: &str) -> bool {
         let texts = |table: &Table| -> Vec<String> {
             let inner = table.entries.iter().filter_map(|entry| entry.node.table());
             let inner = inner.flat_map(|inner| inner.entries.iter().map(|entry| entry.key.clone()));

@@ -1,16 +1,16 @@
 //! Lowers the services that plugins install on hosts and routers.
 
-use super::Build;
+use super::PlanBuilder;
 use super::hosts::group;
 use crate::document::{Entry, Table};
-use crate::installed::{Installed, InstalledPlan};
+use crate::installed::{InstalledPlan, InstalledService};
 use crate::setup::ReadPass;
 use crate::types::{DurationRange, GroupRef, HostRef};
-use crate::word::Of;
+use crate::word::KeywordSelector;
 use crate::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_sim::AdapterSpec;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Creates a host with the router's addresses if the router's entry configures a service, since
     /// routers themselves run none.
     fn host_of_router(&mut self, entry: &Entry) -> Option<HostRef> {
@@ -38,7 +38,7 @@ impl Build<'_> {
     }
 
     /// Runs one read pass for every plugin.
-    pub(super) fn pass(&mut self, pass: ReadPass) {
+    pub(super) fn run_read_pass(&mut self, pass: ReadPass) {
         self.plugins.setups().for_each(|setup| setup.read(self, pass));
     }
 
@@ -55,7 +55,12 @@ impl Build<'_> {
         }
     }
 
-    fn installed_on(&mut self, table: &Table, of: Of<Installed>, hosts: Vec<HostRef>) {
+    fn installed_on(
+        &mut self,
+        table: &Table,
+        of: KeywordSelector<InstalledService>,
+        hosts: Vec<HostRef>,
+    ) {
         for entry in &table.entries {
             let Some(word) = self.plugins.keywords(of).find(|word| word.key.name == entry.key)
             else {
@@ -63,7 +68,7 @@ impl Build<'_> {
             };
             self.installing.clone_from(&hosts);
             // An entry with an error may have produced no hosts.
-            if let Some(what) = self.read_word(word, entry).filter(|_| !hosts.is_empty()) {
+            if let Some(what) = self.read_keyword(word, entry).filter(|_| !hosts.is_empty()) {
                 for host in &hosts {
                     self.plan.hosts[host.index()].has_server |= what.is_server;
                 }

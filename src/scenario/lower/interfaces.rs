@@ -1,6 +1,6 @@
 //! Lowers the additional adapters of hosts, such as those on a cluster interconnect.
 
-use super::Build;
+use super::PlanBuilder;
 use crate::document::{Item, Span, Toml, text_node};
 use crate::types::HostRef;
 use crate::values;
@@ -11,7 +11,7 @@ use winstorm_sim::AdapterSpec;
 /// had slots for.
 const INTERFACES_MAX: usize = 16;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Adds the adapters that have explicit addresses (if `given`), or those that do not. The hosts
     /// of a template count up from an explicit address; other adapters get the next free address.
     pub(super) fn interfaces(&mut self, given: bool) {
@@ -46,7 +46,7 @@ impl Build<'_> {
             let plan = &self.plan.hosts[host];
             if plan.address_on(subnet).is_some() {
                 let message = format!("host `{}` is on subnet `{name}` already", plan.name);
-                self.mistake(span, message);
+                self.report_error(span, message);
                 return;
             }
             let owner = format!("host `{}`", plan.name);
@@ -56,7 +56,7 @@ impl Build<'_> {
                     self.take_address(subnet, address, &owner, node.span).then_some(address)
                 }
                 (Some(_), None) => None, // which has been reported
-                (None, _) => self.needs_address(subnet, &owner, span),
+                (None, _) => self.require_free_address(subnet, &owner, span),
             };
             let Some(address) = found else { return };
             self.plan.hosts[host].interfaces.push(AdapterSpec { subnet, address, bound: true });

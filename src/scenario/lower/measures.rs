@@ -1,27 +1,27 @@
 //! Checks the metrics that expectations name: the metric must exist, the scenario must be able to
 //! record it, and the limit must have its unit.
 
-use super::Build;
-use crate::condition::Measured;
-use crate::diagnose::{Basis, Mistake, listed, nearest};
+use super::PlanBuilder;
+use crate::condition::MetricCondition;
+use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Table};
 use crate::fault::{FaultPlan, FaultSchedule};
 use crate::limits::{Figure, Limit, LimitValue};
-use crate::metrics::definition::{Definition, Needs, slug};
+use crate::metrics::definition::{MetricDefinition, MetricRequirement, slug};
 use crate::types::Span;
 use crate::values;
 
 /// The maximum number of placeholder values listed in a diagnostic.
 const LISTED: usize = 12;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Reads a metric and its limits.
-    pub fn measure(&mut self, table: &Table) -> Option<Measured> {
+    pub fn metric(&mut self, table: &Table) -> Option<MetricCondition> {
         let node = table.get("name")?;
         let name = node.text()?;
         let figure = table.value("figure").unwrap_or_default();
         let said = self.bounds(table, "a measure", table.start());
-        let definition = self.measure_named(name, node)?;
+        let definition = self.metric_named(name, node)?;
         if let (false, Some(node)) = (definition.each, table.get("figure")) {
             let message = format!("`{name}` is one number");
             self.out.refuse(node.span, message, "it has no other figures: leave `figure` out");
@@ -35,7 +35,7 @@ impl Build<'_> {
             at_least,
             at_most: self.limit(said.at_most, table.span("at_most"), &what, unit),
         };
-        Some(Measured {
+        Some(MetricCondition {
             definition: self.plugins.catalogue().find(&name),
             name: name.to_string(),
             figure,
@@ -66,36 +66,43 @@ impl Build<'_> {
 
     /// Returns the definition of the metric `name`. Reports an error if the name is unknown or the
     /// scenario can never record it.
-    fn measure_named(&mut self, name: &str, node: &Item) -> Option<&'static Definition> {
-        let fits = |definition: &&Definition| {
-            definition.parts(name).is_some_and(|parts| self.are_there(definition, &parts))
+    fn metric_named(&mut self, name: &str, node: &Item) -> Option<&'static MetricDefinition> {
+        let fits = |definition: &&MetricDefinition| {
+            definition.parts(name).is_some_and(|parts| self.placeholders_exist(definition, &parts))
         };
         if let Some(definition) = self.plugins.catalogue().metrics().find(fits) {
             let parts = definition.parts(name).unwrap_or_default();
-            let faults: Vec<_> = self.faults_called(parts.first().unwrap_or(&"")).collect();
+            let faults: Vec<_> = self.faults_named(parts.first().unwrap_or(&"")).collect();
             let lacks = match definition.needs {
-                Needs::Change => self.plan.impact_since.is_none().then_some("it has no `impact`"),
-                Needs::LookUps => (!self.plan.has_lookups()).then_some("nobody looks a name up"),
-                needs @ (Needs::Withholding | Needs::Exceeding) => {
+                MetricRequirement::Change => {
+                    self.plan.impact_since.is_none().then_some("it has no `impact`")
+                }
+                MetricRequirement::LookUps => {
+                    (!self.plan.has_lookups()).then_some("nobody looks a name up")
+                }
+                needs @ (MetricRequirement::Withholding | MetricRequirement::Exceeding) => {
                     let swarm = self.plan.swarm.as_ref().filter(|swarm| !swarm.budgets.is_empty());
                     swarm
-                        .is_none_or(|swarm| swarm.withholds != (needs == Needs::Withholding))
+                        .is_none_or(|swarm| {
+                            swarm.withholds != (needs == MetricRequirement::Withholding)
+                        })
                         .then_some("it has no swarm with such a budget")
                 }
-                needs => {
-                    self.plugins.setups().find_map(|setup| setup.lacks(&self.plan, needs, &faults))
-                }
+                needs => self
+                    .plugins
+                    .setups()
+                    .find_map(|setup| setup.missing_for_metric(&self.plan, needs, &faults)),
             };
             if let Some(why) = lacks {
                 let message = format!("this scenario never measures `{name}`");
-                let mistake = Mistake::new(node.span, message).hint(why);
+                let mistake = Diagnostic::new(node.span, message).hint(why);
                 self.out.add(mistake.based_on(Basis::Scenario));
             }
             return Some(definition);
         }
-        let known = self.measure_names();
+        let known = self.metric_names();
         let near = nearest(name, known.iter().map(String::as_str));
-        let mistake = Mistake::new(node.span, format!("unknown measure `{name}`")).suggest(near);
+        let mistake = Diagnostic::new(node.span, format!("unknown measure `{name}`")).suggest(near);
         // If the name fits a pattern, the valid values of its placeholders help more than the full
         // list.
         let pattern = self
@@ -104,7 +111,7 @@ impl Build<'_> {
             .find(name)
             .filter(|definition| definition.parts(name).is_some());
         let mistake = match pattern {
-            Some(definition) => mistake.note(self.things_of(definition)),
+            Some(definition) => mistake.note(self.describe_placeholders(definition)),
             None => mistake,
         };
         self.out.add(mistake.note("`winstorm measures` lists all, with what they mean"));
@@ -112,9 +119,9 @@ impl Build<'_> {
     }
 
     /// Returns whether every placeholder value in `parts` refers to something in the scenario.
-    fn are_there(&self, definition: &Definition, parts: &[&str]) -> bool {
+    fn placeholders_exist(&self, definition: &MetricDefinition, parts: &[&str]) -> bool {
         definition.placeholders().zip(parts).all(|(what, part)| match what {
-            "LABEL" => self.faults_called(part).next().is_some(),
+            "LABEL" => self.faults_named(part).next().is_some(),
             "ID" => part
                 .parse::<u16>()
                 .is_ok_and(|id| self.plugins.catalogue().events().iter().any(|e| e.id == id)),
@@ -125,7 +132,7 @@ impl Build<'_> {
 
     /// Returns the faults that `part` of a metric name refers to: a label, followed by the
     /// occurrence number if the fault repeats.
-    fn faults_called<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
+    fn faults_named<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
         self.plan.faults.iter().filter(move |fault| {
             let Some(rest) = part.strip_prefix(slug(&fault.label).as_str()) else { return false };
             match fault.schedule {
@@ -138,7 +145,7 @@ impl Build<'_> {
     }
 
     /// Returns the names of the metrics that this scenario could record.
-    fn measure_names(&self) -> Vec<String> {
+    fn metric_names(&self) -> Vec<String> {
         let mut names = Vec::new();
         for definition in self.plugins.catalogue().metrics() {
             let mut words = definition.placeholders();
@@ -156,7 +163,7 @@ impl Build<'_> {
 
     /// Returns the possible values of the uppercase placeholder `word`, or `None` if they cannot be
     /// listed.
-    fn things(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(&self, word: &str, within: Option<&str>) -> Option<Vec<String>> {
         match word {
             "FAMILY" => Some(
                 self.plan
@@ -166,25 +173,28 @@ impl Build<'_> {
                     .map(|it| it.name.clone())
                     .collect(),
             ),
-            "LABEL" => Some(self.plan.faults.iter().map(part_of).collect()),
-            _ => self.plugins.setups().find_map(|setup| setup.measured(&self.plan, word, within)),
+            "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
+            _ => self
+                .plugins
+                .setups()
+                .find_map(|setup| setup.placeholder_values(&self.plan, word, within)),
         }
     }
 
     /// Returns the values of the placeholder `word` as they appear in a name whose first
     /// placeholder is `first`. An optional placeholder with only one value is omitted.
-    fn parts_for(&self, definition: &Definition, word: &str, first: &str) -> Vec<String> {
+    fn parts_for(&self, definition: &MetricDefinition, word: &str, first: &str) -> Vec<String> {
         let within = Some(first).filter(|first| !first.is_empty());
-        let all = self.things(word, within).unwrap_or_default();
+        let all = self.placeholder_values(word, within).unwrap_or_default();
         let is_left_out = all.len() == 1 && definition.name.contains(&format!("{word}?"));
         if is_left_out { vec![String::new()] } else { all }
     }
 
     /// Describes the values that the placeholders of `definition` can take in this scenario.
-    fn things_of(&self, definition: &Definition) -> String {
+    fn describe_placeholders(&self, definition: &MetricDefinition) -> String {
         let all = definition.placeholders().map(|what| {
             let any = || vec!["a number that a machine here can log".into()];
-            let known = self.things(what, None).unwrap_or_else(any);
+            let known = self.placeholder_values(what, None).unwrap_or_else(any);
             let shown = listed(None, known.iter().map(String::as_str), LISTED);
             match known.is_empty() {
                 true => format!("{what}: the scenario has none"),
@@ -192,13 +202,13 @@ impl Build<'_> {
             }
         });
         let all: Vec<String> = all.collect();
-        format!("it is `{}`; {}", definition.shown(), all.join("; "))
+        format!("it is `{}`; {}", definition.display_pattern(), all.join("; "))
     }
 }
 
 /// Returns the text that identifies `fault` in metric names. For a repeating fault, this is its
 /// first occurrence.
-fn part_of(fault: &FaultPlan) -> String {
+fn metric_name_part(fault: &FaultPlan) -> String {
     let label = slug(&fault.label);
     match fault.schedule {
         FaultSchedule::Every { .. } => format!("{label}.1"),

@@ -25,13 +25,13 @@ mod swarm;
 mod words;
 mod workloads;
 
-pub use build::{Build, ReadFile};
-pub use faults::made_label;
-pub use names::in_capitals;
-pub use several::each_alone;
-pub use steps::made_label as made_step_label;
+pub use build::{PlanBuilder, ReadFile};
+pub use faults::default_label;
+pub use names::netbios_uppercase;
+pub use several::bundle_members;
+pub use steps::default_label as made_step_label;
 
-use super::diagnose::Mistakes;
+use super::diagnose::Diagnostics;
 use super::document::{Item, Span, Table};
 use super::plan::Plan;
 use super::setup::ReadPass;
@@ -47,14 +47,14 @@ pub fn lower(
     plugins: &Plugins,
     root: &Table,
     story: Vec<String>,
-    out: &mut Mistakes,
+    out: &mut Diagnostics,
     read_file: &ReadFile<'_>,
 ) -> Plan {
     let text = |key| root.get(key).and_then(Item::text);
     let duration = text("duration").and_then(|t| values::interval(t).ok());
     let mut plan = Plan {
         title: text("title").unwrap_or_default().to_string(),
-        story,
+        opening_comment: story,
         // An invalid duration has already been reported. Use the maximum, so that no time is also
         // reported as too late.
         duration: duration.unwrap_or(SimDuration::MAX),
@@ -66,19 +66,19 @@ pub fn lower(
         ..Plan::default()
     };
     plan.parts.of_mut().push(plugins.clone());
-    let mut build = Build {
+    let mut build = PlanBuilder {
         plugins,
         root,
         out,
         files: read_file,
-        said: Digest::default(),
+        source_digest: Digest::default(),
         plan,
-        things: BTreeMap::new(),
+        entity_kinds: BTreeMap::new(),
         hosts_by_name: BTreeMap::new(),
         hosts_by_computer: BTreeMap::new(),
         addresses: BTreeMap::new(),
         reserved: BTreeSet::new(),
-        given_out: Vec::new(),
+        address_pools: Vec::new(),
         next_address: Vec::new(),
         islands: Vec::new(),
         group_entries: Vec::new(),
@@ -86,19 +86,19 @@ pub fn lower(
         fault_labels: BTreeMap::new(),
         plain_labels: BTreeMap::new(),
         step_labels: BTreeMap::new(),
-        reading: Span::default(),
-        idle: Vec::new(),
+        current_span: Span::default(),
+        no_effect_checks: Vec::new(),
     };
     build.subnets();
     build.routers();
     build.links();
-    build.pass(ReadPass::Ground);
+    build.run_read_pass(ReadPass::BeforeHosts);
     build.hosts();
     build.assign_addresses();
     build.programs_of_hosts();
-    build.pass(ReadPass::Joined);
-    build.pass(ReadPass::Settings);
-    build.idle_registries();
+    build.run_read_pass(ReadPass::AfterHosts);
+    build.run_read_pass(ReadPass::Settings);
+    build.warn_ineffective_registries();
     build.installed();
     build.workloads();
     build.faults();
@@ -108,10 +108,10 @@ pub fn lower(
     build.probes();
     build.impact();
     build.expects();
-    build.healing();
+    build.check_swarm_convergence();
     build.kb();
-    build.without_effect();
-    build.idle_keys();
+    build.report_no_effect();
+    build.warn_ineffective_keys();
     plugins.iter().flat_map(|p| p.checks).for_each(|check| check(&mut build));
-    Plan { said: build.said.value(), ..build.plan }
+    Plan { source_digest: build.source_digest.value(), ..build.plan }
 }

@@ -1,8 +1,8 @@
 //! Lowers the moments that expectations refer to: a time, the start or end of a fault, or a step. A
 //! moment that never occurs, or occurs too late for anything to be evaluated, is an error.
 
-use super::Build;
-use crate::diagnose::{Basis, Mistake, nearest};
+use super::PlanBuilder;
+use crate::diagnose::{Basis, Diagnostic, nearest};
 use crate::document::Item;
 use crate::expectation::Moment;
 use crate::fault::{FaultPlan, FaultSchedule};
@@ -12,7 +12,7 @@ use winstorm_base::{SimDuration, SimTime};
 
 /// The range of times at which a moment can occur.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct When {
+pub(super) struct TimeBounds {
     /// The earliest possible time.
     pub earliest: SimTime,
     /// The latest possible time.
@@ -21,24 +21,24 @@ pub(super) struct When {
     pub repeats: bool,
 }
 
-impl When {
-    fn at(time: SimTime) -> When {
-        When { earliest: time, latest: time, repeats: false }
+impl TimeBounds {
+    fn at(time: SimTime) -> TimeBounds {
+        TimeBounds { earliest: time, latest: time, repeats: false }
     }
 }
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Returns the bounds on the time of `moment` that are known before the run, if any.
-    pub(super) fn when(&self, moment: Moment) -> Option<When> {
+    pub(super) fn time_bounds(&self, moment: Moment) -> Option<TimeBounds> {
         let fault = |f: FaultRef| self.plan.faults.get(f.index());
         match moment {
-            Moment::At(time) => Some(When::at(time)),
-            Moment::Step(step) => self.plan.steps.get(step.index()).map(|s| When::at(s.at)),
+            Moment::At(time) => Some(TimeBounds::at(time)),
+            Moment::Step(step) => self.plan.steps.get(step.index()).map(|s| TimeBounds::at(s.at)),
             Moment::FaultBegins(f) => Some(begin(fault(f)?)),
             Moment::FaultHeals(f) => end(fault(f)?),
             Moment::LastHeal => {
                 let ends = self.plan.faults.iter().filter_map(end);
-                ends.reduce(|a, b| When {
+                ends.reduce(|a, b| TimeBounds {
                     earliest: a.earliest.max(b.earliest),
                     latest: a.latest.max(b.latest),
                     repeats: false,
@@ -49,8 +49,8 @@ impl Build<'_> {
 
     /// Reports an error if a goal's deadline is always after the end of the run, and a warning if
     /// it can be. Such a goal is not evaluated.
-    pub(super) fn deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
-        let Some(when) = self.when(after) else { return };
+    pub(super) fn check_deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
+        let Some(when) = self.time_bounds(after) else { return };
         let end = SimTime::ZERO + self.plan.duration;
         let deadline = when.earliest + length;
         if deadline > end {
@@ -62,7 +62,7 @@ impl Build<'_> {
             let message =
                 format!("the deadline can be as late as {latest}, after the end of the run");
             let hint = "such a run does not judge it";
-            self.out.remark(Mistake::new(node.span, message).hint(hint));
+            self.out.warn(Diagnostic::new(node.span, message).hint(hint));
         }
     }
 
@@ -74,8 +74,8 @@ impl Build<'_> {
         }
         if text == "heal" {
             let any = self.plan.faults.iter().any(|fault| fault.length().is_some());
-            if !any && !self.has_unread_faults() {
-                let mistake = Mistake::new(node.span, "no fault of this scenario ever heals");
+            if !any && !self.has_invalid_faults() {
+                let mistake = Diagnostic::new(node.span, "no fault of this scenario ever heals");
                 let mistake = mistake.hint("give one `lasts`");
                 self.out.add(mistake.based_on(Basis::Faults));
             }
@@ -83,7 +83,7 @@ impl Build<'_> {
         }
         let label = text.strip_prefix("heal of ").unwrap_or(text).trim();
         if let Some(bundle) = self.plan.bundles.iter().position(|bundle| bundle.label == label) {
-            self.no_moment(bundle, label, node);
+            self.report_bundle_as_moment(bundle, label, node);
             return None;
         }
         if let Some(label) = text.strip_prefix("heal of ") {
@@ -97,7 +97,7 @@ impl Build<'_> {
         }
         match values::time(text) {
             Ok(time) => {
-                self.in_run(time, node.span);
+                self.check_within_run(time, node.span);
                 Some(Moment::At(time))
             }
             Err(_) => {
@@ -122,7 +122,7 @@ impl Build<'_> {
     fn unknown_moment(&mut self, text: &str, node: &Item) {
         let labels: Vec<&str> =
             self.fault_labels.keys().chain(self.step_labels.keys()).map(String::as_str).collect();
-        let mistake = Mistake::new(node.span, format!("unknown moment `{text}`"));
+        let mistake = Diagnostic::new(node.span, format!("unknown moment `{text}`"));
         let mistake = mistake.suggest(nearest(text, labels.iter().copied().chain(["heal"])));
         let known = match labels.is_empty() {
             true => "the scenario has no fault and no step".to_string(),
@@ -133,18 +133,18 @@ impl Build<'_> {
     }
 }
 
-fn begin(fault: &FaultPlan) -> When {
+fn begin(fault: &FaultPlan) -> TimeBounds {
     match fault.schedule {
-        FaultSchedule::At(time) => When::at(time),
-        FaultSchedule::Between(earliest, latest) => When { earliest, latest, repeats: false },
+        FaultSchedule::At(time) => TimeBounds::at(time),
+        FaultSchedule::Between(earliest, latest) => TimeBounds { earliest, latest, repeats: false },
         FaultSchedule::Every { first, until, .. } => {
-            When { earliest: first, latest: until, repeats: true }
+            TimeBounds { earliest: first, latest: until, repeats: true }
         }
     }
 }
 
 /// Returns the bounds on the end of `fault`, or `None` if it never heals.
-fn end(fault: &FaultPlan) -> Option<When> {
+fn end(fault: &FaultPlan) -> Option<TimeBounds> {
     let (begin, DurationRange { low, high }) = (begin(fault), fault.length()?);
-    Some(When { earliest: begin.earliest + low, latest: begin.latest + high, ..begin })
+    Some(TimeBounds { earliest: begin.earliest + low, latest: begin.latest + high, ..begin })
 }

@@ -1,10 +1,10 @@
 //! Resolves references to hosts (by name, pattern or selector) and to addresses.
 
-use super::Build;
-use crate::diagnose::{Basis, Mistake, listed, nearest};
+use super::PlanBuilder;
+use crate::diagnose::{Basis, Diagnostic, listed, nearest};
 use crate::document::{Item, Span, Table, text_node};
 use crate::expand;
-use crate::target::{Choose, HostTarget};
+use crate::target::{HostTarget, Selection};
 use crate::types::HostRef;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -15,11 +15,11 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// The maximum number of host names listed in a diagnostic.
 const LISTED: usize = 24;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Reads a set of hosts with an optional random selection, such as `one of wins-*`.
     pub fn target(&mut self, node: &Item) -> Option<HostTarget> {
         let mut hosts = BTreeSet::new();
-        let mut choose = Choose::All;
+        let mut choose = Selection::All;
         let mut failed = false;
         let items = node.items();
         for item in items {
@@ -28,13 +28,16 @@ impl Build<'_> {
                 self.plugins.setups().find_map(|setup| setup.target(self, text, item.span))
             {
                 if items.len() > 1 {
-                    self.mistake(item.span, "a word for nodes cannot be one of several in a list");
+                    self.report_error(
+                        item.span,
+                        "a word for nodes cannot be one of several in a list",
+                    );
                 }
                 return owner;
             }
             let (drawn, rest) = quantity(text);
-            if drawn != Choose::All && items.len() > 1 {
-                self.mistake(item.span, "a part of a set cannot be one of several in a list");
+            if drawn != Selection::All && items.len() > 1 {
+                self.report_error(item.span, "a part of a set cannot be one of several in a list");
             }
             choose = drawn;
             match self.select(rest, item.span) {
@@ -43,18 +46,21 @@ impl Build<'_> {
             }
         }
         if hosts.is_empty() && !failed {
-            self.mistake(node.span, "this names no host");
+            self.report_error(node.span, "this names no host");
         }
-        (!hosts.is_empty()).then(|| HostTarget { hosts: hosts.into_iter().collect(), choose })
+        (!hosts.is_empty())
+            .then(|| HostTarget { hosts: hosts.into_iter().collect(), selection: choose })
     }
 
     /// Reads a fixed set of hosts. A random or dynamic selection is an error.
     pub fn host_set(&mut self, node: &Item) -> Vec<HostRef> {
         let Some(target) = self.target(node) else { return Vec::new() };
-        let message = match target.choose {
-            Choose::All => return target.hosts,
-            Choose::One | Choose::Half | Choose::Count(_) => "only faults are drawn from a set",
-            Choose::Whoever(_) => "nobody owns anything before the run",
+        let message = match target.selection {
+            Selection::All => return target.hosts,
+            Selection::One | Selection::Half | Selection::Count(_) => {
+                "only faults are drawn from a set"
+            }
+            Selection::Dynamic(_) => "nobody owns anything before the run",
         };
         self.out.refuse(node.span, message, "name the hosts");
         target.hosts
@@ -63,7 +69,7 @@ impl Build<'_> {
     /// Reads the hosts of a step: names or a dynamic target. A random selection is an error.
     pub fn step_hosts(&mut self, node: &Item) -> Option<HostTarget> {
         let target = self.target(node)?;
-        if matches!(target.choose, Choose::One | Choose::Half | Choose::Count(_)) {
+        if matches!(target.selection, Selection::One | Selection::Half | Selection::Count(_)) {
             let message = "only faults are drawn from a set";
             self.out.refuse(node.span, message, "name the hosts, or say who owns what");
         }
@@ -74,7 +80,7 @@ impl Build<'_> {
     pub fn clients_in(&mut self, table: &Table) -> Option<Vec<HostRef>> {
         let node = table.get("hosts")?;
         let hosts = self.host_set(node);
-        self.plugins.setups().for_each(|setup| setup.check_workers(self, &hosts, node.span));
+        self.plugins.setups().for_each(|setup| setup.check_workload_hosts(self, &hosts, node.span));
         (!hosts.is_empty()).then_some(hosts)
     }
 
@@ -115,7 +121,7 @@ impl Build<'_> {
     }
 
     /// Expands a template to its names, or reports an error.
-    pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::Expanded>> {
+    pub(super) fn template(&mut self, text: &str, span: Span) -> Option<Vec<expand::ExpandedName>> {
         let names = expand::expand(text);
         names
             .map_err(|unfit| self.out.refuse(span, format!("bad template `{text}`"), unfit.why))
@@ -126,12 +132,12 @@ impl Build<'_> {
     pub fn means_hosts(&self, text: &str) -> bool {
         self.hosts_by_name.contains_key(text)
             || text.contains(['*', '{', ' '])
-            || self.sets().contains(&text)
+            || self.host_selectors().contains(&text)
     }
 
-    fn sets(&self) -> Vec<&'static str> {
+    fn host_selectors(&self) -> Vec<&'static str> {
         let mut sets = vec!["hosts", "clients", "subnet NAME"];
-        sets.extend(self.plugins.setups().flat_map(|setup| setup.sets(&self.plan)));
+        sets.extend(self.plugins.setups().flat_map(|setup| setup.host_selectors(&self.plan)));
         sets.sort_by_key(|set| set.ends_with("NAME"));
         sets
     }
@@ -151,9 +157,9 @@ impl Build<'_> {
                 self.plan.groups.iter().map(|g| format!("{}-*", g.label)).collect();
             nearest(text, patterns.iter().map(String::as_str)).map(str::to_string)
         });
-        let mistake = Mistake::new(span, message).suggest(near.as_deref());
+        let mistake = Diagnostic::new(span, message).suggest(near.as_deref());
         let hosts = format!("hosts: {}", listed(near.as_deref(), entries.into_iter(), LISTED));
-        let sets = format!("or a set: {}, a pattern with *", self.sets().join(", "));
+        let sets = format!("or a set: {}, a pattern with *", self.host_selectors().join(", "));
         self.out.add(mistake.note(hosts).note(sets));
     }
 
@@ -173,7 +179,8 @@ impl Build<'_> {
         let text = node.text()?;
         let server = self.plugins.setups().find_map(|setup| setup.virtual_server(&self.plan, text));
         if let Ok(address) = text.parse::<Ipv4Addr>() {
-            let host = self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has(address));
+            let host =
+                self.plan.host_refs().find(|h| self.plan.hosts[h.index()].has_address(address));
             return Some((address, host.or(server.map(|(_, server)| server))));
         }
         if let Some((address, server)) = server.filter(|_| !self.hosts_by_name.contains_key(text)) {
@@ -184,7 +191,7 @@ impl Build<'_> {
         if address.is_unspecified() && !self.plan.subnets.is_empty() {
             let message = format!("`{text}` has no address before the run");
             let hint = "others know it by its address: give it one of its own";
-            self.out.add(Mistake::new(node.span, message).hint(hint).based_on(Basis::Around));
+            self.out.add(Diagnostic::new(node.span, message).hint(hint).based_on(Basis::Around));
         }
         Some((address, Some(host)))
     }
@@ -211,32 +218,32 @@ impl Build<'_> {
 }
 
 /// Converts a computer or group name to its form on the wire: uppercase in the current code page.
-pub fn in_capitals(text: &str) -> String {
+pub fn netbios_uppercase(text: &str) -> String {
     NetbiosName::new(text, Suffix::SERVER).map_or_else(|_| text.to_string(), |name| name.text())
 }
 
 /// Splits the prefix `one of`, `half of`, `3 of` or `all` from `text`. The default is all.
-fn quantity(text: &str) -> (Choose, &str) {
+fn quantity(text: &str) -> (Selection, &str) {
     let text = text.trim();
     if let Some(rest) = text.strip_prefix("all ") {
-        return (Choose::All, rest.trim().trim_start_matches("of "));
+        return (Selection::All, rest.trim().trim_start_matches("of "));
     }
-    let Some((count, rest)) = text.split_once(" of ") else { return (Choose::All, text) };
+    let Some((count, rest)) = text.split_once(" of ") else { return (Selection::All, text) };
     match count.trim() {
-        "one" => (Choose::One, rest),
-        "half" => (Choose::Half, rest),
+        "one" => (Selection::One, rest),
+        "half" => (Selection::Half, rest),
         n => match n.parse::<u32>() {
-            Ok(n) if n > 0 => (Choose::Count(n), rest),
-            _ => (Choose::All, text),
+            Ok(n) if n > 0 => (Selection::Count(n), rest),
+            _ => (Selection::All, text),
         },
     }
 }
 
-impl Build<'_> {
-    /// Parses a NetBIOS scope, converting it to upper case if `in_capitals` is set.
+impl PlanBuilder<'_> {
+    /// Parses a NetBIOS scope, converting it to upper case if `netbios_uppercase` is set.
     pub fn netbios_scope(&mut self, node: &Item, in_capitals: bool) -> Option<ScopeId> {
         let text =
             if in_capitals { node.text()?.to_ascii_uppercase() } else { node.text()?.to_string() };
-        netbt::scope_of(&text).map_err(|why| self.mistake(node.span, why.to_string())).ok()
+        netbt::parse_scope(&text).map_err(|why| self.report_error(node.span, why.to_string())).ok()
     }
 }

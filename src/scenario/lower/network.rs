@@ -1,7 +1,7 @@
 //! Lowers subnets, routers and links, and tracks the assignment of addresses.
 
-use super::Build;
-use crate::diagnose::{Basis, Mistake};
+use super::PlanBuilder;
+use crate::diagnose::{Basis, Diagnostic};
 use crate::document::{Item, Span, Table};
 use crate::types::DurationRange;
 use crate::values;
@@ -16,7 +16,7 @@ const QUEUE_BYTES: u64 = 64 << 10;
 /// The first host number assigned in a large subnet. Lower numbers are left for routers.
 const FIRST_HOST: u32 = 10;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     pub fn subnets(&mut self) {
         for entry in self.named("subnet") {
             if !self.claim(&entry.key, "subnet", entry.key_span) {
@@ -34,7 +34,7 @@ impl Build<'_> {
             if let (Some(SubnetPlan { name, prefix: other, .. }), Some(node)) =
                 (overlap, cidr.and(node))
             {
-                self.mistake(
+                self.report_error(
                     node.span,
                     format!("{prefix} overlaps with subnet `{name}` ({other})"),
                 );
@@ -43,7 +43,7 @@ impl Build<'_> {
             self.plan.subnets.push(subnet);
         }
         if let Some(span) = self.root.key_span("host").filter(|_| self.plan.subnets.is_empty()) {
-            let mistake = Mistake::new(span, "the scenario has no subnet");
+            let mistake = Diagnostic::new(span, "the scenario has no subnet");
             self.out.add(mistake.note("write [subnet] and below it: office = \"10.1.0.0/24\""));
         }
     }
@@ -64,7 +64,7 @@ impl Build<'_> {
             for node in table.items("on") {
                 let Some(subnet) = self.subnet(node) else { continue };
                 if router.attached.iter().any(|(s, _)| *s == subnet) {
-                    self.mistake(node.span, "the router stands on this subnet already");
+                    self.report_error(node.span, "the router stands on this subnet already");
                     continue;
                 }
                 router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
@@ -74,7 +74,7 @@ impl Build<'_> {
                 let place = router.attached.iter_mut().find(|(s, _)| Some(*s) == subnet);
                 let Some((subnet, place)) = place else {
                     let message = format!("the router does not stand on `{}`", entry.key);
-                    let mistake = Mistake::new(entry.key_span, message);
+                    let mistake = Diagnostic::new(entry.key_span, message);
                     self.out.add(mistake.based_on(Basis::Around));
                     continue;
                 };
@@ -96,11 +96,11 @@ impl Build<'_> {
             let ends: Vec<RouterId> =
                 joins.items().iter().filter_map(|node| self.link_end(node)).collect();
             if joins.items().len() != 2 {
-                self.mistake(joins.span, "a link joins two routers or subnets");
+                self.report_error(joins.span, "a link joins two routers or subnets");
             }
             let &[a, b] = ends.as_slice() else { continue };
             if a == b {
-                self.mistake(joins.span, "both ends of the link are the same router");
+                self.report_error(joins.span, "both ends of the link are the same router");
             }
             let fallback = DurationRange::fixed(SimDuration::from_millis(5));
             self.plan.links.push(LinkPlan {
@@ -122,8 +122,8 @@ impl Build<'_> {
         let Some(subnet) = self.subnet_named(name) else {
             let subnets = self.plan.subnets.iter().map(|s| &s.name);
             let known = Vec::from_iter(subnets.chain(self.plan.routers.iter().map(|r| &r.name)));
-            let mistake = Mistake::new(node.span, format!("unknown subnet or router `{name}`"));
-            self.out.add(mistake.among(name, "there is", &known));
+            let mistake = Diagnostic::new(node.span, format!("unknown subnet or router `{name}`"));
+            self.out.add(mistake.suggest_among(name, "there is", &known));
             return None;
         };
         let stands_on = |r: &RouterPlan| r.attached.iter().any(|(s, _)| *s == subnet);
@@ -178,7 +178,7 @@ impl Build<'_> {
     /// Returns the index in `names` of each name that `node` lists.
     pub fn refs(&mut self, node: &Item, what: &str, names: &[String]) -> Vec<u32> {
         if node.items().is_empty() {
-            self.mistake(node.span, format!("this names no {what}"));
+            self.report_error(node.span, format!("this names no {what}"));
         }
         let none = format!("the scenario has no {what}");
         node.items().iter().filter_map(|item| self.one_of(item, what, names, &none)).collect()
@@ -190,8 +190,8 @@ impl Build<'_> {
         let text = node.text()?;
         let found = names.iter().position(|name| name == text);
         if found.is_none() {
-            let mistake = Mistake::new(node.span, format!("unknown {what} `{text}`"));
-            self.out.add(mistake.among(text, &format!("{what}s"), names).if_none(none));
+            let mistake = Diagnostic::new(node.span, format!("unknown {what} `{text}`"));
+            self.out.add(mistake.suggest_among(text, &format!("{what}s"), names).if_none(none));
         }
         found.map(|place| place as u32)
     }
@@ -231,7 +231,7 @@ impl Build<'_> {
             true => "choose another, or leave it out".to_string(),
             false => format!("hosts there have {first} to {last}"),
         };
-        self.out.add(Mistake::new(span, message).hint(hint).based_on(Basis::Around));
+        self.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Around));
         false
     }
 
@@ -247,10 +247,18 @@ impl Build<'_> {
 
     /// Assigns the next free address of the subnet `on` to `owner`, or reports at `span` that the
     /// subnet is full.
-    pub fn needs_address(&mut self, on: SubnetId, owner: &str, span: Span) -> Option<Ipv4Addr> {
+    pub fn require_free_address(
+        &mut self,
+        on: SubnetId,
+        owner: &str,
+        span: Span,
+    ) -> Option<Ipv4Addr> {
         let found = self.free_address(on, owner);
         if found.is_none() {
-            self.mistake(span, format!("subnet `{}` is full", self.plan.subnets[on.index()].name));
+            self.report_error(
+                span,
+                format!("subnet `{}` is full", self.plan.subnets[on.index()].name),
+            );
         }
         found
     }
@@ -264,14 +272,14 @@ impl Build<'_> {
         let address = all.find(|address| {
             !self.addresses.contains_key(address)
                 && !self.reserved.contains(address)
-                && !self.given_out.iter().any(|(a, b)| (a..=b).contains(&address))
+                && !self.address_pools.iter().any(|(a, b)| (a..=b).contains(&address))
         })?;
         self.addresses.insert(address, owner.to_string());
         Some(address)
     }
 
     /// Assigns the lowest free address to each router interface that has none.
-    pub fn address_routers(&mut self) {
+    pub fn assign_router_addresses(&mut self) {
         let mut routers = std::mem::take(&mut self.plan.routers);
         for RouterPlan { name, attached, .. } in &mut routers {
             for (on, address) in attached.iter_mut().filter(|(_, own)| own.is_unspecified()) {
@@ -286,7 +294,7 @@ fn medium(table: &Table, delay: DurationRange) -> MediumConfig {
     let odds = |key| table.parse(key, values::odds).unwrap_or(Odds::NEVER);
     let reorder_by = table.parse("reorder_by", values::duration);
     MediumConfig {
-        delay: table.parse("delay", values::range).unwrap_or(delay).ends(),
+        delay: table.parse("delay", values::range).unwrap_or(delay).bounds(),
         jitter: table.parse("jitter", values::duration).unwrap_or(SimDuration::ZERO),
         loss: odds("loss"),
         duplicate: odds("duplicate"),

@@ -4,8 +4,8 @@
 //! A scenario-defined program takes time to start and stop, reads its parameters, writes to the
 //! registry while it runs, and may crash.
 
-use super::Build;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
 use crate::document::{Item, Span, Table, Toml};
 use crate::registry_file::RegistryFile;
 use crate::types::{DurationRange, HostRef};
@@ -13,7 +13,8 @@ use crate::values;
 use std::sync::Arc;
 use winstorm_base::{Odds, SimDuration};
 use winstorm_registry::{
-    KeyPath, PassedOver, PathError, REG_QWORD, RegFile, RegMistake, Value as Data, reg_file_text,
+    KeyPath, PathError, REG_QWORD, RegFile, RegParseError, SkippedSections, Value as Data,
+    reg_file_text,
 };
 use winstorm_sim::shared::Flush;
 use winstorm_sim::{ProgramFile, ProgramSpec, ProgramWrite};
@@ -36,14 +37,14 @@ const KINDS: [&str; 12] = [
     "REG_QWORD",
 ];
 /// Help text on the syntax of registry data.
-const DATA: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
+const DATA_HELP: &str = "7 for a REG_DWORD, \"text\" for a REG_SZ, [\"a\", \"b\"] for a REG_MULTI_SZ, { hex = \"0a ff\" } or { expand = \"%windir%\" }";
 /// Help text on the syntax of the less common value types.
-const RARE_DATA: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \"REG_NONE\", hex = \"0a ff\" }";
+const RARE_DATA_HELP: &str = "rarer kinds: { qword = 7 }, or any kind with its bytes: { kind = \"REG_NONE\", hex = \"0a ff\" }";
 /// The maximum number of errors shown for one `.reg` text. Further errors are usually of the same
 /// kind.
-const REG_MISTAKES_SHOWN: usize = 5;
+const REG_ERRORS_SHOWN: usize = 5;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Reads the path of a registry key, relative to HKLM.
     pub fn registry_key(&mut self, node: &Item) -> Option<KeyPath> {
         let text = node.text()?;
@@ -59,7 +60,7 @@ impl Build<'_> {
             _ => None,
         };
         let meant = meant.filter(|meant| KeyPath::parse(meant).is_ok());
-        let mistake = Mistake::new(node.span, error.to_string());
+        let mistake = Diagnostic::new(node.span, error.to_string());
         self.out.add(match meant {
             Some(meant) => mistake.hint(format!("write '{meant}'")),
             None => mistake,
@@ -106,10 +107,10 @@ impl Build<'_> {
             _ => None,
         };
         if data.is_none() {
-            let mistake = Mistake::new(node.span, "this is no data of a registry value");
-            let mistake = mistake.note(format!("write {DATA}"));
+            let mistake = Diagnostic::new(node.span, "this is no data of a registry value");
+            let mistake = mistake.note(format!("write {DATA_HELP}"));
             self.out.add(match node.value {
-                Toml::Table(_) => mistake.note(RARE_DATA),
+                Toml::Table(_) => mistake.note(RARE_DATA_HELP),
                 _ => mistake,
             });
         }
@@ -134,46 +135,46 @@ impl Build<'_> {
         match parsed {
             Ok(contents) => file.contents = Arc::new(contents),
             Err(mistakes) => {
-                self.reg_mistakes(node, &file, &mistakes);
+                self.report_reg_errors(node, &file, &mistakes);
                 return None;
             }
         }
-        for PassedOver { root, line, sections } in file.contents.passed_over() {
+        for SkippedSections { root, line, sections } in file.contents.skipped_sections() {
             let message = format!("keys below {root} are passed over: it belongs to no machine");
             let hint = format!("{sections} of them in all; only HKEY_LOCAL_MACHINE is simulated");
-            let remark = self.in_reg_text(node, &file, *line, message).hint(hint);
-            self.out.remark(remark);
+            let remark = self.reg_text_diagnostic(node, &file, *line, message).hint(hint);
+            self.out.warn(remark);
         }
         Some(file)
     }
 
     /// Creates a diagnostic for a line of a `.reg` text, located in its file or, for an inline
     /// text, in the scenario.
-    pub fn in_reg_text(
+    pub fn reg_text_diagnostic(
         &self,
         node: &Item,
         file: &RegistryFile,
         line: u32,
         message: String,
-    ) -> Mistake {
+    ) -> Diagnostic {
         match file.path.is_empty() {
-            true => Mistake::new(self.out.line_within(node.span, line), message),
-            false => Mistake::new(node.span, message).in_line(&file.path, line, file.line(line)),
+            true => Diagnostic::new(self.out.line_within(node.span, line), message),
+            false => Diagnostic::new(node.span, message).in_line(&file.path, line, file.line(line)),
         }
     }
 
-    fn reg_mistakes(&mut self, node: &Item, file: &RegistryFile, mistakes: &[RegMistake]) {
+    fn report_reg_errors(&mut self, node: &Item, file: &RegistryFile, mistakes: &[RegParseError]) {
         let name = match file.path.is_empty() {
             true => "the text".to_string(),
             false => format!("`{}`", file.path),
         };
-        for mistake in mistakes.iter().take(REG_MISTAKES_SHOWN) {
+        for mistake in mistakes.iter().take(REG_ERRORS_SHOWN) {
             let message = format!("{name} cannot be imported");
             self.out.refuse(node.span, message, mistake.to_string());
         }
-        if mistakes.len() > REG_MISTAKES_SHOWN {
-            let more = mistakes.len() - REG_MISTAKES_SHOWN;
-            self.out.add(Mistake::new(node.span, format!("{name} has {more} more mistakes")));
+        if mistakes.len() > REG_ERRORS_SHOWN {
+            let more = mistakes.len() - REG_ERRORS_SHOWN;
+            self.out.add(Diagnostic::new(node.span, format!("{name} has {more} more mistakes")));
         }
     }
 
@@ -188,17 +189,17 @@ impl Build<'_> {
     }
 
     /// Reports the first of `hosts` that lacks the scenario-defined service `program`.
-    pub fn have_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
+    pub fn require_program(&mut self, hosts: &[HostRef], program: &str, span: Span) {
         let is_it = |own: &ProgramSpec| own.name.eq_ignore_ascii_case(program);
         let mut all = hosts.iter().map(|&host| (host, &self.plan.group_of(host).programs));
         let Some((host, programs)) = all.find(|(_, own)| !own.iter().any(is_it)) else { return };
         let name = self.plan.name_of(host);
         let known: Vec<&str> = programs.iter().map(|p| p.name.as_str()).collect();
-        let mistake = Mistake::new(span, format!("host `{name}` has no service `{program}`"));
+        let mistake = Diagnostic::new(span, format!("host `{name}` has no service `{program}`"));
         let template = &self.plan.group_of(host).template;
         let write = format!("[host.\"{template}\".service.{program}]");
         let none = format!("it must be installed on every node that can run it: {write}");
-        self.out.add(mistake.among(program, "services there", &known).if_none(&none));
+        self.out.add(mistake.suggest_among(program, "services there", &known).if_none(&none));
     }
 
     /// Reads the services and programs of a host entry.
@@ -210,7 +211,7 @@ impl Build<'_> {
             let other = programs.iter().find(|p| p.name.eq_ignore_ascii_case(&entry.key));
             if let Some(other) = other {
                 let message = format!("`{}` and `{}` are one service", other.name, entry.key);
-                self.mistake(entry.key_span, message);
+                self.report_error(entry.key_span, message);
                 continue;
             }
             let program = self.program(&entry.key, table);
@@ -220,7 +221,7 @@ impl Build<'_> {
     }
 
     fn program(&mut self, name: &str, table: &Table) -> ProgramSpec {
-        let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).ends();
+        let range = |key| table.parse(key, values::range).unwrap_or(STARTS_IN).bounds();
         let each = |key| table.items(key).iter();
         let keeps_open = Vec::from_iter(each("keeps_open").filter_map(|n| self.registry_key(n)));
         let leaks_handles = table.is_on("leaks_handles");
@@ -254,16 +255,16 @@ impl Build<'_> {
     fn program_write(&mut self, node: &Item) -> Option<ProgramWrite> {
         let table = node.table()?;
         if table.get("key").is_some() == table.get("file").is_some() {
-            self.mistake(node.span, "write either `key` or `file`");
+            self.report_error(node.span, "write either `key` or `file`");
         }
         if let Some(file) = table.get("value").or(table.get("data")).and(table.get("file")) {
-            self.mistake(file.span, "`value` and `data` are of a registry key");
+            self.report_error(file.span, "`value` and `data` are of a registry key");
         }
         let (written, every) = (self.value_in(table), table.parse("every", values::range)?);
         if every.low.is_zero() {
-            self.mistake(table.span("every"), "the gap must be longer than 0");
+            self.report_error(table.span("every"), "the gap must be longer than 0");
         }
-        written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.ends() })
+        written.map(|(key, value, data)| ProgramWrite { key, value, data, every: every.bounds() })
     }
 
     fn program_file(&mut self, table: &Table) -> Option<ProgramFile> {
@@ -271,10 +272,10 @@ impl Build<'_> {
         if !matches!(path.as_bytes(), [letter, b':', b'\\', _, ..] if letter.is_ascii_alphabetic())
         {
             let message = "a file has a whole path, such as 'F:\\orders\\orders.mdb'";
-            self.mistake(table.span("file"), message);
+            self.report_error(table.span("file"), message);
         }
         let flush = if table.is_on("delayed") { Flush::Behind } else { Flush::Through };
-        Some(ProgramFile { path, every: table.parse("every", values::range)?.ends(), flush })
+        Some(ProgramFile { path, every: table.parse("every", values::range)?.bounds(), flush })
     }
 }
 

@@ -3,40 +3,40 @@
 //! A registry value acts like the equivalent scenario key and has the same limits, but the scenario
 //! key takes precedence. Each line that has no effect causes a warning.
 
-use super::Build;
-use crate::diagnose::{Mistake, nearest};
-use crate::registry_file::{RegistryFile, SaidIn, Values, service_key};
+use super::PlanBuilder;
+use crate::diagnose::{Diagnostic, nearest};
+use crate::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use crate::setup::IdleService;
 use crate::types::HostRef;
 use winstorm_registry::services::{
-    ADDRESS_KEY, ParameterMistake, ServiceEntry, ServiceKey, StartType, Unread,
+    ADDRESS_KEY, ParameterDiagnostic, ServiceEntry, ServiceKey, StartType, UnreadEntry,
 };
 use winstorm_registry::{KeyPath, Registry, Value};
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Returns the values that the registry files of `host` set for `service`.
-    pub fn service_values(&self, host: HostRef, service: &str) -> Values<'static> {
+    pub fn service_values(&self, host: HostRef, service: &str) -> RegistryValues<'static> {
         let (mut registry, key) = (Registry::new(), service_key(service));
         for file in &self.plan.group_of(host).registry {
             registry.apply_where(&file.contents, |at| at.is_within(&key) || key.is_within(at));
         }
-        Values { registry, origin: SaidIn::Host(host) }
+        RegistryValues { registry, origin: RegistryOrigin::Host(host) }
     }
 
     /// Creates a diagnostic about a registry value or key, located at the line that sets it.
-    pub fn at_value(
+    pub fn registry_diagnostic(
         &self,
-        origin: SaidIn<'_>,
+        origin: RegistryOrigin<'_>,
         key: &KeyPath,
         value: &str,
         message: String,
-    ) -> Mistake {
+    ) -> Diagnostic {
         let host = match origin {
-            SaidIn::Host(host) => host,
-            SaidIn::Step(node, None) => return Mistake::new(node.span, message),
-            SaidIn::Step(node, Some(file)) => {
+            RegistryOrigin::Host(host) => host,
+            RegistryOrigin::Step(node, None) => return Diagnostic::new(node.span, message),
+            RegistryOrigin::Step(node, Some(file)) => {
                 let line = file.contents.line_of(key, value);
-                return self.in_reg_text(node, file, line.unwrap_or(1), message);
+                return self.reg_text_diagnostic(node, file, line.unwrap_or(1), message);
             }
         };
         let table = self.entry_of(host).and_then(|entry| entry.node.table());
@@ -44,28 +44,34 @@ impl Build<'_> {
         let mut files = nodes.iter().zip(&self.plan.group_of(host).registry).rev();
         match files.find_map(|(node, file)| Some((node, file, file.contents.line_of(key, value)?)))
         {
-            Some((node, file, line)) => self.in_reg_text(node, file, line, message),
-            None => Mistake::new(nodes.first().map(|node| node.span).unwrap_or_default(), message),
+            Some((node, file, line)) => self.reg_text_diagnostic(node, file, line, message),
+            None => {
+                Diagnostic::new(nodes.first().map(|node| node.span).unwrap_or_default(), message)
+            }
         }
     }
 
-    pub fn unusable(&mut self, origin: SaidIn<'_>, mistakes: &[ParameterMistake]) {
-        for ParameterMistake { path, name, expected, found } in mistakes {
+    pub fn warn_unusable_values(
+        &mut self,
+        origin: RegistryOrigin<'_>,
+        mistakes: &[ParameterDiagnostic],
+    ) {
+        for ParameterDiagnostic { path, name, expected, found } in mistakes {
             let (key, value) = match path.join(name) {
                 Ok(below) if *expected == ADDRESS_KEY => (below, ""),
                 _ => (path.clone(), name.as_str()),
             };
             let message = format!("`{name}` is {found}, where {expected} is expected");
-            let remark = self.at_value(origin, &key, value, message);
-            self.out.remark(remark.hint("it counts as missing"));
+            let remark = self.registry_diagnostic(origin, &key, value, message);
+            self.out.warn(remark.hint("it counts as missing"));
         }
     }
 
     /// Warns about values that `service` does not read because they are misspelt, in the wrong key,
     /// or not modelled.
-    pub fn unread(&mut self, said: &Values<'_>, service: &'static ServiceKey) {
+    pub fn warn_unread_values(&mut self, said: &RegistryValues<'_>, service: &'static ServiceKey) {
         let (origin, registry) = (said.origin, &said.registry);
-        for Unread { path, value, known, belongs_in } in service.unread(registry) {
+        for UnreadEntry { path, value, known, belongs_in } in service.unread(registry) {
             let name = value.as_deref().unwrap_or(path.name());
             let message = match (&value, belongs_in.is_some()) {
                 (None, _) => {
@@ -80,13 +86,13 @@ impl Build<'_> {
                 _ => format!("`{name}` is not modelled: it is kept, and nothing follows it"),
             };
             let remark = match &value {
-                Some(value) => self.at_value(origin, &path, value, message),
+                Some(value) => self.registry_diagnostic(origin, &path, value, message),
                 None => {
                     let named = self.first_named(origin, registry, path.clone());
-                    self.at_value(origin, &named, "", message)
+                    self.registry_diagnostic(origin, &named, "", message)
                 }
             };
-            self.out.remark(match belongs_in {
+            self.out.warn(match belongs_in {
                 Some(key) => remark.hint(format!("it belongs in `{key}`")),
                 None => remark.suggest(nearest(name, known.iter().copied())),
             });
@@ -96,8 +102,8 @@ impl Build<'_> {
             == Some(&Value::Dword(StartType::Disabled.number()))
         {
             let message = format!("`Start` disables the service {}, which runs here", service.name);
-            let remark = self.at_value(origin, &key, ServiceEntry::START, message);
-            self.out.remark(remark.hint("the scenario says what runs, not the registry"));
+            let remark = self.registry_diagnostic(origin, &key, ServiceEntry::START, message);
+            self.out.warn(remark.hint("the scenario says what runs, not the registry"));
         }
     }
 
@@ -107,28 +113,33 @@ impl Build<'_> {
     }
 
     /// Warns where a host's registry files configure a service on which they have no effect.
-    pub(super) fn idle_registries(&mut self) {
+    pub(super) fn warn_ineffective_registries(&mut self) {
         for (host, _) in self.first_hosts() {
             for (service, why) in self.idle_services(host) {
-                self.idle(&self.service_values(host, service), service, why);
+                self.warn_ineffective_service(&self.service_values(host, service), service, why);
             }
         }
     }
 
-    fn idle(&mut self, said: &Values<'_>, service: &str, why: &str) {
+    fn warn_ineffective_service(&mut self, said: &RegistryValues<'_>, service: &str, why: &str) {
         let (origin, registry, key) = (said.origin, &said.registry, service_key(service));
         if !registry.exists(&key) {
             return;
         }
         let key = self.first_named(origin, registry, key);
         let message = format!("what is set for the service {service} has no effect");
-        let remark = self.at_value(origin, &key, "", message).hint(why);
-        self.out.remark(remark);
+        let remark = self.registry_diagnostic(origin, &key, "", message).hint(why);
+        self.out.warn(remark);
     }
 
     /// Returns `key`, or its first descendant that has a line in the source. A file names the key
     /// that holds the values, but not always its ancestors.
-    fn first_named(&self, origin: SaidIn<'_>, registry: &Registry, mut key: KeyPath) -> KeyPath {
+    fn first_named(
+        &self,
+        origin: RegistryOrigin<'_>,
+        registry: &Registry,
+        mut key: KeyPath,
+    ) -> KeyPath {
         while !self.names_key(origin, &key)
             && let Some(below) = registry.key(&key).and_then(|key| key.keys().next())
         {
@@ -138,22 +149,22 @@ impl Build<'_> {
     }
 
     /// Returns whether the source text of `origin` has a line for `key`.
-    fn names_key(&self, origin: SaidIn<'_>, key: &KeyPath) -> bool {
+    fn names_key(&self, origin: RegistryOrigin<'_>, key: &KeyPath) -> bool {
         let names = |file: &RegistryFile| file.contents.line_of(key, "").is_some();
         match origin {
-            SaidIn::Host(host) => self.plan.group_of(host).registry.iter().any(names),
-            SaidIn::Step(_, file) => file.is_none_or(names),
+            RegistryOrigin::Host(host) => self.plan.group_of(host).registry.iter().any(names),
+            RegistryOrigin::Step(_, file) => file.is_none_or(names),
         }
     }
 
     /// Warns about registry values written by a step that have no effect, or a surprising one.
-    pub fn check_edit(&mut self, hosts: &[HostRef], said: &Values<'_>) {
+    pub fn check_edit(&mut self, hosts: &[HostRef], said: &RegistryValues<'_>) {
         let idle = hosts.first().map(|&host| self.idle_services(host)).unwrap_or_default();
         for (service, why) in idle {
             let everywhere =
                 |&host: &HostRef| self.idle_services(host).iter().any(|(idle, _)| *idle == service);
             if hosts.iter().all(everywhere) {
-                self.idle(said, service, why);
+                self.warn_ineffective_service(said, service, why);
             }
         }
         self.plugins.setups().for_each(|setup| setup.check_edit(self, hosts, said));

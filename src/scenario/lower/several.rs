@@ -2,8 +2,8 @@
 //! step of the plan, with the label, and therefore the random stream, that it would have as a
 //! separate entry.
 
-use super::Build;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Item, Table, Toml};
 use crate::language::{EACH_OF, FAULT};
 use crate::plan::Plan;
@@ -15,10 +15,10 @@ fn is_shared(entry: &Entry) -> bool {
     FAULT.keys.iter().any(|key| key.name == entry.key && key.name != "label")
 }
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Returns the individual faults or steps of the list `key`, each with its bundle if it shares
     /// an entry with others.
-    pub(super) fn one_by_one(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
+    pub(super) fn expand_bundles(&mut self, key: &str) -> Vec<(Item, Option<BundleRef>)> {
         let mut all = Vec::new();
         for (node, table) in self.listed(key) {
             let Some(each) = table.get(EACH_OF) else {
@@ -31,12 +31,12 @@ impl Build<'_> {
             self.plan.bundles.push(BundlePlan { label, background });
             let parts = || each.items().iter().filter_map(Item::table);
             if each.items().is_empty() {
-                self.mistake(each.span, format!("this entry stands for no {key}"));
+                self.report_error(each.span, format!("this entry stands for no {key}"));
             }
             for entry in table.entries.iter().filter(|e| is_shared(e)) {
-                if parts().next().is_some() && !parts().any(|part| takes(part, table, entry)) {
+                if parts().next().is_some() && !parts().any(|part| inherits(part, table, entry)) {
                     let message = format!("`{}` counts for none of these {key}s", entry.key);
-                    let mistake = Mistake::new(entry.key_span, message);
+                    let mistake = Diagnostic::new(entry.key_span, message);
                     let repeats = parts().any(|part| part.get("every").is_some());
                     let why = match entry.key.as_str() {
                         "until" if !repeats => "none of them comes again: give `every`",
@@ -45,7 +45,7 @@ impl Build<'_> {
                     self.out.add(mistake.hint(why));
                 }
             }
-            all.extend(each_alone(table).map(|part| (part, Some(bundle))));
+            all.extend(bundle_members(table).map(|part| (part, Some(bundle))));
         }
         all
     }
@@ -61,7 +61,7 @@ impl Build<'_> {
         for (index, given) in given.into_iter().enumerate() {
             let label = match given {
                 Some(_) => self.plan.bundles[index].label.clone(),
-                None => made_label(&self.plan, BundleRef(index as u32)),
+                None => default_label(&self.plan, BundleRef(index as u32)),
             };
             let others = self.plan.bundles.iter().take(index);
             let taken = others.into_iter().any(|other| other.label == label)
@@ -76,19 +76,19 @@ impl Build<'_> {
     }
 
     /// Reports that a bundle was used as a moment, although each of its members has its own time.
-    pub(super) fn no_moment(&mut self, bundle: usize, label: &str, node: &Item) {
+    pub(super) fn report_bundle_as_moment(&mut self, bundle: usize, label: &str, node: &Item) {
         let parts = self.plan.parts_of(BundleRef(bundle as u32));
         let message = format!("`{label}` stands for several, each with a time of its own");
-        let mistake = Mistake::new(node.span, message).hint("name one of them, or write a time");
+        let mistake = Diagnostic::new(node.span, message).hint("name one of them, or write a time");
         self.out.add(mistake.note(format!("labels: {}", parts.join(", "))));
     }
 }
 
 /// Expands an entry with `each_of` into a standalone entry for each member.
-pub fn each_alone(whole: &Table) -> impl Iterator<Item = Item> {
+pub fn bundle_members(whole: &Table) -> impl Iterator<Item = Item> {
     whole.items(EACH_OF).iter().filter_map(move |item| {
         let part = item.table()?;
-        let taken = whole.entries.iter().filter(|e| is_shared(e) && takes(part, whole, e));
+        let taken = whole.entries.iter().filter(|e| is_shared(e) && inherits(part, whole, e));
         let entries = part.entries.iter().chain(taken).cloned().collect();
         Some(Item { span: item.span, value: Toml::Table(Table { entries }) })
     })
@@ -96,7 +96,7 @@ pub fn each_alone(whole: &Table) -> impl Iterator<Item = Item> {
 
 /// Returns whether the member `part` inherits the timing key `shared` from the enclosing entry
 /// `whole`.
-fn takes(part: &Table, whole: &Table, shared: &Entry) -> bool {
+fn inherits(part: &Table, whole: &Table, shared: &Entry) -> bool {
     let says = |key| part.get(key).is_some();
     match shared.key.as_str() {
         key if says(key) => false,
@@ -107,7 +107,7 @@ fn takes(part: &Table, whole: &Table, shared: &Entry) -> bool {
     }
 }
 
-fn made_label(plan: &Plan, bundle: BundleRef) -> String {
+fn default_label(plan: &Plan, bundle: BundleRef) -> String {
     match plan.parts_of(bundle)[..] {
         [] => String::new(),
         [one] => format!("only {one}"),

@@ -1,36 +1,41 @@
 //! Lowers steps: what operators and users do, and when.
 
-use super::Build;
-use crate::diagnose::Mistake;
+use super::PlanBuilder;
+use crate::diagnose::Diagnostic;
 use crate::document::{Entry, Table};
 use crate::language::STEP;
 use crate::metrics::definition::slug;
 use crate::step::StepPlan;
 use crate::types::StepRef;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     pub(super) fn steps(&mut self) {
-        for (node, bundle) in self.one_by_one("step") {
+        for (node, bundle) in self.expand_bundles("step") {
             let Some(table) = node.table() else { continue };
             if let (None, Some(_)) = (table.get("at"), bundle) {
-                let mistake = Mistake::new(self.label_span(&node, table), "this step has no time");
+                let mistake =
+                    Diagnostic::new(self.label_span(&node, table), "this step has no time");
                 self.out.add(mistake.hint("give `at` here, or once for all beside `each_of`"));
             }
             let at = self.start(table, "at");
             if action(table).is_none() {
                 continue;
             }
-            self.reading = node.span;
-            let what = self.word(table, |p| p.steps);
-            let label = table.text("label").map_or_else(|| made_label(table), str::to_string);
-            if let (Some(twin), Some(node)) = (self.labelled_like(&label), table.get("label")) {
-                self.mistake(node.span, format!("something else is labelled `{twin}` already"));
+            self.current_span = node.span;
+            let what = self.read_first_keyword(table, |p| p.steps);
+            let label = table.text("label").map_or_else(|| default_label(table), str::to_string);
+            if let (Some(twin), Some(node)) = (self.find_similar_label(&label), table.get("label"))
+            {
+                self.report_error(
+                    node.span,
+                    format!("something else is labelled `{twin}` already"),
+                );
             }
             let (Some(at), Some(what)) = (at, what) else {
                 self.step_labels.entry(label).or_insert(StepRef(u32::MAX));
                 continue;
             };
-            self.idle_if_off(what.by.clone());
+            self.warn_if_never_on(what.performed_by.clone());
             let mut all =
                 [label.clone()].into_iter().chain((2..).map(|n| format!("{label} ({n})")));
             let unique = all
@@ -40,7 +45,7 @@ impl Build<'_> {
             self.step_labels.insert(unique.clone(), StepRef(self.plan.steps.len() as u32));
             let is_named = table.text("label").is_some();
             let background = table.text("background").map(str::to_string);
-            let step = StepPlan { label: unique, is_named, at, what, background, bundle };
+            let step = StepPlan { label: unique, is_named, at, action: what, background, bundle };
             self.plan.steps.push(step);
         }
     }
@@ -48,11 +53,11 @@ impl Build<'_> {
 
 /// Returns the entry that holds a step's action: the first key that is not common to all steps.
 fn action(table: &Table) -> Option<&Entry> {
-    table.entries.iter().find(|e| !STEP.is_beside(&e.key))
+    table.entries.iter().find(|e| !STEP.is_common_key(&e.key))
 }
 
 /// Derives a label from a step's keyword and time, such as `scavenge at 09:00`.
-pub fn made_label(table: &Table) -> String {
+pub fn default_label(table: &Table) -> String {
     let key = action(table).map_or("step", |action| &action.key);
     format!("{key} at {}", table.text("at").unwrap_or_default())
 }

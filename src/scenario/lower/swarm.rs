@@ -1,7 +1,7 @@
 //! Lowers `[swarm]`: fault families, budgets and the healing time.
 
-use super::Build;
-use crate::diagnose::{Basis, Mistake, nearest};
+use super::PlanBuilder;
+use crate::diagnose::{Basis, Diagnostic, nearest};
 use crate::document::{Item, Table};
 use crate::expectation::{ExpectKind, Moment};
 use crate::language::FAULT;
@@ -14,7 +14,7 @@ use winstorm_base::{Odds, SimTime};
 const HALF: Odds = Odds { numerator: 1, denominator: 2 };
 const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Returns the family of a fault: its `family` key, or its keyword by default.
     pub(super) fn family(&mut self, fault: &Table) -> String {
         if let Some(node) = fault.get("family") {
@@ -25,13 +25,13 @@ impl Build<'_> {
                     "add [swarm], or leave it out",
                 );
             } else if node.text().is_some_and(|name| slug(name).is_empty()) {
-                self.mistake(
+                self.report_error(
                     node.span,
                     "a family needs a letter or a digit: a measure is named after it",
                 );
             }
         }
-        let kind = fault.entries.iter().find(|entry| !FAULT.is_beside(&entry.key));
+        let kind = fault.entries.iter().find(|entry| !FAULT.is_common_key(&entry.key));
         slug(fault.text("family").or(kind.map(|entry| &*entry.key)).unwrap_or_default())
     }
 
@@ -51,12 +51,12 @@ impl Build<'_> {
             table.items("always").iter().filter_map(|node| Some((node, node.text()?)))
         {
             let names: Vec<&str> = families.iter().map(|family| &*family.name).collect();
-            let unknown = Mistake::new(node.span, format!("unknown family `{name}`"))
+            let unknown = Diagnostic::new(node.span, format!("unknown family `{name}`"))
                 .suggest(nearest(name, names.iter().copied()))
                 .note(format!("families: {}", names.join(", ")));
             match families.iter_mut().find(|family| family.name == slug(name)) {
                 Some(family) => family.odds = ALL,
-                None if self.has_unread_faults() => {}
+                None if self.has_invalid_faults() => {}
                 None => self.out.add(unknown.based_on(Basis::Faults)),
             }
         }
@@ -70,7 +70,7 @@ impl Build<'_> {
         }
         let heal_at = self.start(table, "heal_at");
         for (fault, plan) in (0..).map(FaultRef).zip(&self.plan.faults) {
-            let begins = self.when(Moment::FaultBegins(fault)).map(|when| when.earliest);
+            let begins = self.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
             if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
                 let message = format!("the fault `{}` would begin only after this", plan.label);
                 self.out.refuse(
@@ -93,31 +93,32 @@ impl Build<'_> {
             self.out.refuse(node.span, "this budget limits nothing", "add at_once or lasts");
         }
         if let Some(hosts) =
-            hosts.as_ref().filter(|hosts| !hosts.is_empty() && !self.has_unread_faults())
+            hosts.as_ref().filter(|hosts| !hosts.is_empty() && !self.has_invalid_faults())
         {
             let targets = || self.plan.faults.iter().filter_map(|fault| fault.what.hosts.as_ref());
             let hit =
                 hosts.iter().filter(|host| targets().any(|it| it.hosts.contains(host))).count();
             if hit == 0 || lasts.is_none() && at_once.is_some_and(|most| most >= hit as u64) {
-                let remark = Mistake::new(node.span, "no fault can go beyond this budget");
-                self.out.remark(
+                let remark = Diagnostic::new(node.span, "no fault can go beyond this budget");
+                self.out.warn(
                     remark.hint(format!("faults have {hit} of its hosts among their victims")),
                 );
             }
         }
-        let of = hosts.as_ref().map_or("faults".into(), |hosts| self.words().hosts(hosts));
+        let of = hosts.as_ref().map_or("faults".into(), |hosts| self.describer().hosts(hosts));
         let limits = [
             at_once.map(|n| format!("{n} at a time")),
             lasts.map(|time| format!("for {time} at most")),
         ];
         let says = format!("{of}: {}", limits.into_iter().flatten().collect::<Vec<_>>().join(", "));
-        Some(FaultBudget { says, hosts, at_once, lasts })
+        Some(FaultBudget { description: says, hosts, at_once, lasts })
     }
 
     /// Reports an error if a swarm has no expectation about the time after healing.
-    pub(super) fn healing(&mut self) {
+    pub(super) fn check_swarm_convergence(&mut self) {
         let Some(heal_at) = self.plan.swarm.as_ref().map(|swarm| swarm.heal_at) else { return };
-        let is_after = |moment| self.when(moment).is_some_and(|when| when.earliest >= heal_at);
+        let is_after =
+            |moment| self.time_bounds(moment).is_some_and(|when| when.earliest >= heal_at);
         let converges = self.plan.expects.iter().any(|expect| match expect.kind {
             ExpectKind::Goal { after, .. } => is_after(after),
             ExpectKind::Always(it) | ExpectKind::Never(it) | ExpectKind::Reach(it) => {
@@ -127,7 +128,7 @@ impl Build<'_> {
         let are_read =
             self.plan.expects.len() == self.root.items("expect").len() && heal_at > SimTime::ZERO;
         if are_read && !converges {
-            let mistake = Mistake::new(
+            let mistake = Diagnostic::new(
                 self.root.inner("swarm").span("heal_at"),
                 "nothing has to converge after this",
             );

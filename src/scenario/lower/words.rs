@@ -1,12 +1,16 @@
 //! Dispatches entries to the readers of their keywords, whichever plugin registered them.
 
-use super::Build;
+use super::PlanBuilder;
 use crate::document::{Entry, Table, Toml, write_value};
-use crate::word::{Of, Read, Word};
+use crate::word::{Keyword, KeywordReader, KeywordSelector};
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Reads the first entry of `table` that is a keyword of the kind selected by `of`.
-    pub(super) fn word<T>(&mut self, table: &Table, of: Of<T>) -> Option<T> {
+    pub(super) fn read_first_keyword<T>(
+        &mut self,
+        table: &Table,
+        of: KeywordSelector<T>,
+    ) -> Option<T> {
         let known =
             |entry: &Entry| self.plugins.keywords(of).find(|word| word.key.name == entry.key);
         let (entry, word) = table.entries.iter().find_map(|entry| Some((entry, known(entry)?)))?;
@@ -15,15 +19,16 @@ impl Build<'_> {
             self.out.refuse(entry.node.span, message, "write true, or leave it out");
             return None;
         }
-        self.read_word(word, entry)
+        self.read_keyword(word, entry)
     }
 
-    pub(super) fn read_word<T>(&mut self, word: &Word<T>, entry: &Entry) -> Option<T> {
+    pub(super) fn read_keyword<T>(&mut self, word: &Keyword<T>, entry: &Entry) -> Option<T> {
         // The lowered value holds closures, which cannot be compared, so hash the source instead.
-        self.said.fold_bytes(format!("{} = {}", entry.key, write_value(&entry.node)).as_bytes());
+        self.source_digest
+            .fold_bytes(format!("{} = {}", entry.key, write_value(&entry.node)).as_bytes());
         match word.read {
-            Read::Entry(read) => read(self, entry),
-            Read::Table(read) => read(self, entry.node.table()?),
+            KeywordReader::Entry(read) => read(self, entry),
+            KeywordReader::Table(read) => read(self, entry.node.table()?),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Lowers workloads, probes and the `impact` table.
 
-use super::Build;
+use super::PlanBuilder;
 use crate::document::Item;
 use crate::values;
 use crate::workload::{ProbePlan, WorkloadPlan};
@@ -10,7 +10,7 @@ use winstorm_base::SimDuration;
 /// be truncated silently.
 const PROBE_POINTS_MAX: u64 = 100_000;
 
-impl Build<'_> {
+impl PlanBuilder<'_> {
     /// Reads the `impact` table: when the change under study begins, and the caveats.
     pub(super) fn impact(&mut self) {
         let root = self.root;
@@ -22,20 +22,20 @@ impl Build<'_> {
     pub(super) fn workloads(&mut self) {
         for entry in self.named("workload") {
             let Some(table) = entry.node.table() else { continue };
-            if let Some(what) = self.word(table, |p| p.workloads) {
+            if let Some(what) = self.read_first_keyword(table, |p| p.workloads) {
                 let background = table.text("background").map(str::to_string);
                 let name = entry.key.clone();
-                self.plan.workloads.push(WorkloadPlan { name, what, background });
+                self.plan.workloads.push(WorkloadPlan { name, workload: what, background });
             }
         }
     }
 
     pub(super) fn probes(&mut self) {
         for (_, table) in self.listed("probe") {
-            let what = self.word(table, |p| p.probes);
+            let what = self.read_first_keyword(table, |p| p.probes);
             let every = table.parse("every", values::interval);
             if let (Some(every), Some(node)) = (every, table.get("every")) {
-                self.within_run(every, node);
+                self.check_duration_fits_run(every, node);
                 let points = self.plan.duration.0 / every.0.max(1);
                 if points > PROBE_POINTS_MAX && self.plan.duration != SimDuration::MAX {
                     let message = format!("that gives {points} points");
@@ -45,13 +45,13 @@ impl Build<'_> {
             }
             if let (Some(what), Some(every)) = (what, every) {
                 let name = table.text("name").unwrap_or_default().to_string();
-                self.plan.probes.push(ProbePlan { name, every, what });
+                self.plan.probes.push(ProbePlan { name, every, probe: what });
             }
         }
     }
 
     /// Reports an error if the duration `d` is longer than the run.
-    pub(super) fn within_run(&mut self, d: SimDuration, node: &Item) {
+    pub(super) fn check_duration_fits_run(&mut self, d: SimDuration, node: &Item) {
         if d > self.plan.duration {
             let end = self.plan.duration;
             let message = format!("{d} is longer than the run");

@@ -1,6 +1,6 @@
 //! The catalogue of all metrics, combined from the built-in collectors and the plugins.
 
-use super::definition::{Definition, slug};
+use super::definition::{MetricDefinition, slug};
 use super::{Caption, Heading, Rank};
 use std::sync::Arc;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
@@ -10,7 +10,7 @@ use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
 /// The default catalogue holds only those of the simulator itself.
 #[derive(Clone, PartialEq)]
 pub struct Catalogue {
-    metrics: Arc<[&'static Definition]>,
+    metrics: Arc<[&'static MetricDefinition]>,
     ranks: Arc<[(&'static str, Rank)]>,
     captions: Arc<[Caption]>,
     events: Arc<[LogEntry]>,
@@ -25,13 +25,13 @@ pub struct InvariantGroup {
     /// The short names of the invariants.
     pub names: &'static [&'static str],
     /// The metric that counts their violations.
-    pub breaches: &'static Definition,
+    pub breaches: &'static MetricDefinition,
 }
 
 impl Catalogue {
     /// Creates a catalogue of the simulator's own entries followed by the given ones.
     pub(crate) fn new(
-        metrics: impl IntoIterator<Item = &'static (Heading, &'static [&'static Definition])>,
+        metrics: impl IntoIterator<Item = &'static (Heading, &'static [&'static MetricDefinition])>,
         ranks: impl IntoIterator<Item = &'static (&'static str, Rank)>,
         captions: impl IntoIterator<Item = &'static Caption>,
         events: impl IntoIterator<Item = LogEntry>,
@@ -50,7 +50,7 @@ impl Catalogue {
     }
 
     /// Iterates over all metric definitions in the order in which they are shown.
-    pub fn metrics(&self) -> impl Iterator<Item = &'static Definition> {
+    pub fn metrics(&self) -> impl Iterator<Item = &'static MetricDefinition> {
         self.metrics.iter().copied()
     }
 
@@ -77,9 +77,9 @@ impl Catalogue {
 
     /// Returns the definition of the metric `name`, or `None` if there is none. If several patterns
     /// match, the most specific one wins.
-    pub fn find(&self, name: &str) -> Option<&'static Definition> {
+    pub fn find(&self, name: &str) -> Option<&'static MetricDefinition> {
         let fits = self.metrics().filter(|definition| definition.parts(name).is_some());
-        let said = |definition: &&Definition| {
+        let said = |definition: &&MetricDefinition| {
             let words = || definition.name.split('.');
             (
                 words().filter(|word| name.split('.').any(|own| own == *word)).count(),
@@ -91,7 +91,10 @@ impl Catalogue {
 
     /// Returns the metrics whose printed form could be `text`. That form uses spaces and puts names
     /// from the scenario first.
-    pub fn printed(&self, text: &str) -> impl Iterator<Item = &'static Definition> {
+    pub fn find_by_printed_name(
+        &self,
+        text: &str,
+    ) -> impl Iterator<Item = &'static MetricDefinition> {
         let text = slug(text);
         self.metrics().filter(move |definition| match definition.placeholders().next() {
             None => slug(definition.name) == text,
@@ -123,7 +126,7 @@ pub(crate) fn sorted_events(entries: impl IntoIterator<Item = LogEntry>) -> Vec<
 }
 
 /// The protocol-independent metrics, by heading.
-static LISTS: [(Heading, &[&Definition]); 6] = [
+static LISTS: [(Heading, &[&MetricDefinition]); 6] = [
     (Heading::Names, super::impact::MEASURES),
     (Heading::Names, super::lookups::MEASURES),
     (Heading::Names, super::losses::MEASURES),
@@ -155,9 +158,9 @@ pub static FIRST_CHARTS: [Caption; 3] = [
 
 /// Formats an event ID together with its message from `among`, if any, as in
 /// `event 4224 (the database failed)`.
-pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
+pub fn describe_event(id: u32, among: &[LogEntry]) -> String {
     let all = among.iter().filter(|entry| u32::from(entry.id) == id);
-    match all.map(|entry| entry.words).collect::<Vec<_>>().join(", or ") {
+    match all.map(|entry| entry.message).collect::<Vec<_>>().join(", or ") {
         words if words.is_empty() => format!("event {id}"),
         words => format!("event {id} ({words})"),
     }
@@ -168,7 +171,7 @@ pub fn event_in_words(id: u32, among: &[LogEntry]) -> String {
 pub const YES_OR_NO: &str = "yes or no";
 
 /// The name suffix of a boolean series that is true when none of the others is. Its bars are grey.
-pub const NOBODY: &str = "nobody";
+pub const NONE_SERIES_SUFFIX: &str = "nobody";
 
 /// Returns `true` if values in `unit` can be summed and averaged, so that the median of several
 /// runs is meaningful.

@@ -10,7 +10,7 @@
 use super::Readings;
 use super::definition::measures;
 use super::distribution::Distribution;
-use super::result::Measure;
+use super::result::Metric;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
@@ -27,7 +27,7 @@ measures! {
         "When the agreement began that still lasted at the end, counted from the start of the run.";
 }
 
-const ROW: u64 = 128;
+const VERSIONS_PER_ROW: u64 = 128;
 
 /// A summary of one server's database.
 #[derive(Clone, Debug, Default)]
@@ -46,7 +46,7 @@ pub struct Convergence {
     /// Changes closer together than this share a point in the chart.
     grain: SimDuration,
     /// The time at which each version was assigned, keyed by owner and row of consecutive versions.
-    assigned: BTreeMap<(u32, u64), Box<[SimTime; ROW as usize]>>,
+    assigned: BTreeMap<(u32, u64), Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
     /// Lag by (owner, receiving server).
     lag: BTreeMap<(Ipv4Addr, usize), Distribution>,
     lag_all: Distribution,
@@ -57,7 +57,7 @@ pub struct Convergence {
     disagreements: Distribution,
     disagreed_for: SimDuration,
     /// The times at which "all servers are up and agree" became true or false.
-    turns: Vec<(SimTime, bool)>,
+    transitions: Vec<(SimTime, bool)>,
 }
 
 impl Convergence {
@@ -71,7 +71,7 @@ impl Convergence {
 
     /// Records that a server has started with the database `(fingerprint, active record count)`, or
     /// has stopped (`None`).
-    pub fn server_life(&mut self, server: usize, database: Option<(u64, u64)>, now: SimTime) {
+    pub fn set_server_state(&mut self, server: usize, database: Option<(u64, u64)>, now: SimTime) {
         let view = &mut self.servers[server];
         view.up = database.is_some();
         (view.fingerprint, view.active) = database.map_or((0, 0), |(f, n)| (f, n as i64));
@@ -89,15 +89,16 @@ impl Convergence {
 
     /// Records that `owner` has assigned a new version ID to a record.
     pub fn version_assigned(&mut self, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let row = self.assigned.entry((owner.to_bits(), version / ROW));
-        row.or_insert_with(|| Box::new([SimTime::MAX; _]))[(version % ROW) as usize] = now;
+        let row = self.assigned.entry((owner.to_bits(), version / VERSIONS_PER_ROW));
+        row.or_insert_with(|| Box::new([SimTime::MAX; _]))[(version % VERSIONS_PER_ROW) as usize] =
+            now;
     }
 
     /// Records the replication lag of a version that `server` has stored, or is still missing at
     /// the end of the run.
     pub fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, version: u64, now: SimTime) {
-        let row = self.assigned.get(&(owner.to_bits(), version / ROW));
-        let at = row.map(|row| row[(version % ROW) as usize]);
+        let row = self.assigned.get(&(owner.to_bits(), version / VERSIONS_PER_ROW));
+        let at = row.map(|row| row[(version % VERSIONS_PER_ROW) as usize]);
         let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
         let lag = self.lag.entry((owner, server)).or_default();
         lag.record_duration(now.since(at));
@@ -116,30 +117,30 @@ impl Convergence {
     /// Returns the earliest time at or after `from` at which all servers were up and agreed, if
     /// any.
     pub fn first_agreement(&self, from: SimTime) -> Option<SimTime> {
-        let before = self.turns.partition_point(|&(at, _)| at <= from);
-        if before > 0 && self.turns[before - 1].1 {
+        let before = self.transitions.partition_point(|&(at, _)| at <= from);
+        if before > 0 && self.transitions[before - 1].1 {
             return Some(from);
         }
-        self.turns[before..].iter().find(|(_, agree)| *agree).map(|&(at, _)| at)
+        self.transitions[before..].iter().find(|(_, agree)| *agree).map(|&(at, _)| at)
     }
 
     /// Returns `true` if all running servers agree.
-    fn living_agree(&self) -> bool {
+    fn running_servers_agree(&self) -> bool {
         let mut prints = self.servers.iter().filter(|v| v.up).map(|v| v.fingerprint);
         prints.next().is_none_or(|first| prints.all(|p| p == first))
     }
 
     /// Appends the metrics to `out` at the end of the run, closing any ongoing period of
     /// disagreement. Appends nothing for fewer than two servers.
-    pub fn measures(&mut self, end: SimTime, out: &mut Vec<Measure>) {
+    pub fn metrics(&mut self, end: SimTime, out: &mut Vec<Metric>) {
         if self.servers.len() < 2 {
             return;
         }
         let agreed = (!self.disagree).then(|| AGREE_SINCE.count(&[], self.since.as_secs_f64()));
-        self.turn(end);
-        out.extend(LAG.of(&[], &self.lag_all));
+        self.toggle_agreement(end);
+        out.extend(LAG.summarize(&[], &self.lag_all));
         out.push(DISAGREE_TOTAL.count(&[], self.disagreed_for.as_secs_f64()));
-        out.extend(DISAGREE_TIME.of(&[], &self.disagreements).into_iter().chain(agreed));
+        out.extend(DISAGREE_TIME.summarize(&[], &self.disagreements).into_iter().chain(agreed));
     }
 
     /// Adds the charts of records per server and of lag per pair of servers. `name_of` maps an
@@ -170,17 +171,17 @@ impl Convergence {
             _ => view.points.push((at, value)),
         }
         let all = self.agree(&[]);
-        if self.turns.last().map_or(all, |&(_, last)| last != all) {
-            self.turns.push((now, all));
+        if self.transitions.last().map_or(all, |&(_, last)| last != all) {
+            self.transitions.push((now, all));
         }
-        if self.living_agree() == self.disagree {
-            self.turn(now);
+        if self.running_servers_agree() == self.disagree {
+            self.toggle_agreement(now);
         }
     }
 
     /// Switches between agreement and disagreement, recording the length of a disagreement that
     /// ends.
-    fn turn(&mut self, now: SimTime) {
+    fn toggle_agreement(&mut self, now: SimTime) {
         if self.disagree {
             self.disagreements.record_duration(now.since(self.since));
             self.disagreed_for += now.since(self.since);
@@ -200,8 +201,8 @@ mod tests {
     #[test]
     fn agreement_follows_the_records_of_servers_that_are_up() {
         let mut c = Convergence::new(vec!["a".into(), "b".into()], SimDuration::from_secs(1));
-        c.server_life(0, Some((0, 0)), at(0));
-        c.server_life(1, Some((0, 0)), at(0));
+        c.set_server_state(0, Some((0, 0)), at(0));
+        c.set_server_state(1, Some((0, 0)), at(0));
         assert!(c.agree(&[]));
         c.record_changed(0, 0xF00D, 1, at(10));
         assert!(!c.agree(&[]) && c.agree(&[1]));
@@ -210,14 +211,14 @@ mod tests {
         c.record_changed(1, 0xF00D, 1, at(40));
         assert_eq!((c.disagree, c.since), (false, at(40)));
         c.record_changed(1, 1, 0, at(50));
-        c.server_life(1, None, at(60)); // a dead server does not count as a disagreement...
+        c.set_server_state(1, None, at(60)); // a dead server does not count as a disagreement...
         assert_eq!((c.disagree, c.since), (false, at(60)));
         assert!(!c.agree(&[])); // ...but nobody agrees with it either
         assert_eq!(c.first_agreement(at(20)), Some(at(40)));
         assert_eq!(c.first_agreement(at(45)), Some(at(45)));
         assert_eq!(c.first_agreement(at(55)), None);
         let mut m = Vec::new();
-        c.measures(at(100), &mut m);
+        c.metrics(at(100), &mut m);
         let find = |name: &str| m.iter().find(|m| m.name == name).unwrap();
         assert_eq!(find("replication.lag").max.round(), 30.0);
         assert_eq!(find("databases.disagree_total").max.round(), 40.0);

@@ -1,6 +1,6 @@
 //! Metric definitions: name, description, unit and preferred direction.
 //!
-//! A [`Measure`] can only be created from its [`Definition`], so the code that records a metric
+//! A [`Metric`] can only be created from its [`MetricDefinition`], so the code that records a metric
 //! also documents it. Each module declares its metrics in one `measures!` list, and
 //! [`super::catalogue`] combines the lists for lookup.
 //!
@@ -9,7 +9,7 @@
 //! one such thing (`cluster.CLUSTER?.downtime`).
 
 use super::distribution::Distribution;
-use super::result::Measure;
+use super::result::Metric;
 use serde::Serialize;
 
 /// The preferred direction of a metric.
@@ -26,7 +26,7 @@ pub enum Better {
 
 /// The precondition that a scenario must meet for a metric to be recorded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Needs {
+pub enum MetricRequirement {
     /// Nothing beyond what its name refers to.
     Nothing,
     /// At least one client that performs lookups.
@@ -57,7 +57,7 @@ pub enum Needs {
 
 /// The static description of a metric.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Definition {
+pub struct MetricDefinition {
     /// The name pattern, which may contain uppercase placeholders.
     pub name: &'static str,
     /// Whether the metric is a distribution with one value per occurrence, rather than a single
@@ -71,7 +71,7 @@ pub struct Definition {
     /// The preferred direction of the value.
     pub better: Better,
     /// The precondition for the metric to be recorded.
-    pub needs: Needs,
+    pub needs: MetricRequirement,
     /// A one-sentence description for users.
     pub what: &'static str,
 }
@@ -91,48 +91,48 @@ macro_rules! __measures {
     )*) => {
         $(
             #[doc = $what]
-            pub static $id: $crate::metrics::definition::Definition =
-                $crate::metrics::definition::Definition {
+            pub static $id: $crate::metrics::definition::MetricDefinition =
+                $crate::metrics::definition::MetricDefinition {
                     name: $name,
                     each: $crate::metrics::definition::measures!(@is each $($kind)?),
                     may_fall: $crate::metrics::definition::measures!(@is latest $($kind)?),
                     unit: $unit,
                     better: $crate::metrics::definition::Better::$better,
-                    needs: $crate::metrics::definition::Needs::$needs,
+                    needs: $crate::metrics::definition::MetricRequirement::$needs,
                     what: $what,
                 };
         )*
         /// All metrics defined in this module.
-        pub static MEASURES: &[&$crate::metrics::definition::Definition] = &[$(&$id),*];
+        pub static MEASURES: &[&$crate::metrics::definition::MetricDefinition] = &[$(&$id),*];
     };
 }
 #[doc(inline)]
 pub use __measures as measures;
 
-impl Definition {
+impl MetricDefinition {
     /// Creates a single-valued metric. `parts` fill the name's placeholders in order; empty parts
     /// are omitted.
-    pub fn count(&self, parts: &[&str], value: f64) -> Measure {
+    pub fn count(&self, parts: &[&str], value: f64) -> Metric {
         debug_assert!(!self.each, "{} is a distribution", self.name);
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
         let (name, unit) = (self.named(parts), self.unit.into());
-        Measure { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
+        Metric { name, unit, n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
     /// Creates a metric that summarizes a distribution, or returns `None` if the distribution is
     /// empty.
-    pub fn of(&self, parts: &[&str], values: &Distribution) -> Option<Measure> {
+    pub fn summarize(&self, parts: &[&str], values: &Distribution) -> Option<Metric> {
         debug_assert!(self.each && self.unit == "s", "{} is none", self.name);
-        let (n, [min, p50, p90, p99, max]) = values.in_short()?;
+        let (n, [min, p50, p90, p99, max]) = values.summary()?;
         let (name, unit) = (self.named(parts), self.unit.into());
         let dispersion = Some(Box::new(values.dispersion()));
-        Some(Measure { name, unit, n, min, p50, p90, p99, max, dispersion })
+        Some(Metric { name, unit, n, min, p50, p90, p99, max, dispersion })
     }
 
     /// Returns the name with its placeholders replaced by `parts`.
     pub fn named(&self, parts: &[&str]) -> String {
         let mut parts = parts.iter();
-        let filled = self.name.split('.').map(|word| match is_open(word) {
+        let filled = self.name.split('.').map(|word| match is_placeholder(word) {
             true => parts.next().copied().unwrap_or(word),
             false => word,
         });
@@ -150,14 +150,15 @@ impl Definition {
         }
         let pattern: Vec<&str> = self.name.split('.').collect();
         let mut parts = Vec::new();
-        matched(&pattern, name, &mut parts).then_some(parts)
+        match_pattern(&pattern, name, &mut parts).then_some(parts)
     }
 
     /// Returns `true` if a name of this metric, in recorded or printed form, could begin with
     /// `start`. Placeholders match anything.
     pub fn may_begin(&self, start: &str) -> bool {
         let start = slug(start);
-        let known: Vec<&str> = self.name.split('.').take_while(|word| !is_open(word)).collect();
+        let known: Vec<&str> =
+            self.name.split('.').take_while(|word| !is_placeholder(word)).collect();
         let known = slug(&known.join("."));
         let open = self.placeholders().next().is_some();
         known.starts_with(&start) || open && start.starts_with(&(known + "-"))
@@ -165,13 +166,16 @@ impl Definition {
 
     /// Returns the pattern's placeholders, such as `LABEL`.
     pub fn placeholders(&self) -> impl Iterator<Item = &'static str> {
-        self.name.split('.').filter(|word| is_open(word)).map(|word| word.trim_end_matches('?'))
+        self.name
+            .split('.')
+            .filter(|word| is_placeholder(word))
+            .map(|word| word.trim_end_matches('?'))
     }
 
     /// Returns `true` if the metric is recorded under a name only once there is something to count,
     /// such as an event or a violation. A missing value then means zero.
     pub fn is_counted_when_seen(&self) -> bool {
-        self.name.rsplit('.').next().is_some_and(is_open)
+        self.name.rsplit('.').next().is_some_and(is_placeholder)
     }
 
     /// Returns `true` if the metric is a plain run-wide count, with no placeholders.
@@ -180,7 +184,7 @@ impl Definition {
     }
 
     /// Returns the pattern in display form, such as `cluster.[CLUSTER.]downtime`.
-    pub fn shown(&self) -> String {
+    pub fn display_pattern(&self) -> String {
         let shown = |word: &str| match word.strip_suffix('?') {
             Some(optional) => format!("[{optional}.]"),
             None => format!("{word}."),
@@ -190,23 +194,25 @@ impl Definition {
     }
 }
 
-fn is_open(word: &str) -> bool {
+fn is_placeholder(word: &str) -> bool {
     word.starts_with(|c: char| c.is_ascii_uppercase())
 }
 
-fn matched<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) -> bool {
+fn match_pattern<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) -> bool {
     let Some((&word, rest)) = pattern.split_first() else { return false };
-    if !is_open(word) {
+    if !is_placeholder(word) {
         return match name.strip_prefix(word) {
             Some("") => rest.is_empty(),
-            Some(more) => more.strip_prefix('.').is_some_and(|more| matched(rest, more, parts)),
+            Some(more) => {
+                more.strip_prefix('.').is_some_and(|more| match_pattern(rest, more, parts))
+            }
             None => false,
         };
     }
     let filled = parts.len();
     if word.ends_with('?') {
         parts.push("");
-        if matched(rest, name, parts) {
+        if match_pattern(rest, name, parts) {
             return true;
         }
         parts.truncate(filled);
@@ -217,7 +223,7 @@ fn matched<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) -> boo
     }
     for (at, _) in name.match_indices('.').filter(|(at, _)| *at > 0) {
         parts.push(&name[..at]);
-        if matched(rest, &name[at + 1..], parts) {
+        if match_pattern(rest, &name[at + 1..], parts) {
             return true;
         }
         parts.truncate(filled);
@@ -237,9 +243,9 @@ pub fn slug(text: &str) -> String {
 mod tests {
     use super::*;
 
-    const fn of(name: &'static str) -> Definition {
-        let (better, needs) = (Better::Less, Needs::Nothing);
-        Definition { name, each: false, may_fall: false, unit: "1", better, needs, what: "" }
+    const fn of(name: &'static str) -> MetricDefinition {
+        let (better, needs) = (Better::Less, MetricRequirement::Nothing);
+        MetricDefinition { name, each: false, may_fall: false, unit: "1", better, needs, what: "" }
     }
 
     #[test]
@@ -254,7 +260,7 @@ mod tests {
         assert_eq!(down.parts("cluster.billing.downtime"), Some(vec!["", "billing"]));
         assert_eq!(down.parts("cluster.old.billing.downtime"), Some(vec!["", "old.billing"]));
         assert_eq!(down.parts("cluster.downtime"), None);
-        assert_eq!(down.shown(), "cluster.[CLUSTER.]GROUP.downtime");
+        assert_eq!(down.display_pattern(), "cluster.[CLUSTER.]GROUP.downtime");
         assert!(
             ["fault.pow*", "f", "fault.", ""]
                 .iter()

@@ -10,7 +10,7 @@ const CHART_QUANTILES: u64 = 400;
 const MICROSECOND: f64 = 1e-6;
 /// The number of equal bins between successive powers of two microseconds. This is itself a power
 /// of two, so that no bin edge splits a range that [`Hdr`] treats as one value.
-const BINS_A_DOUBLING: u16 = 16;
+const BINS_PER_DOUBLING: u16 = 16;
 /// The index of the highest bin that a duration can fall into.
 pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 
@@ -19,7 +19,7 @@ pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 pub struct Distribution {
     values: Hdr<u32>,
     /// The exact minimum and maximum in microseconds, without the histogram's rounding.
-    ends: (u64, u64),
+    min_max: (u64, u64),
     /// The sum of the values, and that of their squares.
     sums: (u128, u128),
 }
@@ -27,7 +27,7 @@ pub struct Distribution {
 impl Default for Distribution {
     fn default() -> Distribution {
         let values = Hdr::new(3).expect("three significant digits are allowed");
-        Distribution { values, ends: (u64::MAX, 0), sums: (0, 0) }
+        Distribution { values, min_max: (u64::MAX, 0), sums: (0, 0) }
     }
 }
 
@@ -43,7 +43,7 @@ impl Distribution {
     /// Records a duration, truncated to whole microseconds.
     pub fn record_duration(&mut self, d: SimDuration) {
         let value = d.0 / 1000;
-        self.ends = (self.ends.0.min(value), self.ends.1.max(value));
+        self.min_max = (self.min_max.0.min(value), self.min_max.1.max(value));
         let wide = u128::from(value);
         self.sums = (self.sums.0 + wide, self.sums.1.saturating_add(wide * wide));
         let grown = self.values.record(value);
@@ -58,12 +58,12 @@ impl Distribution {
     /// Converts microseconds to seconds, clamped to the recorded range. The distribution must not
     /// be empty.
     fn seconds(&self, value: u64) -> f64 {
-        value.clamp(self.ends.0, self.ends.1) as f64 * MICROSECOND
+        value.clamp(self.min_max.0, self.min_max.1) as f64 * MICROSECOND
     }
 
     /// Returns the count and `[min, median, p90, p99, max]` in seconds, or `None` if the
     /// distribution is empty.
-    pub(super) fn in_short(&self) -> Option<(u64, [f64; 5])> {
+    pub(super) fn summary(&self) -> Option<(u64, [f64; 5])> {
         let (n, at) = (self.values.len(), |share| self.values.value_at_quantile(share));
         (n > 0).then(|| (n, [0, at(0.5), at(0.9), at(0.99), u64::MAX].map(|v| self.seconds(v))))
     }
@@ -78,7 +78,7 @@ impl Distribution {
         let fraction = rest as f64 / n as f64;
         let variance = around as f64 / n as f64 - fraction * fraction;
         let count = |bin| (bin, self.values.count_between(start_of(bin), start_of(bin + 1) - 1));
-        let bins = (bin_of(self.ends.0)..=bin_of(self.ends.1)).map(count);
+        let bins = (bin_of(self.min_max.0)..=bin_of(self.min_max.1)).map(count);
         let mut bins: Vec<_> = bins.filter(|(_, count)| *count > 0).collect();
         bins.shrink_to_fit(); // a sweep keeps those of all its runs
         let mean = (whole as f64 + fraction) * MICROSECOND;
@@ -107,13 +107,13 @@ pub fn edges(bin: u16) -> (f64, f64) {
 }
 
 const fn bin_of(microseconds: u64) -> u16 {
-    let doublings = ((microseconds / BINS_A_DOUBLING as u64) | 1).ilog2();
-    doublings as u16 * BINS_A_DOUBLING + (microseconds >> doublings) as u16
+    let doublings = ((microseconds / BINS_PER_DOUBLING as u64) | 1).ilog2();
+    doublings as u16 * BINS_PER_DOUBLING + (microseconds >> doublings) as u16
 }
 
 fn start_of(bin: u16) -> u64 {
-    let doublings = (bin / BINS_A_DOUBLING).saturating_sub(1);
-    u64::from(bin - doublings * BINS_A_DOUBLING) << doublings
+    let doublings = (bin / BINS_PER_DOUBLING).saturating_sub(1);
+    u64::from(bin - doublings * BINS_PER_DOUBLING) << doublings
 }
 
 #[cfg(test)]
@@ -124,16 +124,16 @@ mod tests {
     fn quantiles_are_exact_to_three_digits() {
         let mut d = Distribution::default();
         let time = &crate::metrics::lookups::TIME;
-        assert_eq!(time.of(&[], &d), None);
+        assert_eq!(time.summarize(&[], &d), None);
         (1..=1000).for_each(|ms| d.record_duration(SimDuration::from_millis(ms)));
-        let m = time.of(&[], &d).unwrap();
+        let m = time.summarize(&[], &d).unwrap();
         assert_eq!((m.n, m.unit.as_str()), (1000, "s"));
         assert!((m.p50 - 0.5).abs() < 0.001 && (m.p99 - 0.99).abs() < 0.001, "{m:?}");
         assert!(m.max == 1.0 && m.min == 0.001 && m.p99 <= m.max, "the ends are exact: {m:?}");
         d.record_duration(SimDuration::from_days(400));
         let drawn = d.histogram("", "").unwrap().values;
         assert!(
-            time.of(&[], &d).unwrap().max > 34_000_000.0,
+            time.summarize(&[], &d).unwrap().max > 34_000_000.0,
             "values far above the others count too"
         );
         assert_eq!(drawn.len(), 400);

@@ -1,16 +1,16 @@
 //! Groups the failures of a sweep. Runs that fail the same expectation with the same message,
 //! ignoring numbers, count as one finding.
 
-use super::sweep::{PROGRAM, Sweep};
+use super::sweep::{INTERNAL_EXPECTATION, Sweep};
 use std::collections::BTreeMap;
 use winstorm_base::figures::seconds_per;
 
 /// The maximum length of a failure signature, in characters.
-const WHAT_MAX: usize = 160;
+const SIGNATURE_LEN_MAX: usize = 160;
 
 /// Returns the signature by which failures are grouped: the message `detail` with its numbers
 /// masked.
-pub fn what_failed(detail: &str) -> String {
+pub fn failure_signature(detail: &str) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in without_digits(detail).split(' ') {
         let core = word.trim_end_matches([',', ';', ':', '.', ')']);
@@ -25,13 +25,13 @@ pub fn what_failed(detail: &str) -> String {
             _ => words.push(word.to_string()),
         }
     }
-    words.join(" ").chars().take(WHAT_MAX).collect()
+    words.join(" ").chars().take(SIGNATURE_LEN_MAX).collect()
 }
 
 fn without_digits(detail: &str) -> String {
     let mut out = String::new();
     let mut number = false;
-    for c in detail.chars().filter(|c| !c.is_control()).take(4 * WHAT_MAX) {
+    for c in detail.chars().filter(|c| !c.is_control()).take(4 * SIGNATURE_LEN_MAX) {
         let digit = c.is_ascii_digit() || number && (c == '.' || c == ':' || c == ',');
         match (digit, number) {
             (true, false) => out.push('#'),
@@ -51,7 +51,7 @@ pub struct FailureGroup {
     /// The expectation's name, or [`PROGRAM`].
     pub expectation: String,
     /// The failure message with its numbers masked.
-    pub what: String,
+    pub signature: String,
     /// The full message of the first occurrence.
     pub detail: String,
     /// The number of runs that failed in this way.
@@ -76,7 +76,7 @@ impl Sweep {
     ///
     /// Panics if `id` is out of range.
     pub fn expectation_name(&self, id: Option<u32>) -> &str {
-        id.map_or(PROGRAM, |id| self.expectations[id as usize].as_str())
+        id.map_or(INTERNAL_EXPECTATION, |id| self.expectations[id as usize].as_str())
     }
 
     /// Groups the failures by combination, expectation and signature. Within a combination, the
@@ -88,7 +88,7 @@ impl Sweep {
             let mut hits: BTreeMap<(Option<u32>, String), Vec<usize>> = BTreeMap::new();
             for (place, row) in rows.iter().enumerate() {
                 for (expectation, detail) in &row.failures {
-                    let places = hits.entry((*expectation, what_failed(detail))).or_default();
+                    let places = hits.entry((*expectation, failure_signature(detail))).or_default();
                     if places.last() != Some(&place) {
                         places.push(place);
                     }
@@ -97,14 +97,15 @@ impl Sweep {
             let first = groups.len();
             for ((expectation, what), places) in hits {
                 let row = &rows[places[0]];
-                let same =
-                    |(e, d): &&(Option<u32>, String)| *e == expectation && what_failed(d) == what;
+                let same = |(e, d): &&(Option<u32>, String)| {
+                    *e == expectation && failure_signature(d) == what
+                };
                 let detail = row.failures.iter().find(same).map_or("", |(_, d)| d.as_str());
                 groups.push(FailureGroup {
                     combination: combination as u32,
                     expectation: self.expectation_name(expectation).to_string(),
                     detail: detail.to_string(),
-                    what,
+                    signature: what,
                     count: places.len() as u64,
                     runs: rows.len() as u64,
                     first_seed: row.seed,
@@ -118,38 +119,38 @@ impl Sweep {
 
 #[cfg(test)]
 mod tests {
-    use super::super::sweep::Finished;
+    use super::super::sweep::FinishedRun;
     use super::super::sweep::tests::{empty, result};
     use super::*;
     use crate::metrics::Verdict;
 
     #[test]
-    fn one_finding_is_told_alike_whatever_its_figures() {
+    fn a_signature_does_not_depend_on_numbers() {
         for (one, other) in [
             ("lookup.count: 1 look-up, wanted 3", "lookup.count: 2,000 look-ups, wanted 3"),
             ("away for 3min 20s at most", "away for 45s at most"),
             ("recovered after 1 h 2 min, wanted 4 s", "recovered after 750 ms, wanted 4 s"),
         ] {
-            assert_eq!(what_failed(one), what_failed(other));
+            assert_eq!(failure_signature(one), failure_signature(other));
         }
-        assert_ne!(what_failed("1 change lost"), what_failed("1 answer lost"));
-        assert_eq!(what_failed("2 of 10 (20.00 %), 3 s is late"), "# of # (# %), # is late");
+        assert_ne!(failure_signature("1 change lost"), failure_signature("1 answer lost"));
+        assert_eq!(failure_signature("2 of 10 (20.00 %), 3 s is late"), "# of # (# %), # is late");
     }
 
     #[test]
-    fn failures_are_told_apart_by_what_was_seen_and_not_by_its_figures() {
+    fn failures_are_grouped_by_message_and_not_by_numbers() {
         let mut sweep = empty();
         for seed in 1..=10 {
             sweep.add(0, seed, result(seed, [3, 4, 9].contains(&seed), "x"));
         }
-        sweep.add(1, 1, Finished::Panicked("index 7 of 3".into()));
+        sweep.add(1, 1, FinishedRun::Panicked("index 7 of 3".into()));
         sweep.finish();
         let groups = sweep.failure_groups();
         assert_eq!(groups.len(), 2, "{groups:?}");
         assert_eq!((groups[0].count, groups[0].runs, groups[0].first_seed), (3, 10, 3));
         assert_eq!(groups[0].share(), 30.0);
-        assert_eq!(groups[0].what, "# of # at #");
-        assert_eq!(groups[1].expectation, PROGRAM);
+        assert_eq!(groups[0].signature, "# of # at #");
+        assert_eq!(groups[1].expectation, INTERNAL_EXPECTATION);
         assert!(sweep.panicked() && sweep.verdict() == Verdict::Fail);
     }
 }

@@ -50,19 +50,19 @@ pub struct NameNeed {
     /// Whether the name is a domain name, on which logons depend.
     pub is_of_domain: bool,
     /// The lookups before the change.
-    pub before: LookupSpell,
+    pub before: LookupPeriod,
     /// The lookups since the change.
-    pub after: LookupSpell,
+    pub after: LookupPeriod,
     /// Whether the result is conclusive: a source other than a cache has answered since the last
     /// change, and the holder was up at the last lookup.
     pub is_judged: bool,
     /// The worst effect of the change on any of the hosts, if there was one.
-    pub worst: Option<HarmDone>,
+    pub worst: Option<AdverseEffect>,
 }
 
 /// Lookup statistics for one period of time.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
-pub struct LookupSpell {
+pub struct LookupPeriod {
     /// The number of lookups.
     pub asked: u64,
     /// The number of lookups that did not lead to the right host.
@@ -76,7 +76,7 @@ pub struct LookupSpell {
 
 /// An adverse effect on some hosts of an entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct HarmDone {
+pub struct AdverseEffect {
     /// The kind of effect.
     pub harm: ImpactKind,
     /// The number of affected hosts.
@@ -109,10 +109,10 @@ pub enum ImpactKind {
     NotAsked,
 }
 
-impl LookupSpell {
+impl LookupPeriod {
     /// Returns `true` if there were several lookups and all of them failed. A single failure proves
     /// nothing, because the network may have been starting up.
-    pub fn is_in_vain(&self) -> bool {
+    pub fn always_failed(&self) -> bool {
         self.asked > 1 && self.missed == self.asked
     }
 }
@@ -154,7 +154,7 @@ impl NameNeed {
 impl Impact {
     /// Combines several runs with the same settings into their worst case. Returns `None` if there
     /// are no runs.
-    pub fn of_all<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {
+    pub fn worst_of<'a>(runs: impl Iterator<Item = &'a Impact> + Clone) -> Option<Impact> {
         let Impact { since_ns, caveats, .. } = runs.clone().next()?;
         let mut all = Impact { since_ns: *since_ns, caveats: caveats.clone(), ..Impact::default() };
         let mut needs: BTreeMap<(&str, &str), (usize, NameNeed)> = BTreeMap::new();

@@ -15,7 +15,7 @@ pub struct Incident {
     pub kind: IncidentKind,
     /// The description. For a host, a verb phrase to follow its name, such as
     /// `turns to the server wins-b`; for other actors, a full sentence.
-    pub says: String,
+    pub description: String,
     /// The display names of the objects involved (names, addresses, keys, groups), or of the
     /// targets of a fault.
     pub about: Vec<String>,
@@ -45,11 +45,11 @@ pub enum IncidentKind {
 
 /// A human-readable description of a packet.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct PacketWords {
+pub struct PacketDescription {
     /// A label of up to four words, for an arrow in a message diagram.
     pub label: String,
     /// A noun phrase with the values that matter: `a query for FILES<20>`.
-    pub says: String,
+    pub description: String,
     /// The display names of the objects involved, as in an [`Incident`].
     pub about: Vec<String>,
     /// An ID shared by a request, its retransmissions and its response, if the protocol has one.
@@ -58,15 +58,19 @@ pub struct PacketWords {
     pub is_routine: bool,
 }
 
-impl PacketWords {
+impl PacketDescription {
     /// Creates the description of a packet that involves no particular object.
-    pub fn new(label: impl Into<String>, says: impl Into<String>) -> PacketWords {
-        PacketWords { label: label.into(), says: says.into(), ..PacketWords::default() }
+    pub fn new(label: impl Into<String>, says: impl Into<String>) -> PacketDescription {
+        PacketDescription {
+            label: label.into(),
+            description: says.into(),
+            ..PacketDescription::default()
+        }
     }
 
     /// Creates the description of a keep-alive packet.
-    pub fn routine(label: &str, says: &str) -> PacketWords {
-        PacketWords { is_routine: true, ..PacketWords::new(label, says) }
+    pub fn routine(label: &str, says: &str) -> PacketDescription {
+        PacketDescription { is_routine: true, ..PacketDescription::new(label, says) }
     }
 }
 

@@ -5,7 +5,7 @@ use winstorm_base::SimTime;
 
 /// A similar run with which a failing run is compared.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum NearRun {
+pub enum ComparisonRun {
     /// A run of the same seed without the fault at this index in
     /// [`RunResult::faults`](super::RunResult::faults).
     WithoutFault(usize),
@@ -15,7 +15,7 @@ pub enum NearRun {
 
 /// The numbers of comparison runs that were tried without finding one that passes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct NonePasses {
+pub struct NoPassingRun {
     /// The number of runs with one fault removed.
     pub faults: usize,
     /// The number of runs with another seed.
@@ -24,13 +24,13 @@ pub struct NonePasses {
 
 /// The divergence between a failing run and a comparison run.
 #[derive(Clone, Debug)]
-pub struct Parting {
+pub struct RunDivergence {
     /// The failure in the first run.
     pub failure: ExpectationResult,
     /// The time of the failure.
     pub at: SimTime,
     /// The run that the failing one is compared with.
-    pub other: NearRun,
+    pub other: ComparisonRun,
     /// The verdict of the comparison run.
     pub verdict: Verdict,
     /// The events of the failing run and of the comparison run, in chronological order. An event

@@ -3,7 +3,7 @@
 
 use super::definition::measures;
 use super::distribution::Distribution;
-use super::result::{Histogram, Measure, Series};
+use super::result::{Histogram, Metric, Series};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
@@ -56,11 +56,11 @@ pub enum LookupResult {
 }
 
 /// The possible outcomes of a lookup that could have succeeded.
-pub const JUDGED: [LookupResult; 4] =
+pub const EVALUATED_RESULTS: [LookupResult; 4] =
     [LookupResult::Right, LookupResult::Stale, LookupResult::Wrong, LookupResult::Failed];
 
 /// The number of [`LookupResult`] variants.
-pub const ANSWERS: usize = 6;
+pub const RESULT_KINDS: usize = 6;
 
 /// A completed lookup.
 #[derive(Copy, Clone, Debug)]
@@ -82,7 +82,7 @@ pub struct Lookup {
 /// Lookup counts for one time window at one site.
 #[derive(Copy, Clone, Default, Debug)]
 struct Window {
-    answers: [u32; ANSWERS],
+    answers: [u32; RESULT_KINDS],
     slow: u32,
 }
 
@@ -100,15 +100,15 @@ pub struct Outage {
 
 /// An ongoing outage of one name for one client.
 #[derive(Copy, Clone, Debug)]
-struct Unresolved {
+struct OpenOutage {
     since: SimTime,
     /// The end of the last failed lookup.
     last: SimTime,
     /// The time of the client's first correct answer for another name since `last`, if any.
-    another: Option<SimTime>,
+    other_name_resolved_at: Option<SimTime>,
     /// Whether the name failed again after another name had resolved, which shows that other names
     /// do not indicate its recovery.
-    alone: bool,
+    fails_independently: bool,
 }
 
 /// Accumulates lookup outcomes, durations and outages.
@@ -119,11 +119,11 @@ pub struct Lookups {
     sites: Vec<String>,
     /// The counts, indexed by `window * sites + site`.
     windows: Vec<Window>,
-    totals: [u64; ANSWERS],
+    totals: [u64; RESULT_KINDS],
     slow: u64,
     time: Distribution,
     /// The ongoing outages, keyed by `(client, target)`.
-    unresolved: BTreeMap<(u32, u32), Unresolved>,
+    unresolved: BTreeMap<(u32, u32), OpenOutage>,
     outages: Distribution,
 }
 
@@ -152,9 +152,14 @@ impl Lookups {
         let (since, until) = match lookup.answer {
             LookupResult::Failed | LookupResult::Stale | LookupResult::Wrong => {
                 let (since, last) = (lookup.started, lookup.ended);
-                let new = Unresolved { since, last, another: None, alone: false };
+                let new = OpenOutage {
+                    since,
+                    last,
+                    other_name_resolved_at: None,
+                    fails_independently: false,
+                };
                 let open = self.unresolved.entry(pair).or_insert(new);
-                open.alone |= open.another.take().is_some();
+                open.fails_independently |= open.other_name_resolved_at.take().is_some();
                 open.last = last;
                 return None;
             }
@@ -162,7 +167,7 @@ impl Lookups {
                 let own = self.unresolved.remove(&pair);
                 let others = (lookup.client, 0)..=(lookup.client, u32::MAX);
                 for (_, open) in self.unresolved.range_mut(others) {
-                    open.another.get_or_insert(lookup.ended);
+                    open.other_name_resolved_at.get_or_insert(lookup.ended);
                 }
                 match own {
                     Some(open) => (open.since, lookup.ended),
@@ -187,7 +192,7 @@ impl Lookups {
     /// name but has since resolved another one is assumed to have recovered at that time.
     pub fn end(&mut self, end: SimTime, is_on: impl Fn(u32) -> bool) -> Vec<Outage> {
         let open = self.unresolved.iter().map(|(&(client, _), open)| {
-            let another = open.another.filter(|_| !open.alone);
+            let another = open.other_name_resolved_at.filter(|_| !open.fails_independently);
             let until = another.unwrap_or(if is_on(client) { end } else { open.last });
             Outage { since: open.since, until, is_over: another.is_some() }
         });
@@ -211,11 +216,14 @@ impl Lookups {
     /// Returns the number of correct answers, including slow ones, and the number of lookups that
     /// could have succeeded.
     pub fn success(&self) -> (u64, u64) {
-        (self.total(LookupResult::Right), JUDGED.iter().map(|&answer| self.total(answer)).sum())
+        (
+            self.total(LookupResult::Right),
+            EVALUATED_RESULTS.iter().map(|&answer| self.total(answer)).sum(),
+        )
     }
 
     /// Appends the lookup metrics to `out`.
-    pub fn measures(&self, out: &mut Vec<Measure>) {
+    pub fn metrics(&self, out: &mut Vec<Metric>) {
         let (right, judged) = self.success();
         if judged > 0 {
             out.push(SUCCESS.count(&[], percent(right, judged)));
@@ -233,8 +241,8 @@ impl Lookups {
             out.push(SLOW.count(&[], self.slow as f64));
             out.push(STILL_UNRESOLVED.count(&[], self.unresolved.len() as f64));
         }
-        out.extend(TIME.of(&[], &self.time));
-        out.extend(UNRESOLVED_TIME.of(&[], &self.outages));
+        out.extend(TIME.summarize(&[], &self.time));
+        out.extend(UNRESOLVED_TIME.summarize(&[], &self.outages));
     }
 
     /// Appends the success rate over time for each site, and the distributions of lookup and outage
@@ -254,7 +262,10 @@ impl Lookups {
             for w in &row[sites.clone()] {
                 let late = if slow_is_good { 0 } else { w.slow };
                 right += u64::from(w.answers[LookupResult::Right as usize] - late);
-                judged += JUDGED.iter().map(|&a| u64::from(w.answers[a as usize])).sum::<u64>();
+                judged += EVALUATED_RESULTS
+                    .iter()
+                    .map(|&a| u64::from(w.answers[a as usize]))
+                    .sum::<u64>();
             }
             if judged > 0 {
                 let end = (index as u64 + 1) * self.window.0;
@@ -303,9 +314,9 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_that_nobody_sees_the_end_of_counts_too() {
+    fn an_outage_with_no_observed_end_counts_too() {
         let longest =
-            |l: &Lookups| UNRESOLVED_TIME.of(&[], &l.outages).map_or(0.0, |m| m.max.round());
+            |l: &Lookups| UNRESOLVED_TIME.summarize(&[], &l.outages).map_or(0.0, |m| m.max.round());
         let mut l = lookups();
         l.record(&lookup(10, 21, LookupResult::Failed));
         l.record(&lookup(70, 80, LookupResult::Failed));
@@ -337,7 +348,7 @@ mod tests {
         let ended = l.record(&lookup(100, 105, LookupResult::Right));
         assert_eq!(ended, Some(Outage { since: at(100), until: at(105), is_over: true }));
         let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
-        l.measures(&mut m);
+        l.metrics(&mut m);
         l.charts(&mut s, &mut h);
         assert_eq!(m.iter().find(|m| m.name == "lookup.prompt").unwrap().max, 0.0);
         assert_eq!(m.iter().find(|m| m.name == "lookup.success").unwrap().max, 100.0);

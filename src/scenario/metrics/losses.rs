@@ -15,7 +15,7 @@
 
 use super::definition::measures;
 use super::lookups::{Lookup, LookupResult};
-use super::result::Measure;
+use super::result::Metric;
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;
@@ -54,7 +54,7 @@ pub struct Losses {
 impl Losses {
     /// Records a completed lookup. An answer that takes longer than `slow_after` counts as
     /// unresolved time.
-    pub fn looked_up(&mut self, lookup: &Lookup, slow_after: SimDuration) {
+    pub fn record_lookup(&mut self, lookup: &Lookup, slow_after: SimDuration) {
         let slow = lookup.ended.since(lookup.started) > slow_after;
         match lookup.answer {
             LookupResult::Failed => {
@@ -87,7 +87,7 @@ impl Losses {
 
     /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
     /// to `end`. `stale` is the number of answers that led to no running holder.
-    pub fn measures(&self, end: SimTime, stale: u64) -> [Measure; 2] {
+    pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
         let open = self.clients.values().filter_map(|client| {
             let since = client.failing?.max(client.counted);
             Some(end.since(since))
@@ -110,7 +110,7 @@ pub struct LostNames {
 
 impl LostNames {
     /// Records whether a running server knows a running host's name from `now` on.
-    pub fn known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
+    pub fn set_known(&mut self, name: NetbiosName, known: bool, now: SimTime) {
         if !known {
             self.unknown.entry(name).or_insert(now);
         } else if let Some(since) = self.unknown.remove(&name) {
@@ -119,7 +119,7 @@ impl LostNames {
     }
 
     /// Returns the metric for lost registrations, including those still lost at `end`.
-    pub fn measure(&self, end: SimTime) -> Measure {
+    pub fn metric(&self, end: SimTime) -> Metric {
         let open = self.unknown.values().filter(|since| end.since(**since) > LOST_AFTER).count();
         LOST_REGISTRATIONS.count(&[], (self.lost + open as u64) as f64)
     }
@@ -137,11 +137,11 @@ mod tests {
     fn look(losses: &mut Losses, (from, to): (u64, u64), answer: LookupResult) {
         let (started, ended) = (at(from), at(to));
         let lookup = Lookup { client: 1, site: 0, target: 7, started, ended, answer };
-        losses.looked_up(&lookup, SimDuration::from_secs(1));
+        losses.record_lookup(&lookup, SimDuration::from_secs(1));
     }
 
     fn figure(losses: &Losses, end: u64, name: &str) -> f64 {
-        let out = losses.measures(at(end), 0);
+        let out = losses.metrics(at(end), 0);
         out.iter().find(|m| m.name == name).expect("it is measured").max
     }
 
@@ -165,25 +165,25 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_lost_when_nobody_knows_it_for_a_minute() {
+    fn a_name_is_lost_when_no_server_knows_it_for_a_minute() {
         let mut losses = LostNames::default();
-        let lost = |l: &LostNames, end| l.measure(at(end)).max;
+        let lost = |l: &LostNames, end| l.metric(at(end)).max;
         let name = |text| NetbiosName::new(text, Suffix::SERVER).expect("short enough");
-        losses.known(name("A"), false, at(0));
-        losses.known(name("A"), false, at(30));
-        losses.known(name("B"), false, at(50));
-        losses.known(name("A"), true, at(61));
-        losses.known(name("B"), true, at(110));
+        losses.set_known(name("A"), false, at(0));
+        losses.set_known(name("A"), false, at(30));
+        losses.set_known(name("B"), false, at(50));
+        losses.set_known(name("A"), true, at(61));
+        losses.set_known(name("B"), true, at(110));
         assert_eq!(lost(&losses, 200), 1.0, "B was on its way");
-        losses.known(name("B"), false, at(120));
+        losses.set_known(name("B"), false, at(120));
         assert_eq!((lost(&losses, 180), lost(&losses, 181)), (1.0, 2.0));
     }
 
     /// Checks that the average unresolved time equals the length of the outage, however rare the
     /// lookups are.
     #[test]
-    fn rare_look_ups_measure_an_outage_without_bias() {
-        let mut chance = winstorm_base::Streams::new(1).stream("losses");
+    fn rare_lookups_estimate_an_outage_without_bias() {
+        let mut chance = winstorm_base::RngFactory::new(1).stream("losses");
         let (clients, outage) = (4000u32, (at(10_000), at(10_100)));
         let mut losses = Losses::default();
         for client in 0..clients {
@@ -196,7 +196,7 @@ mod tests {
                 };
                 let lookup =
                     Lookup { client, site: 0, target: 7, started: now, ended: now, answer };
-                losses.looked_up(&lookup, SimDuration::from_secs(1));
+                losses.record_lookup(&lookup, SimDuration::from_secs(1));
             }
         }
         let each = figure(&losses, 20_000, "loss.unresolved_time") / f64::from(clients);

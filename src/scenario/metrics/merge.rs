@@ -1,7 +1,7 @@
 //! Merges the shards of a sweep. The shards must have the same seeds, settings and plans, and come
 //! from the same version of winstorm.
 
-use super::sweep::{Combination, Faults, Row, Sweep};
+use super::sweep::{Combination, CommonFaults, Row, Sweep};
 use std::ops::RangeInclusive;
 
 /// The reason why results cannot be merged into one sweep.
@@ -43,11 +43,11 @@ impl Sweep {
         let mut parts = parts.into_iter();
         let mut whole = parts.next().ok_or(MergeError::Nothing)?;
         for part in parts {
-            whole.take_in(part)?;
+            whole.merge_part(part)?;
         }
         whole.finish();
         whole.shard = None;
-        whole.keep_each_run_once()?;
+        whole.dedup_runs()?;
         Ok(whole)
     }
 
@@ -56,7 +56,7 @@ impl Sweep {
     /// # Errors
     ///
     /// Returns [`MergeError::Differs`] if two runs of one seed have different digests.
-    pub fn keep_each_run_once(&mut self) -> Result<(), MergeError> {
+    pub fn dedup_runs(&mut self) -> Result<(), MergeError> {
         let mut differs = None;
         self.rows.dedup_by(|row, first| {
             let same = (row.combination, row.seed) == (first.combination, first.seed);
@@ -72,12 +72,12 @@ impl Sweep {
     }
 
     /// Returns `true` if `self` and `other` are the same sweep, or parts of it.
-    pub fn is_of_one_with(&self, other: &Sweep) -> bool {
-        self.seeds == other.seeds && self.simulates_the_same(other)
+    pub fn is_same_sweep(&self, other: &Sweep) -> bool {
+        self.seeds == other.seeds && self.has_same_plans(other)
     }
 
     /// Returns `true` if both sweeps have the same axes and plans, regardless of their seeds.
-    fn simulates_the_same(&self, other: &Sweep) -> bool {
+    fn has_same_plans(&self, other: &Sweep) -> bool {
         let same = |(a, b): (&Combination, &Combination)| {
             a.plan.is_some() && (a.plan, &a.values) == (b.plan, &b.values)
         };
@@ -86,7 +86,7 @@ impl Sweep {
             && self.combinations.iter().zip(&other.combinations).all(same)
     }
 
-    fn take_in(&mut self, part: Sweep) -> Result<(), MergeError> {
+    fn merge_part(&mut self, part: Sweep) -> Result<(), MergeError> {
         if self.seeds != part.seeds {
             return Err(MergeError::Seeds(self.seeds.clone(), part.seeds));
         }
@@ -94,24 +94,24 @@ impl Sweep {
         if let Some((a, b)) = pairs.find(|(a, b)| a.version != b.version) {
             return Err(MergeError::Versions(a.version.clone(), b.version.clone()));
         }
-        if self.expectations != part.expectations || !self.simulates_the_same(&part) {
+        if self.expectations != part.expectations || !self.has_same_plans(&part) {
             return Err(MergeError::Plans);
         }
         for (mine, theirs) in self.combinations.iter_mut().zip(part.combinations) {
             match theirs.faults {
-                Faults::Unknown => {}
-                Faults::Same(spans) => mine.faults.add(&spans),
-                Faults::Different => mine.faults = Faults::Different,
+                CommonFaults::Unknown => {}
+                CommonFaults::Same(spans) => mine.faults.add(&spans),
+                CommonFaults::Different => mine.faults = CommonFaults::Different,
             }
         }
-        self.append(part.measures, part.rows, 0);
+        self.append(part.metrics, part.rows, 0);
         Ok(())
     }
 
     /// Appends `rows`, whose metric IDs index into the given `(name, unit)` list, and adds `first`
     /// to their combination indices.
     pub fn append(&mut self, measures: Vec<(String, String)>, rows: Vec<Row>, first: u32) {
-        let ids: Vec<u32> = measures.iter().map(|(n, u)| self.measure_id(n, u)).collect();
+        let ids: Vec<u32> = measures.iter().map(|(n, u)| self.metric_id(n, u)).collect();
         for mut row in rows {
             row.combination += first;
             row.figures.iter_mut().for_each(|(id, _)| *id = ids[*id as usize]);
@@ -143,7 +143,7 @@ mod tests {
         let merged = Sweep::merge(vec![c, a, b.clone()]).unwrap();
         assert_eq!(merged, whole);
         for row in &whole.rows {
-            let named = |id: u32| whole.measures[id as usize].0.as_str();
+            let named = |id: u32| whole.metrics[id as usize].0.as_str();
             let time = row.figures.iter().find(|(id, _)| named(*id) == "time");
             assert_eq!(time.map(|(_, f)| f.max), Some(row.seed as f64), "each under its name");
         }

@@ -22,12 +22,13 @@ pub mod sweep;
 mod watcher;
 
 pub use catalogue::Catalogue;
-pub use incident::{Incident, IncidentKind, PacketWords, mentions};
-pub use inquest::{Likelihood, NearRun, NonePasses, Parting};
-pub use picture::{Excerpt, LaneMarker, LaneTone, Letter, TimeLane};
+pub use incident::{Incident, IncidentKind, PacketDescription, mentions};
+pub use inquest::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
+pub use picture::{Excerpt, LaneMarker, LaneTone, MessageDelivery, TimeLane};
 pub use result::{
-    Breach, By, Dispersion, ExpectationResult, Expected, Explanation, FaultSpan, Histogram,
-    Measure, NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
+    Dispersion, EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, Histogram,
+    Metric, NotableEvent, Note, PacketsHit, Reason, RunResult, Series, SwarmResult, Verdict,
+    Violation,
 };
-pub use state::{StateHead, StateTable, StateTables};
-pub use watcher::{Caption, Counts, Heading, Rank, Readings, Watcher};
+pub use state::{StateTable, StateTableHeader, StateTables};
+pub use watcher::{Caption, Collector, Counts, Heading, Rank, Readings};

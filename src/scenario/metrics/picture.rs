@@ -48,19 +48,19 @@ impl TimeLane {
 pub trait LaneMarker {
     /// Sets one aspect of the host's state, which lasts until the host goes down. `None` clears the
     /// aspect.
-    fn host_is(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
+    fn set_host_state(&mut self, respect: &'static str, state: Option<(LaneTone, String)>);
 
     /// Sets the state of a resource that has its own lane. A serving resource whose description
     /// differs from its first one is shown as failed over.
-    fn thing_is(&mut self, name: &str, tone: LaneTone, says: &str);
+    fn set_resource_state(&mut self, name: &str, tone: LaneTone, says: &str);
 }
 
 /// The delivery record of a message.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Letter {
+pub struct MessageDelivery {
     /// The message's sequence number in the trace.
     pub number: u64,
-    /// The short label from [`PacketWords`](super::PacketWords).
+    /// The short label from [`PacketDescription`](super::PacketDescription).
     pub label: String,
     /// The ID shared by a request, its retransmissions and its response, if any.
     pub transaction: Option<u64>,
@@ -80,5 +80,5 @@ pub struct Excerpt {
     /// The end of the interval, inclusive.
     pub until: SimTime,
     /// The incidents in order. The sending of a message also has its delivery record.
-    pub rows: Vec<(Incident, Option<Letter>)>,
+    pub rows: Vec<(Incident, Option<MessageDelivery>)>,
 }

@@ -36,7 +36,7 @@ pub struct RunResult {
     /// The result of each expectation, in file order.
     pub expectations: Vec<ExpectationResult>,
     /// Distributions and counts, in a fixed order.
-    pub measures: Vec<Measure>,
+    pub metrics: Vec<Metric>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: BTreeMap<String, String>,
     /// The time series for the charts.
@@ -54,7 +54,7 @@ pub struct RunResult {
     /// Warnings about scenario settings that have no effect or a surprising one.
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
-    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
     /// The timeline lanes of hosts and resources, if requested.
     pub lanes: Vec<TimeLane>,
     /// Descriptions of selected intervals of the run, if requested.
@@ -82,7 +82,7 @@ pub struct Note {
     pub hint: Option<String>,
     /// The warning as rendered for a terminal, with the source line underlined.
     #[serde(skip)]
-    pub shown: String,
+    pub rendered: String,
 }
 
 /// The outcome of an expectation or of a whole run.
@@ -101,7 +101,7 @@ pub enum Verdict {
 /// keywords.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Expected {
+pub enum ExpectationKind {
     /// The condition must never hold.
     Never,
     /// The condition must hold at all times.
@@ -113,13 +113,15 @@ pub enum Expected {
     Reach,
 }
 
-impl Expected {
+impl ExpectationKind {
     /// Returns an expectation's `name` as a statement that is true when the expectation passes. A
     /// `never` expectation gets a prefix, without which it would read as its opposite.
     pub fn title(self, name: &str) -> String {
         match self {
-            Expected::Never => format!("never: {name}"),
-            Expected::Always | Expected::Goal | Expected::Reach => name.to_string(),
+            ExpectationKind::Never => format!("never: {name}"),
+            ExpectationKind::Always | ExpectationKind::Goal | ExpectationKind::Reach => {
+                name.to_string()
+            }
         }
     }
 }
@@ -130,7 +132,7 @@ pub struct ExpectationResult {
     /// The expectation's name in the scenario.
     pub name: String,
     /// The times at which the condition must hold.
-    pub kind: Expected,
+    pub kind: ExpectationKind,
     /// Whether the expectation passed, failed or was inconclusive.
     pub verdict: Verdict,
     /// A description of the observed values, including the time of the first violation for a
@@ -138,20 +140,20 @@ pub struct ExpectationResult {
     pub detail: String,
     /// The time and circumstances of the violation, for a failure.
     #[serde(skip)]
-    pub breach: Option<Breach>,
+    pub violation: Option<Violation>,
 }
 
 /// The time and circumstances of a violated expectation or invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Breach {
+pub struct Violation {
     /// The time of the first violation. For a goal this is its deadline, and for a metric the end
     /// of the run.
     pub at: SimTime,
     /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
     /// scenario.
-    pub rule: Option<String>,
+    pub invariant: Option<String>,
     /// A description of the state at that time, using the usual display names of hosts and objects.
-    pub what: String,
+    pub description: String,
 }
 
 /// The chain of events that led to a failure.
@@ -168,7 +170,7 @@ pub struct Explanation {
     /// All events of the hosts and objects involved in the failure.
     pub all: Vec<Reason>,
     /// Additional findings, and the limits of the analysis.
-    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
     /// All events around the causal chain and just before the failure.
     pub excerpts: Vec<Excerpt>,
 }
@@ -181,15 +183,15 @@ pub struct Reason {
     /// The actor: a host name, `fault` or `operator`.
     pub who: String,
     /// A description of the event.
-    pub says: String,
+    pub description: String,
 }
 
-/// The recorded value of a metric, created from its [`Definition`](super::definition::Definition).
+/// The recorded value of a metric, created from its [`MetricDefinition`](super::definition::MetricDefinition).
 ///
 /// A distribution is summarized by its percentiles. For a single number, `n` is 1 and all
 /// statistics are equal.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Measure {
+pub struct Metric {
     /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detect_time` (see
     /// [`FaultSpan::slug`]). In JSON, it is the key of the object that holds the other fields.
     #[serde(skip)]
@@ -271,7 +273,7 @@ pub struct SwarmResult {
 
 impl SwarmResult {
     /// Returns a one-line description of the selection.
-    pub fn in_words(&self) -> String {
+    pub fn describe(&self) -> String {
         let list = |word, names: &[String]| {
             (!names.is_empty()).then(|| format!("{word} {}", names.join(", ")))
         };
@@ -300,7 +302,7 @@ pub struct FaultSpan {
     pub hit: String,
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
-    pub is_in_vain: bool,
+    pub had_no_effect: bool,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
 }
@@ -327,13 +329,13 @@ pub struct NotableEvent {
     /// A short description of the event.
     pub what: String,
     /// Whether a host or a scenario step caused the event.
-    pub by: By,
+    pub by: EventOrigin,
 }
 
 /// The origin of a notable event.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum By {
+pub enum EventOrigin {
     /// The host acted by itself.
     #[default]
     Host,
@@ -371,7 +373,7 @@ impl FaultSpan {
 impl ExpectationResult {
     /// Creates the result for a violated invariant. `name` is shown in summaries, and `rule` is the
     /// invariant's short name.
-    pub fn broken(
+    pub fn violated(
         name: impl Into<String>,
         rule: &str,
         at: SimTime,
@@ -379,14 +381,14 @@ impl ExpectationResult {
     ) -> ExpectationResult {
         ExpectationResult {
             name: name.into(),
-            kind: Expected::Always,
+            kind: ExpectationKind::Always,
             verdict: Verdict::Fail,
             detail: format!("broken at {at}: {what}"),
-            breach: Some(Breach { at, rule: Some(rule.into()), what }),
+            violation: Some(Violation { at, invariant: Some(rule.into()), description: what }),
         }
     }
 
-    /// Returns the title shown in reports. See [`Expected::title`].
+    /// Returns the title shown in reports. See [`ExpectationKind::title`].
     pub fn title(&self) -> String {
         self.kind.title(&self.name)
     }
@@ -399,8 +401,8 @@ impl RunResult {
     }
 
     /// Returns `true` if the scenario requests an impact analysis and has no expectations. See
-    /// [`Sweep::only_asks`](super::sweep::Sweep::only_asks).
-    pub fn only_asks(&self) -> bool {
+    /// [`Sweep::is_impact_only`](super::sweep::Sweep::is_impact_only).
+    pub fn is_impact_only(&self) -> bool {
         self.impact.is_some() && self.expectations.is_empty()
     }
 
@@ -408,7 +410,7 @@ impl RunResult {
     /// informative.
     pub fn first_failure(&self) -> Option<&ExpectationResult> {
         let failed = self.expectations.iter().filter(|one| one.verdict == Verdict::Fail);
-        failed.min_by_key(|one| one.breach.as_ref().map(|it| (it.at, it.rule.is_none())))
+        failed.min_by_key(|one| one.violation.as_ref().map(|it| (it.at, it.invariant.is_none())))
     }
 
     /// Returns the overall verdict: fail if any expectation failed, otherwise inconclusive if any

@@ -9,17 +9,17 @@ pub const CELLS: usize = 240;
 /// The maximum number of series kept per run. A scenario may have one series per host.
 const LINES_MAX: usize = 24;
 /// The charts that show the effect of a fault, and are drawn a second time as a close-up.
-const CLOSE: [&str; 2] = ["resolution", "names-known"];
+const CLOSE_UP_CHARTS: [&str; 2] = ["resolution", "names-known"];
 /// The largest fraction of a run for which a close-up is drawn. Shorter periods are hard to see in
 /// a chart of the whole run.
-const SLIVER: f64 = 1.0 / 5.0;
+const CLOSE_UP_FRACTION_MAX: f64 = 1.0 / 5.0;
 /// The tolerance for comparing times, in seconds. It exceeds the rounding error of summed
 /// fractions.
-const HAIR: f64 = 1e-6;
+const TIME_EPSILON: f64 = 1e-6;
 
 /// A time series sampled at equal intervals. Missing values are NaN.
 #[derive(Clone, Debug)]
-pub struct Sampled {
+pub struct SampledSeries {
     /// The ID of the chart that the series belongs to.
     pub chart: String,
     /// The series' name in the chart's legend.
@@ -34,19 +34,19 @@ pub struct Sampled {
     pub values: Vec<f32>,
 }
 
-impl PartialEq for Sampled {
-    fn eq(&self, other: &Sampled) -> bool {
-        let bits = |s: &Sampled| s.values.iter().map(|v| v.to_bits()).collect::<Vec<_>>();
+impl PartialEq for SampledSeries {
+    fn eq(&self, other: &SampledSeries) -> bool {
+        let bits = |s: &SampledSeries| s.values.iter().map(|v| v.to_bits()).collect::<Vec<_>>();
         (&self.chart, &self.line, &self.unit) == (&other.chart, &other.line, &other.unit)
             && (self.from, self.until) == (other.from, other.until)
             && bits(self) == bits(other)
     }
 }
 
-impl Sampled {
+impl SampledSeries {
     /// Returns `true` if the series covers exactly the given interval, in seconds.
-    pub fn is_of(&self, (from, until): (f64, f64)) -> bool {
-        (self.from - from).abs() < HAIR && (self.until - until).abs() < HAIR
+    pub fn has_span(&self, (from, until): (f64, f64)) -> bool {
+        (self.from - from).abs() < TIME_EPSILON && (self.until - until).abs() < TIME_EPSILON
     }
 
     /// Returns the time of the sample at index `cell`, in seconds since the start of the run.
@@ -59,26 +59,30 @@ impl Sampled {
 ///
 /// Series that show the effect of faults also get close-ups around the first fault, which all runs
 /// have in common, and around the first effective fault.
-pub fn sample(series: &[Series], faults: &[FaultSpan], duration: SimDuration) -> Vec<Sampled> {
+pub fn sample(
+    series: &[Series],
+    faults: &[FaultSpan],
+    duration: SimDuration,
+) -> Vec<SampledSeries> {
     let finite = |s: &&Series| s.points.iter().any(|p| p.1.is_finite());
     let end = duration.as_secs_f64();
-    let told = [faults.first(), faults.get(telling(faults))];
+    let told = [faults.first(), faults.get(first_effective_fault(faults))];
     let one = |s: &Series| {
         let mut kept = vec![between(s, (0.0, end))];
         for span in told.iter().flatten().filter_map(|fault| close_up(&s.chart, fault, end)) {
-            if !kept.iter().any(|known| known.is_of(span)) {
+            if !kept.iter().any(|known| known.has_span(span)) {
                 kept.push(between(s, span));
             }
         }
         kept
     };
     let kept = series.iter().filter(finite).take(LINES_MAX);
-    kept.flat_map(|s| -> Vec<Sampled> { one(s) }).collect()
+    kept.flat_map(|s| -> Vec<SampledSeries> { one(s) }).collect()
 }
 
 /// Returns the index of the first fault not known to be ineffective, or 0 if there is none. A
 /// packet fault that affected no packets is ineffective.
-pub fn telling(faults: &[FaultSpan]) -> usize {
+pub fn first_effective_fault(faults: &[FaultSpan]) -> usize {
     let idle = |fault: &FaultSpan| fault.packets.is_some_and(|packets| packets.count == 0);
     faults.iter().position(|fault| !idle(fault)).unwrap_or(0)
 }
@@ -89,28 +93,28 @@ pub fn telling(faults: &[FaultSpan]) -> usize {
 /// Returns `None` if the chart does not show the effect of faults, or if the fault is long enough
 /// to see without a close-up.
 pub fn close_up(chart: &str, fault: &FaultSpan, end: f64) -> Option<(f64, f64)> {
-    if !CLOSE.contains(&chart) {
+    if !CLOSE_UP_CHARTS.contains(&chart) {
         return None;
     }
     let long = (fault.until - fault.from).max(end / 400.0);
     let (from, until) = ((fault.from - long / 3.0).max(0.0), (fault.until + long).min(end));
-    (until - from <= end * SLIVER).then_some((from, until))
+    (until - from <= end * CLOSE_UP_FRACTION_MAX).then_some((from, until))
 }
 
-fn between(series: &Series, (from, until): (f64, f64)) -> Sampled {
+fn between(series: &Series, (from, until): (f64, f64)) -> SampledSeries {
     let (chart, line, unit) = (series.chart.clone(), series.line.clone(), series.unit.clone());
-    let mut sampled = Sampled { chart, line, unit, from, until, values: Vec::new() };
+    let mut sampled = SampledSeries { chart, line, unit, from, until, values: Vec::new() };
     let moments: Vec<f64> = (0..=CELLS).map(|cell| sampled.at(cell)).collect();
     sampled.values = match series.steps {
-        true => moments.iter().map(|&at| held(&series.points, at)).collect(),
+        true => moments.iter().map(|&at| step_value_at(&series.points, at)).collect(),
         false => windows(&series.points, &moments),
     };
     sampled
 }
 
 /// Returns the value of a step series at time `at`, or NaN before its first point.
-fn held(points: &[(f64, f64)], at: f64) -> f32 {
-    match points.partition_point(|p| p.0 <= at + HAIR) {
+fn step_value_at(points: &[(f64, f64)], at: f64) -> f32 {
+    match points.partition_point(|p| p.0 <= at + TIME_EPSILON) {
         0 => f32::NAN,
         n => points[n - 1].1 as f32,
     }
@@ -122,8 +126,8 @@ fn windows(points: &[(f64, f64)], moments: &[f64]) -> Vec<f32> {
     let mut gaps: Vec<f64> = points.windows(2).map(|w| w[1].0 - w[0].0).collect();
     gaps.sort_by(f64::total_cmp);
     let usual = gaps.get(gaps.len().saturating_sub(1) / 2).copied().unwrap_or(f64::INFINITY);
-    let value = |&at: &f64| match points.get(points.partition_point(|p| p.0 <= at + HAIR)) {
-        Some(&(end, value)) if end - at <= usual + HAIR => value as f32,
+    let value = |&at: &f64| match points.get(points.partition_point(|p| p.0 <= at + TIME_EPSILON)) {
+        Some(&(end, value)) if end - at <= usual + TIME_EPSILON => value as f32,
         _ => f32::NAN,
     };
     moments.iter().map(value).collect()
@@ -158,8 +162,9 @@ mod tests {
             series("names-known", true, vec![(0.0, 800.0), (32_400.0, 0.0), (34_230.0, 850.0)]);
         let lines = sample(&[known], &[outage], duration);
         let [whole, close] = &lines[..] else { panic!("{lines:?}") };
-        assert!(whole.is_of((0.0, 86_400.0)) && !close.is_of((0.0, 86_400.0)));
-        let back = |s: &Sampled| (1..=CELLS).find(|&i| s.values[i - 1] == 0.0 && s.values[i] > 0.0);
+        assert!(whole.has_span((0.0, 86_400.0)) && !close.has_span((0.0, 86_400.0)));
+        let back =
+            |s: &SampledSeries| (1..=CELLS).find(|&i| s.values[i - 1] == 0.0 && s.values[i] > 0.0);
         let back = [whole, close].map(|s| s.at(back(s).expect("it comes back")));
         assert_eq!(back[0], 34_560.0, "the next of 240 moments of a day");
         assert!((34_230.0..34_250.0).contains(&back[1]), "{back:?}");

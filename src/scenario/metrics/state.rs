@@ -1,13 +1,13 @@
 //! Snapshots of host state, as tables of text.
 
 /// A table's title and its column headings, excluding the first column, which is always the host.
-pub type StateHead = (&'static str, &'static [&'static str]);
+pub type StateTableHeader = (&'static str, &'static [&'static str]);
 
 /// A table of one kind of host state, such as records, leases or queues.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateTable {
     /// The table's title and column headings.
-    pub head: StateHead,
+    pub head: StateTableHeader,
     /// The rows, each starting with the host's name.
     pub rows: Vec<Vec<String>>,
 }
@@ -23,7 +23,7 @@ pub struct StateTables {
 
 impl StateTables {
     /// Adds a row for the current host to the table `head`, creating the table if necessary.
-    pub fn row(&mut self, head: StateHead, cells: &[&dyn ToString]) {
+    pub fn row(&mut self, head: StateTableHeader, cells: &[&dyn ToString]) {
         debug_assert_eq!(head.1.len(), cells.len(), "{}", head.0);
         let row = [self.host.clone()]
             .into_iter()

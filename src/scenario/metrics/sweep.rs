@@ -1,14 +1,14 @@
 //! The result of a sweep: one row per run, small enough that ten thousand fit in memory.
 //!
-//! A row holds verdicts, metrics and failures. Time series are kept only as [`Sampled`] values, and
+//! A row holds verdicts, metrics and failures. Time series are kept only as [`SampledSeries`] values, and
 //! only for the first [`LINES_SEEDS_MAX`] seeds. Rows are sorted by combination and seed regardless
 //! of which worker ran them, so merging the shards of a sweep reproduces the whole sweep.
 
 use super::catalogue::Catalogue;
-use super::definition::Definition;
+use super::definition::MetricDefinition;
 use super::impact::Impact;
-use super::result::{Dispersion, FaultSpan, Measure, RunResult, Verdict};
-use super::sampled::Sampled;
+use super::result::{Dispersion, FaultSpan, Metric, RunResult, Verdict};
+use super::sampled::SampledSeries;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
@@ -19,7 +19,7 @@ pub const LINES_SEEDS_MAX: u64 = 100;
 /// differently.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The expectation name under which a failed assertion in winstorm itself is reported.
-pub const PROGRAM: &str = "the program keeps its own invariants";
+pub const INTERNAL_EXPECTATION: &str = "the program keeps its own invariants";
 
 /// The results of running a scenario with many seeds and settings.
 #[derive(Clone, PartialEq, Debug)]
@@ -41,7 +41,7 @@ pub struct Sweep {
     /// The titles of the expectations of all combinations, in file order.
     pub expectations: Vec<String>,
     /// The `(name, unit)` of every metric, sorted by name after [`Sweep::finish`].
-    pub measures: Vec<(String, String)>,
+    pub metrics: Vec<(String, String)>,
     /// The result of each run.
     pub rows: Vec<Row>,
     /// For a comparison of separate sweeps, the total number of runs, which cannot be derived from
@@ -69,12 +69,12 @@ pub struct Combination {
     /// The simulated duration of each run.
     pub duration: SimDuration,
     /// The faults and their times, if they were the same in all runs.
-    pub faults: Faults,
+    pub faults: CommonFaults,
 }
 
 /// The faults common to all runs of a combination.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Faults {
+pub enum CommonFaults {
     /// No run has been added yet.
     Unknown,
     /// Every run had these faults at the same times.
@@ -97,16 +97,16 @@ pub struct Row {
     /// The number of events dispatched.
     pub events: u64,
     /// The verdicts, each with the index of its expectation.
-    pub judged: Vec<(u32, Verdict)>,
+    pub verdicts: Vec<(u32, Verdict)>,
     /// The failures, as `(expectation index, message)`. The index is `None` for a panic in
     /// winstorm.
     pub failures: Vec<(Option<u32>, String)>,
     /// The inconclusive expectations, as `(index, reason)`.
-    pub open: Vec<(u32, String)>,
-    /// The metric values, each with its index in [`Sweep::measures`].
-    pub figures: Vec<(u32, Figures)>,
+    pub inconclusive: Vec<(u32, String)>,
+    /// The metric values, each with its index in [`Sweep::metrics`].
+    pub figures: Vec<(u32, MetricValues)>,
     /// The sampled time series, kept only for the first seeds.
-    pub lines: Vec<Sampled>,
+    pub lines: Vec<SampledSeries>,
     /// The impact of a change, if the scenario requests it.
     pub impact: Option<Impact>,
 }
@@ -121,7 +121,7 @@ impl Row {
 
 /// The values of one metric in one run.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Figures {
+pub struct MetricValues {
     /// The number of recorded values.
     pub n: u64,
     /// Smallest value.
@@ -138,11 +138,11 @@ pub struct Figures {
     pub dispersion: Option<Box<Dispersion>>,
 }
 
-impl Figures {
+impl MetricValues {
     /// Creates the values of a metric that is a single number.
-    pub fn single(value: f64) -> Figures {
+    pub fn single(value: f64) -> MetricValues {
         let [min, p50, p90, p99, max] = [value; 5];
-        Figures { n: 1, min, p50, p90, p99, max, dispersion: None }
+        MetricValues { n: 1, min, p50, p90, p99, max, dispersion: None }
     }
 
     /// Returns `true` if the metric has exactly one value.
@@ -152,10 +152,10 @@ impl Figures {
 }
 
 /// The outcome of a run, as returned by a worker.
-pub enum Finished {
+pub enum FinishedRun {
     /// The run completed, with this result and these sampled series. Host digests and histograms
     /// may be omitted.
-    Result(Box<RunResult>, Vec<Sampled>),
+    Result(Box<RunResult>, Vec<SampledSeries>),
     /// The run panicked with this message.
     Panicked(String),
 }
@@ -179,7 +179,7 @@ impl Sweep {
             axes,
             combinations,
             expectations,
-            measures: Vec::new(),
+            metrics: Vec::new(),
             rows: Vec::new(),
             compared: None,
             ids: BTreeMap::new(),
@@ -200,38 +200,39 @@ impl Sweep {
     }
 
     /// Adds a finished run as a new row.
-    pub fn add(&mut self, combination: usize, seed: u64, finished: Finished) {
+    pub fn add(&mut self, combination: usize, seed: u64, finished: FinishedRun) {
         let mut row = Row {
             combination: combination as u32,
             seed,
             verdict: Verdict::Fail,
             digest: 0,
             events: 0,
-            judged: Vec::new(),
+            verdicts: Vec::new(),
             failures: Vec::new(),
-            open: Vec::new(),
+            inconclusive: Vec::new(),
             figures: Vec::new(),
             lines: Vec::new(),
             impact: None,
         };
         match finished {
-            Finished::Panicked(message) => row.failures.push((None, message)),
-            Finished::Result(result, lines) => {
+            FinishedRun::Panicked(message) => row.failures.push((None, message)),
+            FinishedRun::Result(result, lines) => {
                 (row.verdict, row.impact) = (result.verdict(), result.impact.clone());
                 (row.digest, row.events, row.lines) = (result.digest, result.events, lines);
                 self.combinations[combination].faults.add(&result.faults);
                 let titles: Vec<String> = result.expectations.iter().map(|e| e.title()).collect();
                 let names = distinct(titles.iter().map(String::as_str));
                 let place = |name: &str| self.expectations.iter().position(|n| n == name);
-                let has =
-                    |of: &Definition| result.measures.iter().any(|m| of.parts(&m.name).is_some());
+                let has = |of: &MetricDefinition| {
+                    result.metrics.iter().any(|m| of.parts(&m.name).is_some())
+                };
                 let rules = self.catalogue.invariants().iter().filter(|rules| has(rules.breaches));
                 let rules = Vec::from_iter(
                     rules.filter_map(|one| Some((place(one.title)? as u32, one.names))),
                 );
-                row.judged.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
+                row.verdicts.extend(rules.iter().map(|&(id, _)| (id, Verdict::Pass)));
                 for (name, e) in names.iter().zip(&result.expectations) {
-                    let rule = e.breach.as_ref().and_then(|breach| breach.rule.as_deref());
+                    let rule = e.violation.as_ref().and_then(|breach| breach.invariant.as_deref());
                     let ruling = rules
                         .iter()
                         .find(|(_, names)| rule.is_some_and(|rule| names.contains(&rule)));
@@ -240,21 +241,21 @@ impl Sweep {
                         (None, Some(id)) => (id, format!("{name}: {}", e.detail)),
                         (None, None) => continue,
                     };
-                    match row.judged.iter_mut().find(|(judged, _)| *judged == id) {
+                    match row.verdicts.iter_mut().find(|(judged, _)| *judged == id) {
                         Some((_, verdict)) => *verdict = e.verdict.max(*verdict),
-                        None => row.judged.push((id, e.verdict)),
+                        None => row.verdicts.push((id, e.verdict)),
                     }
                     match e.verdict {
                         Verdict::Fail => row.failures.push((Some(id), detail)),
-                        Verdict::NotJudged => row.open.push((id, detail)),
+                        Verdict::NotJudged => row.inconclusive.push((id, detail)),
                         Verdict::Pass => {}
                     }
                 }
-                row.figures.reserve_exact(result.measures.len());
-                for m in result.measures.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
-                    let Measure { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
-                    let figures = Figures { n, min, p50, p90, p99, max, dispersion };
-                    row.figures.push((self.measure_id(&name, &unit), figures));
+                row.figures.reserve_exact(result.metrics.len());
+                for m in result.metrics.into_iter().filter(|m| m.n > 0 && m.max.is_finite()) {
+                    let Metric { name, unit, n, min, p50, p90, p99, max, dispersion } = m;
+                    let figures = MetricValues { n, min, p50, p90, p99, max, dispersion };
+                    row.figures.push((self.metric_id(&name, &unit), figures));
                 }
             }
         }
@@ -262,21 +263,21 @@ impl Sweep {
     }
 
     /// Returns the index of the metric `name`, adding the metric if it is new.
-    pub fn measure_id(&mut self, name: &str, unit: &str) -> u32 {
+    pub fn metric_id(&mut self, name: &str, unit: &str) -> u32 {
         if let Some(&id) = self.ids.get(name) {
             return id;
         }
-        let id = self.measures.len() as u32;
-        self.measures.push((name.to_string(), unit.to_string()));
+        let id = self.metrics.len() as u32;
+        self.metrics.push((name.to_string(), unit.to_string()));
         self.ids.insert(name.to_string(), id);
         id
     }
 
     /// Fills in zero for metrics that are recorded only when seen, in the runs that could have
     /// recorded them.
-    fn count_what_was_not_seen(&mut self) {
-        for id in 0..self.measures.len() as u32 {
-            let name = self.measures[id as usize].0.clone();
+    fn fill_unseen_counts(&mut self) {
+        for id in 0..self.metrics.len() as u32 {
+            let name = self.metrics[id as usize].0.clone();
             let Some(definition) = self.catalogue.find(&name).filter(|d| d.is_counted_when_seen())
             else {
                 continue;
@@ -287,7 +288,7 @@ impl Sweep {
             let words = definition.name.rsplit('.').nth(1).unwrap_or_default();
             let stem = name.find(&format!("{words}.")).map_or("", |at| &name[..at]);
             let beside: Vec<u32> = (0u32..)
-                .zip(&self.measures)
+                .zip(&self.metrics)
                 .filter(|(_, (other, _))| other.starts_with(stem))
                 .filter(|(_, (other, _))| {
                     self.catalogue.find(other).is_none_or(|d| !d.is_counted_when_seen())
@@ -297,7 +298,7 @@ impl Sweep {
             for row in &mut self.rows {
                 let has = |id: &u32| row.figures.iter().any(|(own, _)| own == id);
                 if !has(&id) && beside.iter().any(has) {
-                    row.figures.push((id, Figures::single(0.0)));
+                    row.figures.push((id, MetricValues::single(0.0)));
                 }
             }
         }
@@ -317,17 +318,17 @@ impl Sweep {
     /// Sorts the rows and metrics into an order that does not depend on which worker ran what, or
     /// when.
     pub fn finish(&mut self) {
-        self.count_what_was_not_seen();
+        self.fill_unseen_counts();
         let places: BTreeMap<u32, u32> =
             self.ids.values().enumerate().map(|(place, &id)| (id, place as u32)).collect();
-        self.measures.sort();
+        self.metrics.sort();
         for (place, id) in self.ids.values_mut().enumerate() {
             *id = place as u32;
         }
         for row in &mut self.rows {
             row.figures.iter_mut().for_each(|(id, _)| *id = places[id]);
             row.figures.sort_by_key(|(id, _)| *id);
-            row.judged.sort_by_key(|(id, _)| *id);
+            row.verdicts.sort_by_key(|(id, _)| *id);
         }
         self.rows.sort_by_key(|row| (row.combination, row.seed));
     }
@@ -344,7 +345,7 @@ impl Sweep {
     pub fn impacts(&self) -> Vec<(String, Impact)> {
         let of = |(c, combination): (usize, &Combination)| {
             let impact =
-                Impact::of_all(self.rows_of(c).iter().filter_map(|row| row.impact.as_ref()))?;
+                Impact::worst_of(self.rows_of(c).iter().filter_map(|row| row.impact.as_ref()))?;
             Some((combination.label(&self.axes), impact))
         };
         self.combinations.iter().enumerate().filter_map(of).collect()
@@ -352,7 +353,7 @@ impl Sweep {
 
     /// Returns `true` if the sweep is only an impact analysis. Its runs pass regardless of what
     /// breaks, so showing a verdict would be misleading.
-    pub fn only_asks(&self) -> bool {
+    pub fn is_impact_only(&self) -> bool {
         self.expectations.is_empty()
             && self.outcome() == Verdict::Pass
             && self.rows.iter().any(|row| row.impact.is_some())
@@ -367,7 +368,7 @@ impl Sweep {
         if self.rows.iter().any(|row| row.verdict == Verdict::Fail) {
             return Verdict::Fail;
         }
-        match self.rows.is_empty() || !self.never_judged().is_empty() {
+        match self.rows.is_empty() || !self.always_inconclusive().is_empty() {
             true => Verdict::NotJudged,
             false => Verdict::Pass,
         }
@@ -375,17 +376,17 @@ impl Sweep {
 
     /// Returns the expectations that were inconclusive in every run that has them, as
     /// `(index, first reason)`.
-    pub fn never_judged(&self) -> Vec<(u32, &str)> {
+    pub fn always_inconclusive(&self) -> Vec<(u32, &str)> {
         let all = 0..self.expectations.len() as u32;
         let verdicts = |id: u32| {
-            let judged = self.rows.iter().flat_map(|row| &row.judged);
+            let judged = self.rows.iter().flat_map(|row| &row.verdicts);
             judged.filter(move |(own, _)| *own == id).map(|(_, verdict)| *verdict)
         };
         let open = all.filter(|&id| {
             verdicts(id).next().is_some() && verdicts(id).all(|v| v == Verdict::NotJudged)
         });
         let why = |id: u32| {
-            let mut reasons = self.rows.iter().flat_map(|row| &row.open);
+            let mut reasons = self.rows.iter().flat_map(|row| &row.inconclusive);
             reasons.find(|(own, _)| *own == id).map_or("", |(_, why)| why.as_str())
         };
         open.map(|id| (id, why(id))).collect()
@@ -435,17 +436,17 @@ impl Combination {
     }
 }
 
-impl Faults {
+impl CommonFaults {
     /// Merges in the faults of one more run.
     pub fn add(&mut self, spans: &[FaultSpan]) {
         match self {
-            Faults::Unknown => *self = Faults::Same(spans.to_vec()),
-            Faults::Same(known) => {
-                if !in_common(known, spans) {
-                    *self = Faults::Different;
+            CommonFaults::Unknown => *self = CommonFaults::Same(spans.to_vec()),
+            CommonFaults::Same(known) => {
+                if !merge_common_faults(known, spans) {
+                    *self = CommonFaults::Different;
                 }
             }
-            Faults::Different => {}
+            CommonFaults::Different => {}
         }
     }
 }
@@ -454,7 +455,7 @@ impl Faults {
 ///
 /// If so, clears the run-specific details in `first`: the affected hosts where they differ, and the
 /// packet counts.
-pub fn in_common(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
+pub fn merge_common_faults(first: &mut [FaultSpan], second: &[FaultSpan]) -> bool {
     let same = first.len() == second.len() && first.iter().zip(second).all(|(a, b)| a.is_like(b));
     for (mine, theirs) in first.iter_mut().zip(second).filter(|_| same) {
         if mine.hit != theirs.hit {
@@ -480,7 +481,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::metrics::{ExpectationResult, Expected};
+    use crate::metrics::{ExpectationKind, ExpectationResult};
 
     fn combination(value: &str) -> Combination {
         Combination {
@@ -491,7 +492,7 @@ pub(super) mod tests {
             overrides: vec![format!("vary.design={value}")],
             changes: vec!["without host.a".into()],
             duration: SimDuration::from_secs(240),
-            faults: Faults::Unknown,
+            faults: CommonFaults::Unknown,
         }
     }
 
@@ -507,10 +508,10 @@ pub(super) mod tests {
         )
     }
 
-    pub(in crate::metrics) fn result(seed: u64, fails: bool, extra: &str) -> Finished {
+    pub(in crate::metrics) fn result(seed: u64, fails: bool, extra: &str) -> FinishedRun {
         let verdict = if fails { Verdict::Fail } else { Verdict::Pass };
         let detail = format!("{seed} of 812 at 09:0{seed}:00.100");
-        let measure = |name: &str, v| Measure {
+        let measure = |name: &str, v| Metric {
             name: name.into(),
             unit: "s".into(),
             n: 1,
@@ -521,27 +522,27 @@ pub(super) mod tests {
             max: v,
             dispersion: None,
         };
-        let (name, kind) = ("it holds".into(), Expected::Always);
-        let expectations = vec![ExpectationResult { name, kind, verdict, detail, breach: None }];
+        let (name, kind) = ("it holds".into(), ExpectationKind::Always);
+        let expectations = vec![ExpectationResult { name, kind, verdict, detail, violation: None }];
         let measures = vec![measure("time", seed as f64), measure(extra, 1.0)];
-        let result = RunResult { seed, expectations, measures, ..RunResult::default() };
-        Finished::Result(Box::new(result), Vec::new())
+        let result = RunResult { seed, expectations, metrics: measures, ..RunResult::default() };
+        FinishedRun::Result(Box::new(result), Vec::new())
     }
 
     #[test]
-    fn a_sweep_is_judged_if_each_expectation_was_in_one_run_at_least() {
+    fn a_sweep_is_conclusive_if_each_expectation_was_evaluated_at_least_once() {
         let run = |verdict| {
             let detail = String::new();
             let one = |name: &str, verdict| ExpectationResult {
-                breach: None,
+                violation: None,
                 name: name.into(),
-                kind: Expected::Always,
+                kind: ExpectationKind::Always,
                 verdict,
                 detail: detail.clone(),
             };
             let expectations = vec![one("it holds", verdict), one("so does that", Verdict::Pass)];
             let result = RunResult { expectations, ..RunResult::default() };
-            Finished::Result(Box::new(result), Vec::new())
+            FinishedRun::Result(Box::new(result), Vec::new())
         };
         let mut sweep = empty();
         sweep.expectations.push("so does that".into());
@@ -554,7 +555,7 @@ pub(super) mod tests {
         assert_eq!(sweep.verdict(), Verdict::Fail);
         let mut silent = empty();
         silent.expectations.clear();
-        silent.add(0, 1, Finished::Result(Box::default(), Vec::new()));
+        silent.add(0, 1, FinishedRun::Result(Box::default(), Vec::new()));
         assert_eq!(silent.verdict(), Verdict::Pass, "who expects nothing is not disappointed");
     }
 
@@ -566,7 +567,7 @@ pub(super) mod tests {
         sweep.add(0, 3, result(3, false, "cluster.breaches"));
         sweep.finish();
         let figure = |row: usize, name: &str| {
-            let id = sweep.measures.iter().position(|(own, _)| own == name).unwrap() as u32;
+            let id = sweep.metrics.iter().position(|(own, _)| own == name).unwrap() as u32;
             let row = &sweep.rows[row].figures;
             row.iter().find(|(own, _)| *own == id).map(|(_, f)| f.max)
         };
@@ -577,7 +578,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn names_are_told_apart() {
+    fn repeated_names_are_numbered() {
         assert_eq!(distinct(["a", "b", "a"].into_iter()), ["a", "b", "a (2)"]);
     }
 }

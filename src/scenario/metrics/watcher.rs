@@ -1,17 +1,17 @@
 //! The interface of metric collectors. A collector receives self-contained host events and has no
 //! access to the world.
 
-use super::definition::Definition;
-use super::{Histogram, Measure, Series};
+use super::definition::MetricDefinition;
+use super::{Histogram, Metric, Series};
 use std::any::Any;
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
-use winstorm_sim::Happening;
+use winstorm_sim::HostEvent;
 
 /// Collects the metrics of one protocol from host events.
-pub trait Watcher: Any + Send {
+pub trait Collector: Any + Send {
     /// Handles a host event, and returns the text of its timeline entry, if it should have one.
-    fn happened(&mut self, happening: &Happening<'_>) -> Option<String>;
+    fn on_event(&mut self, happening: &HostEvent<'_>) -> Option<String>;
 
     /// Adds the metrics and chart data to `out` at the end of the run. Ongoing intervals count up
     /// to `end`.
@@ -19,7 +19,7 @@ pub trait Watcher: Any + Send {
 
     /// Returns a metric for the recovery from the fault with the given label and end time, if the
     /// collector has one.
-    fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Measure> {
+    fn after_fault(&self, _label: &str, _healed: SimTime) -> Option<Metric> {
         None
     }
 }
@@ -64,7 +64,7 @@ pub type Caption = (&'static str, &'static str, &'static str);
 #[derive(Default, Debug)]
 pub struct Readings {
     /// The metrics, grouped by display section.
-    pub measures: BTreeMap<Heading, Vec<Measure>>,
+    pub metrics: BTreeMap<Heading, Vec<Metric>>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: BTreeMap<String, String>,
     /// The time series for the charts.
@@ -72,15 +72,15 @@ pub struct Readings {
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
     /// Warnings about the run that no metric conveys by itself.
-    pub remarks: Vec<String>,
+    pub warnings: Vec<String>,
     /// The impact of a change, if the scenario requests it.
     pub impact: Option<super::impact::Impact>,
 }
 
 impl Readings {
     /// Returns the list of metrics under `heading`, creating it if necessary.
-    pub fn under(&mut self, heading: Heading) -> &mut Vec<Measure> {
-        self.measures.entry(heading).or_default()
+    pub fn under(&mut self, heading: Heading) -> &mut Vec<Metric> {
+        self.metrics.entry(heading).or_default()
     }
 
     /// Adds a step series to `chart`. Each value holds until the next point.
@@ -92,11 +92,14 @@ impl Readings {
 
 /// A set of counter metrics, each starting at zero.
 #[derive(Clone, Default, Debug)]
-pub struct Counts(Vec<(&'static Definition, u64)>);
+pub struct Counts(Vec<(&'static MetricDefinition, u64)>);
 
 impl Counts {
     /// Creates counters for the definitions in `list` that satisfy `counted`.
-    pub fn of(list: &[&'static Definition], counted: impl Fn(&Definition) -> bool) -> Counts {
+    pub fn of(
+        list: &[&'static MetricDefinition],
+        counted: impl Fn(&MetricDefinition) -> bool,
+    ) -> Counts {
         Counts(list.iter().filter(|one| counted(one)).map(|&one| (one, 0)).collect())
     }
 
@@ -105,18 +108,18 @@ impl Counts {
     /// # Panics
     ///
     /// Panics if `measure` is not in this set.
-    pub fn add(&mut self, measure: &'static Definition, more: u64) {
+    pub fn add(&mut self, measure: &'static MetricDefinition, more: u64) {
         let found = self.0.iter_mut().find(|(own, _)| std::ptr::eq(*own, measure));
         found.expect("what is counted is among the counts").1 += more;
     }
 
     /// Returns the value of a counter, or zero if it is not in this set.
-    pub fn get(&self, measure: &'static Definition) -> u64 {
+    pub fn get(&self, measure: &'static MetricDefinition) -> u64 {
         self.0.iter().filter(|(own, _)| std::ptr::eq(*own, measure)).map(|it| it.1).sum()
     }
 
-    /// Returns the counters as metrics. `parts` fill the placeholders as in [`Definition::count`].
-    pub fn measures(&self, parts: &[&str]) -> impl Iterator<Item = Measure> {
+    /// Returns the counters as metrics. `parts` fill the placeholders as in [`MetricDefinition::count`].
+    pub fn metrics(&self, parts: &[&str]) -> impl Iterator<Item = Metric> {
         self.0.iter().map(move |(measure, n)| measure.count(parts, *n as f64))
     }
 }

@@ -1,18 +1,24 @@
 //! Logs the observations of a live browser.
 
 use tracing::{debug, info, warn};
-use winstorm_base::word_of;
-use winstorm_browser::{BrowserObservation, ListKind, cause_in_words, turn_in_words};
+use winstorm_base::keyword_of;
+use winstorm_browser::{
+    BrowserObservation, ListKind, describe_election_cause, describe_election_step,
+};
 
 pub(super) fn observed(observation: &BrowserObservation) {
     match *observation {
-        BrowserObservation::Role(role) => info!("its role is now: {}", word_of(role)),
-        BrowserObservation::Election(why) => info!("forces an election: {}", cause_in_words(why)),
+        BrowserObservation::Role(role) => info!("its role is now: {}", keyword_of(role)),
+        BrowserObservation::Election(why) => {
+            info!("forces an election: {}", describe_election_cause(why))
+        }
         BrowserObservation::ForeignElection(group) => {
             info!("forces an election in {}", group.text())
         }
         BrowserObservation::NoDomainMaster => debug!("finds no domain master browser"),
-        BrowserObservation::Contest(turn) => info!("{}", turn_in_words(turn, "its domain")),
+        BrowserObservation::Contest(turn) => {
+            info!("{}", describe_election_step(turn, "its domain"))
+        }
         BrowserObservation::Fetched(from, Ok(())) => {
             info!("has fetched the lists of {}", from.text())
         }
@@ -24,7 +30,7 @@ pub(super) fn observed(observation: &BrowserObservation) {
             warn!("event {}: {}{about}", event as u16, event.message());
         }
         BrowserObservation::Announced(name, _) => debug!("hears {} announce itself", name.text()),
-        BrowserObservation::Sent(kind, _) => debug!("sends {}", word_of(kind)),
+        BrowserObservation::Sent(kind, _) => debug!("sends {}", keyword_of(kind)),
         BrowserObservation::Listed(list, ref changes) => {
             let what = if list == ListKind::Servers { "server" } else { "workgroup" };
             for (name, is_in) in changes {

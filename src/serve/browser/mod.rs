@@ -15,8 +15,8 @@ pub use options::BrowserOptions;
 
 use super::ask::duration;
 use super::clock::{RealClock, time_of_day};
-use super::interfaces::own_subnets;
-use super::opening::Signalled;
+use super::interfaces::local_subnets;
+use super::opening::SignalFlags;
 use super::options::ServeError;
 use super::sockets;
 use super::streams::StreamTable;
@@ -27,7 +27,7 @@ use std::io;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::atomic::Ordering;
-use winstorm_base::{Machine, Now, Outbox, SimDuration, Streams, earliest};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, earliest};
 use winstorm_browser::fetch::{SESSION_PORT, SessionEvent};
 use winstorm_browser::wire::datagram;
 use winstorm_browser::{BrowserHost, BrowserInput, BrowserOutput};
@@ -62,11 +62,11 @@ struct LiveBrowser<'a> {
 /// cannot be opened.
 pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let (address, mistake) = (options.listen, |why| ServeError::Settings(vec![why]));
-    let machine = |error| ServeError::Machine("the network cannot be used", error);
+    let machine = |error| ServeError::System("the network cannot be used", error);
     let (names, browser) = options
-        .machines(Streams::new(time_of_day().0))
+        .state_machines(RngFactory::new(time_of_day().0))
         .map_err(|error| mistake(error.to_string()))?;
-    let own = own_subnets().map_err(machine)?.into_iter().find(|(own, _)| *own == address);
+    let own = local_subnets().map_err(machine)?.into_iter().find(|(own, _)| *own == address);
     let (_, subnet) = own.ok_or_else(|| {
         mistake(format!(
             "--listen {address}: no interface of this machine that can broadcast has this address"
@@ -76,11 +76,11 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     let at = |port| SocketAddrV4::new(address, port);
     let open = |port| {
         SubnetPort::open(at(port), subnet.broadcast(), (poll.registry(), PORTS))
-            .map_err(|error| no_port(at(port), error))
+            .map_err(|error| port_error(at(port), error))
     };
     let ports = &[open(name_service::PORT)?, open(datagram::PORT)?];
     let listener =
-        sockets::tcp(at(SESSION_PORT)).map_err(|error| no_port(at(SESSION_PORT), error))?;
+        sockets::tcp(at(SESSION_PORT)).map_err(|error| port_error(at(SESSION_PORT), error))?;
     let streams = StreamTable::new(poll.registry().try_clone().map_err(machine)?, PORTS.0 + 1);
     let (effects, out) = (NameEffects::new(&ports[0]), Outbox::default());
     tracing::info!("{} of {} starts at {address} on {subnet}", options.name, options.workgroup);
@@ -94,7 +94,7 @@ pub fn serve_browser(options: &BrowserOptions) -> Result<(), ServeError> {
     }
 }
 
-fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
+fn port_error(at: SocketAddrV4, error: io::Error) -> ServeError {
     let advice = match error.kind() {
         ErrorKind::AddrInUse => {
             "; stop nmbd and smbd, or give --listen an address that they leave alone"
@@ -110,19 +110,19 @@ fn no_port(at: SocketAddrV4, error: io::Error) -> ServeError {
 impl LiveBrowser<'_> {
     fn run(&mut self, mut poll: Poll) -> io::Result<()> {
         let (mut signals, mut clock) =
-            (Signalled::new(poll.registry(), PORTS)?, RealClock::start());
+            (SignalFlags::new(poll.registry(), PORTS)?, RealClock::start());
         poll.registry().register(&mut self.listener, PORTS, Interest::READABLE)?;
-        self.names.tell_netbt(NbtInput::Boot, clock.now(), &mut self.effects);
-        self.tell(BrowserInput::Boot, clock.now());
+        self.names.handle_netbt(NbtInput::Boot, clock.now(), &mut self.effects);
+        self.deliver(BrowserInput::Boot, clock.now());
         let (mut events, mut is_stopping) = (Events::with_capacity(256), false);
         loop {
             let now = clock.now();
             signals.waker.clear();
             if signals.stop.load(Ordering::Relaxed) && !std::mem::replace(&mut is_stopping, true) {
-                self.tell(BrowserInput::ShutDown, now);
-                self.names.tell_netbt(NbtInput::ShutDown, now, &mut self.effects);
+                self.deliver(BrowserInput::ShutDown, now);
+                self.names.handle_netbt(NbtInput::ShutDown, now, &mut self.effects);
             }
-            let has_more = self.turn(&events, now);
+            let has_more = self.run_iteration(&events, now);
             // On a name conflict, stop silently: a shutdown announcement would remove the name's
             // real holder from the browse list.
             if self.effects.has_stopped || self.effects.name_is_taken {
@@ -144,61 +144,64 @@ impl LiveBrowser<'_> {
 
     /// Handles received data and expired deadlines. Returns `true` if more datagrams may be
     /// waiting.
-    fn turn(&mut self, events: &Events, now: Now) -> bool {
+    fn run_iteration(&mut self, events: &Events, now: Now) -> bool {
         let [names, datagrams] = self.ports;
         let more_names = names.receive(|from, broadcast, bytes| {
-            self.names.tell_netbt(
+            self.names.handle_netbt(
                 NbtInput::Datagram { from, broadcast, bytes },
                 now,
                 &mut self.effects,
             );
         });
         let more_datagrams = datagrams.receive(|_, broadcast, bytes| {
-            self.tell(BrowserInput::Datagram { adapter: 0, broadcast, bytes }, now);
+            self.deliver(BrowserInput::Datagram { adapter: 0, broadcast, bytes }, now);
         });
         while let Some((_, accepted)) = self.streams.accept(&self.listener, |_| false, now.time) {
             if let Ok(StreamId(stream)) = accepted {
-                self.tell(BrowserInput::Stream(stream, SessionEvent::Accepted { adapter: 0 }), now);
+                self.deliver(
+                    BrowserInput::Stream(stream, SessionEvent::Accepted { adapter: 0 }),
+                    now,
+                );
             }
         }
         for event in events {
-            self.streams.attend(event.token(), now.time, &mut |stream, event| {
+            self.streams.handle_ready(event.token(), now.time, &mut |stream, event| {
                 self.browser.handle(BrowserInput::Stream(stream, event), now, &mut self.out);
             });
-            self.settle(now);
+            self.drain_outputs(now);
         }
         // The stream table interprets a session request as the start of a message that never ends,
         // so this closes sessions that have been idle for a minute.
-        self.streams.give_up_on_stalled(now.time);
+        self.streams.close_stalled(now.time);
         self.names.on_deadline(now, &mut self.effects);
         self.browser.on_deadline(now, &mut self.out);
-        self.settle(now);
+        self.drain_outputs(now);
         more_names || more_datagrams
     }
 
-    fn tell(&mut self, input: BrowserInput<'_>, now: Now) {
+    fn deliver(&mut self, input: BrowserInput<'_>, now: Now) {
         self.browser.handle(input, now, &mut self.out);
-        self.settle(now);
+        self.drain_outputs(now);
     }
 
     /// Executes the browser's outputs and feeds the results back, until no outputs remain.
-    fn settle(&mut self, now: Now) {
+    fn drain_outputs(&mut self, now: Now) {
         loop {
             for reply in self.effects.replies.drain(..) {
                 self.browser.handle(BrowserInput::Name(&reply), now, &mut self.out);
             }
-            self.streams.tell_news(&mut |stream, event| {
+            self.streams.emit_events(&mut |stream, event| {
                 self.browser.handle(BrowserInput::Stream(stream, event), now, &mut self.out);
             });
             let out = std::mem::take(&mut self.out);
             if out.items.is_empty() {
                 return;
             }
-            out.items.iter().for_each(|output| self.carry_out(output, &out, now));
+            out.items.iter().for_each(|output| self.execute(output, &out, now));
         }
     }
 
-    fn carry_out(&mut self, output: &BrowserOutput, out: &Outbox<BrowserOutput>, now: Now) {
+    fn execute(&mut self, output: &BrowserOutput, out: &Outbox<BrowserOutput>, now: Now) {
         match *output {
             BrowserOutput::Send { to, bytes, .. } => self.ports[1].send(to, out.bytes(bytes)),
             BrowserOutput::Connect { stream, to, .. } => {
@@ -209,12 +212,12 @@ impl LiveBrowser<'_> {
             }
             BrowserOutput::StreamClose { stream } => self.streams.close(StreamId(stream), now.time),
             BrowserOutput::Call(call) => {
-                self.names.tell_netbt(NbtInput::Call(call), now, &mut self.effects)
+                self.names.handle_netbt(NbtInput::Call(call), now, &mut self.effects)
             }
             BrowserOutput::Observed(_, ref observation) => log::observed(observation),
             // All broadcasts are received anyway, and there is no local user who browses.
             BrowserOutput::Listen { .. }
-            | BrowserOutput::Overhear { .. }
+            | BrowserOutput::Sniff { .. }
             | BrowserOutput::Browsed { .. } => {}
         }
     }

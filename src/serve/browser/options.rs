@@ -5,7 +5,7 @@ use crate::settings::machine_name;
 use clap::Args;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{RestingStream, Streams};
+use winstorm_base::{RngFactory, SuspendedRngStream};
 use winstorm_browser::{
     BrowserConfig, BrowserHost, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
 };
@@ -56,7 +56,10 @@ pub struct BrowserOptions {
 
 impl BrowserOptions {
     /// Creates the state machines for port 137 and for ports 138 and 139, without starting them.
-    pub(super) fn machines(&self, streams: Streams) -> Result<(NameHost, BrowserHost), NameError> {
+    pub(super) fn state_machines(
+        &self,
+        streams: RngFactory,
+    ) -> Result<(NameHost, BrowserHost), NameError> {
         let identity = Identity::new(&self.name, &self.workgroup, Role::Server)?;
         let config = Arc::new(NbtConfig::new(NbtProfile::w2k3(), None));
         let first_id = streams.stream("serve/host").next_u64() as u16;
@@ -75,7 +78,7 @@ impl BrowserOptions {
             ..BrowserProfile::new(BrowserVersion::W2k3, 0, role)
         };
         let config = Arc::new(BrowserConfig { profile, domain: identity.domain });
-        let chance = (streams, RestingStream::new("serve/browser"));
+        let chance = (streams, SuspendedRngStream::new("serve/browser"));
         let browser = BrowserHost::new(config, identity.computer, role, &[self.listen], chance);
         Ok((NameHost::new(Some(netbt.with_unknown_adapter())), browser))
     }

@@ -6,7 +6,7 @@ use mio::{Interest, Registry, Token};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::Outbox;
-use winstorm_netbios::nameserver::{Effects, Scratch, Turned};
+use winstorm_netbios::nameserver::{Effects, RecordTransition, Scratch};
 use winstorm_netbios::nbt::{NameState, NbtOutput};
 use winstorm_netbios::wins::{Observation, StoreOp, StreamId, WinsOutput};
 use winstorm_wire::Suffix;
@@ -113,6 +113,6 @@ impl Effects for NameEffects<'_> {
     fn connect(&mut self, _: StreamId, _: SocketAddrV4) {}
     fn stream_send(&mut self, _: StreamId, _: &[u8]) {}
     fn stream_close(&mut self, _: StreamId) {}
-    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<Turned>) {}
+    fn store(&mut self, _: &StoreOp, _: &Outbox<WinsOutput>, _: Option<RecordTransition>) {}
     fn observe(&mut self, _: &Observation) {}
 }

@@ -4,7 +4,7 @@ use super::*;
 use std::io::Read;
 use std::net::SocketAddrV4;
 use std::ops::Range;
-use winstorm_base::{ByteReader, Misread, WallTime};
+use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_netbios::wins::StreamId;
 
 /// An entry in a recording.
@@ -21,7 +21,7 @@ pub enum RecordingEntry<'a> {
         digest: u32,
     },
     /// The end of a complete recording.
-    End(End),
+    End(RecordingTrailer),
     /// The recording is truncated.
     CutOff,
 }
@@ -34,7 +34,7 @@ pub struct Recording {
     store: Range<usize>,
     journal: Range<usize>,
     at: usize,
-    so_far: SoFar,
+    so_far: RecordingCursor,
 }
 
 /// The reason why an entry could not be parsed.
@@ -44,8 +44,8 @@ enum BadEntry {
     Damaged(&'static str),
 }
 
-impl Misread for BadEntry {
-    const HIGHEST_FIRST: bool = false;
+impl BinaryFormatError for BadEntry {
+    const BIG_ENDIAN: bool = false;
     fn truncated(_: usize) -> BadEntry {
         BadEntry::Short
     }
@@ -65,32 +65,39 @@ impl Recording {
         if bytes == MAGIC {
             file.read_to_end(&mut bytes)?;
         }
-        let rest = bytes.strip_prefix(MAGIC).ok_or(RecordingError::Foreign)?;
+        let rest = bytes.strip_prefix(MAGIC).ok_or(RecordingError::NotARecording)?;
         match rest.first() {
             Some(&FORMAT) => {}
             Some(&other) => return Err(RecordingError::OtherFormat(other)),
-            None => return Err(RecordingError::Foreign),
+            None => return Err(RecordingError::NotARecording),
         }
         let damaged = |at: usize, why| RecordingError::Damaged { input: 0, at: at as u64, why };
         let short = |_: BadEntry| damaged(bytes.len(), "its beginning is cut off");
         let mut reader = ByteReader::new(&bytes);
         let length = reader.take(MAGIC.len() + 1).and_then(|_| reader.u32()).map_err(short)?;
         if length > HEADER_MAX {
-            return Err(damaged(reader.at(), "its header claims a megabyte"));
+            return Err(damaged(reader.position(), "its header claims a megabyte"));
         }
         let header: RecordingHeader =
             serde_json::from_slice(reader.take(length as usize).map_err(short)?)
-                .map_err(|_| damaged(reader.at(), "its header does not read"))?;
+                .map_err(|_| damaged(reader.position(), "its header does not read"))?;
         let mut content = |digest: u64| {
             let length = reader.u64().map_err(short)?.try_into().unwrap_or(usize::MAX);
-            let start = reader.at();
+            let start = reader.position();
             match digest_of(reader.take(length).map_err(short)?) == digest {
-                true => Ok(start..reader.at()),
+                true => Ok(start..reader.position()),
                 false => Err(damaged(start, "the database at its beginning was changed")),
             }
         };
         let (store, journal) = (content(header.store)?, content(header.journal)?);
-        Ok(Recording { header, store, journal, at: reader.at(), bytes, so_far: SoFar::default() })
+        Ok(Recording {
+            header,
+            store,
+            journal,
+            at: reader.position(),
+            bytes,
+            so_far: RecordingCursor::default(),
+        })
     }
 
     /// Returns the database file as it was when the recording started.
@@ -123,7 +130,7 @@ impl Recording {
     }
 
     /// Returns the number of inputs read so far and the time of the last one.
-    pub fn reached(&self) -> (u64, SimTime) {
+    pub fn progress(&self) -> (u64, SimTime) {
         (self.so_far.inputs, self.so_far.time)
     }
 
@@ -133,9 +140,13 @@ impl Recording {
         let r = &mut ByteReader::<BadEntry>::new(bytes);
         let kind = r.u8()?;
         if kind == END {
-            let end =
-                End { inputs: r.u64()?, digest: r.u64()?, store_len: r.u64()?, store: r.u64()? };
-            let is_sound = so_far.check(&bytes[..r.at()]) == r.u32()?;
+            let end = RecordingTrailer {
+                inputs: r.u64()?,
+                digest: r.u64()?,
+                store_len: r.u64()?,
+                store: r.u64()?,
+            };
+            let is_sound = so_far.check(&bytes[..r.position()]) == r.u32()?;
             return is_sound.then_some(RecordingEntry::End(end)).ok_or(changed);
         }
         so_far.time = SimTime(so_far.time.0.saturating_add(varint(r)?));
@@ -143,11 +154,11 @@ impl Recording {
             so_far.offset = so_far.offset.wrapping_add(unzigzag(varint(r)?));
         }
         let input = input(kind & !WALL_CHANGED, r)?;
-        let (entry, check, digest) = (&bytes[..r.at()], r.u32()?, r.u32()?);
+        let (entry, check, digest) = (&bytes[..r.position()], r.u32()?, r.u32()?);
         if so_far.check(entry) != check {
             return Err(changed);
         }
-        self.at += r.at();
+        self.at += r.position();
         so_far.inputs += 1;
         let wall = WallTime(so_far.time.0.wrapping_add(so_far.offset as u64));
         let now = Now { time: so_far.time, wall };
@@ -167,23 +178,25 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
         }
         DATAGRAM => {
             let from = SocketAddrV4::new(r.ipv4()?, r.u16()?);
-            HostInput::Datagram { from, bytes: counted(r)? }
+            HostInput::Datagram { from, bytes: length_prefixed(r)? }
         }
         STREAM_OPENED => HostInput::StreamOpened { stream: StreamId(r.u32()?), peer: r.ipv4()? },
         STREAM_CONNECTED => HostInput::StreamConnected { stream: StreamId(r.u32()?) },
         STREAM_REFUSED => HostInput::StreamRefused { stream: StreamId(r.u32()?) },
         STREAM_CLOSED => HostInput::StreamClosed { stream: StreamId(r.u32()?) },
-        STREAM_DATA => HostInput::StreamData { stream: StreamId(r.u32()?), bytes: counted(r)? },
+        STREAM_DATA => {
+            HostInput::StreamData { stream: StreamId(r.u32()?), bytes: length_prefixed(r)? }
+        }
         BACKUP_DONE => HostInput::BackupDone { ok: true },
         BACKUP_FAILED => HostInput::BackupDone { ok: false },
         BOOT => HostInput::Boot,
-        STATICS => HostInput::Statics { text: counted(r)? },
+        STATICS => HostInput::Statics { text: length_prefixed(r)? },
         _ => return Err(BadEntry::Damaged("no such kind of input")),
     })
 }
 
 /// Reads a length-prefixed byte string.
-fn counted<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], BadEntry> {
+fn length_prefixed<'a>(r: &mut ByteReader<'a, BadEntry>) -> Result<&'a [u8], BadEntry> {
     let length = varint(r)?;
     if length > INPUT_MAX { Err(BadEntry::Short) } else { r.take(length as usize) }
 }

@@ -1,8 +1,8 @@
 //! Fetches the lists of all browsers concurrently, using the browser service's own session code.
 
-use super::SurveyOrder;
-use super::asking::ASKER;
-use super::findings::{HeldLists, SurveyedHost};
+use super::SurveyOptions;
+use super::asking::SURVEY_CLIENT_NAME;
+use super::findings::{BrowserLists, SurveyedHost};
 use crate::ask::duration;
 use crate::clock::RealClock;
 use crate::streams::StreamTable;
@@ -11,7 +11,7 @@ use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::{Outbox, SimDuration};
 use winstorm_browser::fetch::{
-    FetchFailure, FetchOrder, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
+    FetchFailure, FetchRequest, ListQuestion, ListSessions, ListSource, NOT_ACCEPTED, ServerEntry,
     SessionOutput, SessionProfile,
 };
 use winstorm_browser::wire::browse::ServerType;
@@ -35,7 +35,7 @@ impl ListSource for NoLists {
 }
 
 /// Fetches the lists of the browsers that have not been queried yet.
-pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOrder) -> io::Result<()> {
+pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOptions) -> io::Result<()> {
     let timeout = SimDuration(order.timeout.0.saturating_mul(FETCH_ROUNDS));
     let profile = SessionProfile {
         smb1: true,
@@ -44,7 +44,8 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOrder) -> io
         keep_connection: timeout,
         timeout,
     };
-    let (mut sessions, mut out) = (ListSessions::new(profile, ASKER), Outbox::default());
+    let (mut sessions, mut out) =
+        (ListSessions::new(profile, SURVEY_CLIENT_NAME), Outbox::default());
     sessions.scope = order.scope.clone();
     let (mut poll, mut events, mut clock) =
         (Poll::new()?, Events::with_capacity(256), RealClock::start());
@@ -63,7 +64,7 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOrder) -> io
             poll.poll(&mut events, Some(duration(end.since(now))))?;
             now = clock.now().time;
             for event in &events {
-                streams.attend(event.token(), now, &mut |id, event| {
+                streams.handle_ready(event.token(), now, &mut |id, event| {
                     sessions.stream(id, event, &NoLists, now, &mut out)
                 });
             }
@@ -78,20 +79,21 @@ pub(super) fn fetch_lists(hosts: &mut [SurveyedHost], order: &SurveyOrder) -> io
                 }
                 SessionOutput::Close { stream } => streams.close(StreamId(stream), now),
                 SessionOutput::Fetched { request, lists } => {
-                    hosts[request as usize].lists = Some(lists.map(|lists| HeldLists::new(&lists)));
+                    hosts[request as usize].lists =
+                        Some(lists.map(|lists| BrowserLists::new(&lists)));
                     open -= 1;
                 }
             }
         }
-        streams.tell_news(&mut |id, event| sessions.stream(id, event, &NoLists, now, &mut out));
+        streams.emit_events(&mut |id, event| sessions.stream(id, event, &NoLists, now, &mut out));
     }
     Ok(())
 }
 
-fn order_for(request: u32, host: &SurveyedHost) -> FetchOrder {
+fn order_for(request: u32, host: &SurveyedHost) -> FetchRequest {
     let question = |types| ListQuestion { types, domain: Some(host.workgroup) };
     let questions = [ServerType::ALL, ServerType::DOMAIN_ENUM].map(question).into();
-    FetchOrder {
+    FetchRequest {
         request,
         adapter: 0,
         server: host.name.with_suffix(Suffix::SERVER),

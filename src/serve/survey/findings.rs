@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
 use winstorm_browser::fetch::{FetchFailure, FetchedList};
-use winstorm_browser::wire::browse::{ServerType, name_of};
+use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
 use winstorm_wire::name_service::NodeStatusName;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
@@ -61,33 +61,33 @@ pub(super) struct SurveyedHost {
     is_domain_master: bool,
     pub is_backup: bool,
     /// The result of fetching the host's lists, or `None` if they have not been requested.
-    pub lists: Option<Result<HeldLists, FetchFailure>>,
+    pub lists: Option<Result<BrowserLists, FetchFailure>>,
 }
 
 /// The lists that a browser returned.
 #[derive(Default)]
-pub(super) struct HeldLists {
+pub(super) struct BrowserLists {
     servers: BTreeMap<NetbiosName, (ServerType, String)>,
     workgroups: Vec<String>,
     is_cut: bool,
 }
 
-impl HeldLists {
+impl BrowserLists {
     /// Converts the fetched server list and workgroup list, given in that order.
-    pub(super) fn new(lists: &[FetchedList]) -> HeldLists {
+    pub(super) fn new(lists: &[FetchedList]) -> BrowserLists {
         let entries = |place| lists.get(place).into_iter().flat_map(FetchedList::iter);
-        let name = |text| name_of(text, Suffix::WORKSTATION);
+        let name = |text| to_netbios_name(text, Suffix::WORKSTATION);
         let letter = |&byte: &u8| {
             CodePage::current().decode(byte).filter(|c| !c.is_control()).unwrap_or('?')
         };
-        HeldLists {
+        BrowserLists {
             servers: entries(0usize)
                 .map(|it| {
                     (name(it.name), (it.server_type, it.comment.iter().map(letter).collect()))
                 })
                 .collect(),
             workgroups: entries(1).map(|it| name(it.name).text()).collect(),
-            is_cut: lists.iter().any(|list| list.is_cut),
+            is_cut: lists.iter().any(|list| list.is_truncated),
         }
     }
 }
@@ -125,12 +125,12 @@ impl SurveyedHost {
         self.is_master || self.is_domain_master || self.is_backup
     }
 
-    fn held(&self) -> Option<&HeldLists> {
+    fn fetched_lists(&self) -> Option<&BrowserLists> {
         self.lists.as_ref()?.as_ref().ok()
     }
 
     fn listed(&self) -> impl Iterator<Item = (&NetbiosName, &(ServerType, String))> {
-        self.held().into_iter().flat_map(|lists| &lists.servers)
+        self.fetched_lists().into_iter().flat_map(|lists| &lists.servers)
     }
 
     fn as_browser(&self) -> SurveyedBrowser {
@@ -142,8 +142,10 @@ impl SurveyedHost {
                 (false, true) => "master",
                 (false, false) => "backup",
             },
-            servers: self.held().map(|lists| lists.servers.keys().map(NetbiosName::text).collect()),
-            workgroups: self.held().map(|lists| lists.workgroups.clone()),
+            servers: self
+                .fetched_lists()
+                .map(|lists| lists.servers.keys().map(NetbiosName::text).collect()),
+            workgroups: self.fetched_lists().map(|lists| lists.workgroups.clone()),
         }
     }
 }
@@ -161,7 +163,7 @@ pub(super) fn workgroups(hosts: &[SurveyedHost], subnets: &[Prefix]) -> Vec<Work
         let mut members = Vec::from_iter(hosts.iter().filter(|host| host.workgroup == name));
         members.sort_by_key(|host| (!host.is_domain_master, !host.is_master));
         let mut problems =
-            Vec::from_iter(subnets.iter().filter_map(|&on| about_masters(&members, on)));
+            Vec::from_iter(subnets.iter().filter_map(|&on| master_count_problem(&members, on)));
         let servers = servers(&members, subnets, &mut problems);
         let browsers =
             members.iter().filter(|host| host.is_browser()).map(|host| host.as_browser());
@@ -173,7 +175,7 @@ pub(super) fn workgroups(hosts: &[SurveyedHost], subnets: &[Prefix]) -> Vec<Work
         .collect()
 }
 
-fn about_masters(members: &[&SurveyedHost], subnet: Prefix) -> Option<String> {
+fn master_count_problem(members: &[&SurveyedHost], subnet: Prefix) -> Option<String> {
     let there = || members.iter().filter(|host| subnet.contains(host.address));
     let masters =
         BTreeSet::from_iter(there().filter(|host| host.is_master).map(|host| host.name.text()));
@@ -208,7 +210,7 @@ fn servers(
         if let Some(Err(why)) = &host.lists {
             problems.push(format!("{browser} gives no list: {why}"));
         }
-        let Some(lists) = host.held() else { continue };
+        let Some(lists) = host.fetched_lists() else { continue };
         for (name, (_, comment)) in &lists.servers {
             let server = all.entry(*name).or_default();
             server.comment.clone_from(comment);
@@ -238,7 +240,7 @@ mod tests {
     /// Returns a server with a one-letter name on subnet 1 or 2. It is a master browser if `lists`
     /// gives the names in its list.
     fn host(letter: u8, subnet: u8, lists: Option<&str>) -> SurveyedHost {
-        let name = |letter| name_of(&[letter], Suffix::WORKSTATION);
+        let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
         let servers = |all: &str| all.bytes().map(|one| (name(one), Default::default())).collect();
         SurveyedHost {
             address: Ipv4Addr::new(10, 0, subnet, letter),
@@ -248,7 +250,8 @@ mod tests {
             is_master: lists.is_some(),
             is_domain_master: false,
             is_backup: false,
-            lists: lists.map(|all| Ok(HeldLists { servers: servers(all), ..HeldLists::default() })),
+            lists: lists
+                .map(|all| Ok(BrowserLists { servers: servers(all), ..BrowserLists::default() })),
         }
     }
 

@@ -12,9 +12,9 @@ mod findings;
 
 pub use findings::{SurveyedBrowser, SurveyedServer, Workgroup};
 
-use super::ask::AskError;
-use super::interfaces::own_subnets;
-use asking::Canvass;
+use super::ask::ClientError;
+use super::interfaces::local_subnets;
+use asking::HostDiscovery;
 use std::io;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
@@ -25,7 +25,7 @@ const SWEEP_BITS_MIN: u8 = 22;
 
 /// The targets and timeout of a survey.
 #[derive(Clone, Debug)]
-pub struct SurveyOrder {
+pub struct SurveyOptions {
     /// Subnets in which every address is queried. If empty, the local subnets are queried by
     /// broadcast.
     pub subnets: Vec<Prefix>,
@@ -56,29 +56,30 @@ pub struct Survey {
 ///
 /// Returns an error if there is no subnet to query, a remote subnet is too large, or a socket
 /// operation fails.
-pub fn survey(order: &SurveyOrder) -> Result<Survey, AskError> {
+pub fn survey(order: &SurveyOptions) -> Result<Survey, ClientError> {
     let failed =
-        |error: io::Error| AskError::Failed(format!("the network cannot be asked: {error}"));
-    let own = Vec::from_iter(own_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
+        |error: io::Error| ClientError::Failed(format!("the network cannot be asked: {error}"));
+    let own =
+        Vec::from_iter(local_subnets().map_err(failed)?.into_iter().map(|(_, subnet)| subnet));
     let mut subnets = if order.subnets.is_empty() { own.clone() } else { order.subnets.clone() };
     subnets.sort_by_key(|subnet| (subnet.network(), subnet.bits()));
     subnets.dedup_by(|later, first| later.overlaps(*first));
     if subnets.is_empty() {
-        return Err(AskError::Local(
+        return Err(ClientError::Local(
             "this machine is on no subnet with broadcasts: name one with --subnet".into(),
         ));
     }
     let (small, large): (Vec<Prefix>, _) =
         order.subnets.iter().partition(|it| it.bits() >= SWEEP_BITS_MIN);
     if let Some(far) = large.iter().find(|subnet| !own.contains(subnet)) {
-        return Err(AskError::Local(format!(
+        return Err(ClientError::Local(format!(
             "{far} is no subnet of this machine, and too large to ask address by address: name subnets of \
              /{SWEEP_BITS_MIN} or smaller"
         )));
     }
     let near =
         subnets.iter().filter(|subnet| own.contains(subnet)).map(|subnet| subnet.broadcast());
-    let canvass = Canvass::new(order, near.collect(), &small).map_err(failed)?;
+    let canvass = HostDiscovery::new(order, near.collect(), &small).map_err(failed)?;
     let (mut hosts, has_heard_wins) = canvass.hosts().map_err(failed)?;
     let silent = order.subnets.iter().filter(|on| hosts.iter().all(|it| !on.contains(it.address)));
     let silent = silent.map(|on| format!("nobody answered on {on}: check routes and UDP port 137"));

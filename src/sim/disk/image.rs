@@ -25,7 +25,7 @@ pub(super) struct FileImage {
 }
 
 impl FileImage {
-    pub(super) fn of(bytes: &[u8]) -> FileImage {
+    pub(super) fn from_bytes(bytes: &[u8]) -> FileImage {
         let mut image = FileImage::default();
         image.set_len(bytes.len() as u64);
         image.write(0, bytes);
@@ -33,7 +33,7 @@ impl FileImage {
     }
 
     /// Creates an image whose bytes are generated when they are read or modified.
-    pub(super) fn later(content: Arc<dyn LazyContent>) -> FileImage {
+    pub(super) fn lazy(content: Arc<dyn LazyContent>) -> FileImage {
         FileImage { len: content.size(), pages: Vec::new(), content: Some(content) }
     }
 
@@ -49,21 +49,21 @@ impl FileImage {
 
     /// Returns an offset beyond which the file is all zeros. A database reserves far more space
     /// than it writes.
-    pub(super) fn written(&self) -> u64 {
+    pub(super) fn written_len(&self) -> u64 {
         let pages = (self.pages.len() * PAGE_BYTES) as u64;
         if self.content.is_some() { self.len } else { self.len.min(pages) }
     }
 
     /// Converts lazy content to pages.
-    fn make(&mut self) {
+    fn materialize(&mut self) {
         if let Some(content) = self.content.take() {
             self.len = 0;
-            *self = FileImage::of(&content.bytes());
+            *self = FileImage::from_bytes(&content.bytes());
         }
     }
 
     pub(super) fn set_len(&mut self, len: u64) {
-        self.make();
+        self.materialize();
         if len < self.len {
             self.pages.truncate((len as usize).div_ceil(PAGE_BYTES));
             let tail = len as usize % PAGE_BYTES;
@@ -116,7 +116,7 @@ impl FileImage {
 
     /// Writes `bytes` at `offset`, discarding any that fall beyond the end of the file.
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
-        self.make();
+        self.materialize();
         let room = self.len.saturating_sub(offset).min(bytes.len() as u64) as usize;
         let (mut at, mut bytes) = (offset as usize, &bytes[..room]);
         while !bytes.is_empty() {

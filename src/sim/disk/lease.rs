@@ -36,7 +36,7 @@ impl DiskLease {
 
     /// Releases the lease after its program has stopped. Open files become invalid, but written
     /// data is kept.
-    pub fn give_up(&self) {
+    pub fn release(&self) {
         self.disk.state().leases.0.retain(|&lease| lease != self.number);
     }
 }
@@ -91,7 +91,7 @@ impl Drive<'_> {
     pub fn close(self) {
         match self {
             Drive::Own(disk, _) => disk.program_stopped(),
-            Drive::Shared(lease, _) => lease.give_up(),
+            Drive::Shared(lease, _) => lease.release(),
         }
     }
 }
@@ -162,7 +162,7 @@ impl Disk {
 
     /// Returns a file's content, including pending writes, without charging read time. The result
     /// is empty if the file does not exist.
-    pub(crate) fn look(&self, name: &str) -> Vec<u8> {
+    pub(crate) fn peek(&self, name: &str) -> Vec<u8> {
         let state = self.state();
         let Some(&file) = state.names.get(name) else { return Vec::new() };
         let mut bytes = vec![0; state.files[file].len as usize];
@@ -172,7 +172,7 @@ impl Disk {
 
     /// Writes bytes directly to the platter, bypassing the queue and the journal, to model a stray
     /// write.
-    pub(crate) fn strike(&self, name: &str, offset: u64, bytes: &[u8]) {
+    pub(crate) fn write_raw(&self, name: &str, offset: u64, bytes: &[u8]) {
         let mut state = self.state();
         let file = state.file(name);
         let image = &mut state.files[file];
@@ -192,7 +192,7 @@ impl Disk {
 impl DiskState {
     /// Fails if `lease` has ended or its bus is unresponsive. `None`, for a local disk, always
     /// succeeds.
-    pub(super) fn leased(&mut self, lease: Option<u32>) -> io::Result<()> {
+    pub(super) fn check_lease(&mut self, lease: Option<u32>) -> io::Result<()> {
         let Some(lease) = lease else { return Ok(()) };
         if !self.leases.0.contains(&lease) {
             return self.refuse(io::ErrorKind::BrokenPipe, "the node has lost the shared disk");

@@ -87,7 +87,7 @@ impl AddressTable {
     }
 
     /// Returns the heap memory used, in bytes.
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         (self.pages.capacity() + self.slots.capacity()) * size_of::<u32>()
     }
 }

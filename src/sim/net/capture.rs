@@ -8,7 +8,7 @@ use winstorm_base::SimTime;
 
 /// The subnet or link on which a frame was observed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum FramePlace {
+pub enum FrameLocation {
     /// The frame was sent on this subnet.
     Subnet(SubnetId),
     /// The frame was sent in one direction of a link.
@@ -26,7 +26,7 @@ pub struct Frame<'a> {
     /// The time at which the frame was put on the subnet or link.
     pub time: SimTime,
     /// The subnet or link that carries the frame.
-    pub place: FramePlace,
+    pub place: FrameLocation,
     /// The IPv4 and transport header fields.
     pub header: PacketHeader,
     /// The UDP or TCP payload.

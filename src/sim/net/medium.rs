@@ -5,10 +5,10 @@
 //! fixed delay, unlimited bandwidth and no random effects, this reduces to one comparison, and the
 //! arrival is scheduled on a channel.
 
-use super::capture::FramePlace;
+use super::capture::FrameLocation;
 use super::counters::{DropCause, MediumCounters};
 use super::topology::MediumConfig;
-use winstorm_base::{ChannelId, SimDuration, SimTime, Stream, Streams};
+use winstorm_base::{ChannelId, RngFactory, RngStream, SimDuration, SimTime};
 
 /// A subnet or one direction of a link. The first cache line holds everything that the fast path
 /// needs.
@@ -26,22 +26,22 @@ pub(super) struct Medium {
     pub(super) channel: Option<ChannelId>,
     pub(super) counters: MediumCounters,
     pub(super) config: MediumConfig,
-    pub(super) place: FramePlace,
+    pub(super) place: FrameLocation,
     /// The time at which the last queued packet finishes transmission.
     busy_until: SimTime,
     /// The arrival time of the last packet, which keeps jitter from reordering packets.
     last_arrival: SimTime,
-    chance: Option<Box<MediumChance>>,
+    rngs: Option<Box<MediumRngs>>,
 }
 
 /// The random streams of a medium.
 #[derive(Clone, Debug)]
-struct MediumChance {
-    loss: Stream,
-    duplicate: Stream,
-    reorder: Stream,
-    delay: Stream,
-    jitter: Stream,
+struct MediumRngs {
+    loss: RngStream,
+    duplicate: RngStream,
+    reorder: RngStream,
+    delay: RngStream,
+    jitter: RngStream,
 }
 
 /// The effect of a medium and the rules on one packet.
@@ -50,14 +50,14 @@ pub(super) struct PacketFate {
     /// The reason for dropping the packet, or `None` if it is not dropped.
     pub(super) dropped: Option<DropCause>,
     /// Additional delay for the packet.
-    pub(super) extra: SimDuration,
+    pub(super) extra_delay: SimDuration,
     /// Whether the packet is sent twice.
     pub(super) duplicate: bool,
 }
 
 impl PacketFate {
     pub(super) const PASS: PacketFate =
-        PacketFate { dropped: None, extra: SimDuration::ZERO, duplicate: false };
+        PacketFate { dropped: None, extra_delay: SimDuration::ZERO, duplicate: false };
 }
 
 /// The arrival time of a packet.
@@ -75,8 +75,8 @@ impl Medium {
     /// Creates a medium whose random streams are named under `path`, such as `link/wan/forward`.
     pub(super) fn new(
         config: MediumConfig,
-        place: FramePlace,
-        streams: Streams,
+        place: FrameLocation,
+        streams: RngFactory,
         path: &str,
     ) -> Medium {
         let is_fixed = config.delay.0 == config.delay.1 && config.jitter.is_zero();
@@ -84,7 +84,7 @@ impl Medium {
         let quiet = odds.iter().all(|o| o.is_never());
         let stream = |what: &str| streams.stream(&format!("{path}/{what}"));
         let chance = (!quiet || !is_fixed).then(|| {
-            Box::new(MediumChance {
+            Box::new(MediumRngs {
                 loss: stream("loss"),
                 duplicate: stream("duplicate"),
                 reorder: stream("reorder"),
@@ -102,7 +102,7 @@ impl Medium {
             place,
             busy_until: SimTime::ZERO,
             last_arrival: SimTime::ZERO,
-            chance,
+            rngs: chance,
         }
     }
 
@@ -124,16 +124,16 @@ impl Medium {
     }
 
     /// Draws random loss, duplication and reordering for one packet.
-    pub(super) fn judge(&mut self) -> PacketFate {
-        let Some(chance) = &mut self.chance else { return PacketFate::PASS };
+    pub(super) fn draw_fate(&mut self) -> PacketFate {
+        let Some(chance) = &mut self.rngs else { return PacketFate::PASS };
         let mut verdict = PacketFate::PASS;
-        if chance.loss.chance(self.config.loss) {
+        if chance.loss.bernoulli(self.config.loss) {
             verdict.dropped = Some(DropCause::Loss);
             return verdict;
         }
-        verdict.duplicate = chance.duplicate.chance(self.config.duplicate);
-        if chance.reorder.chance(self.config.reorder) {
-            verdict.extra = self.config.reorder_extra;
+        verdict.duplicate = chance.duplicate.bernoulli(self.config.duplicate);
+        if chance.reorder.bernoulli(self.config.reorder) {
+            verdict.extra_delay = self.config.reorder_extra;
             self.counters.reordered += 1;
         }
         verdict
@@ -156,7 +156,7 @@ impl Medium {
         let (low, high) = self.config.delay;
         let mut delay = low;
         if low != high
-            && let Some(chance) = &mut self.chance
+            && let Some(chance) = &mut self.rngs
         {
             delay = SimDuration(chance.delay.between(low.0, high.0));
         }
@@ -166,7 +166,7 @@ impl Medium {
             }
             return Arrival::At(leaves + delay + extra);
         }
-        if let Some(chance) = &mut self.chance {
+        if let Some(chance) = &mut self.rngs {
             delay += SimDuration(chance.jitter.between(0, self.config.jitter.0));
         }
         // Jitter alone never reorders packets; only the extra delay can.

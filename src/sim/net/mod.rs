@@ -28,17 +28,18 @@ mod rules;
 mod stream;
 mod topology;
 
-pub use capture::{Capture, Frame, FramePlace};
+pub use capture::{Capture, Frame, FrameLocation};
 pub use counters::{DropCause, MediumCounters};
 pub use network::{Delivery, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
-pub use postmark::Postmark;
+pub use postmark::PacketEvent;
 pub use rules::{
     Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId, RuleScope, SideMembers,
 };
 pub use stream::{
-    StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId, refuse,
+    StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,
+    reset_for_unknown_stream,
 };
 pub use topology::{
     InterfaceId, LinkId, MediumConfig, RouterConfig, RouterId, SubnetId, TopologyError,

@@ -2,16 +2,16 @@
 //! receiving deliveries.
 
 use super::address::PrefixTable;
-use super::capture::{Capture, Frame, FramePlace};
+use super::capture::{Capture, Frame, FrameLocation};
 use super::counters::{DropCause, MediumCounters};
 use super::medium::{Arrival, Medium, PacketFate};
 use super::outage::{Carrier, Outages};
 use super::packet::{
-    Announced, Going, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets,
+    HopTarget, PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, Packets, PrefetchHistory,
 };
-use super::postmark::{Postmark, Postmarks};
+use super::postmark::{PacketEvent, PacketEventLog};
 use super::routes::{Hop, Routes};
-use super::rules::{Rule, RuleCounters, RuleId, RuledPacket, Rules};
+use super::rules::{PacketAttributes, Rule, RuleCounters, RuleId, Rules};
 use super::topology::{
     Interface, InterfaceId, Link, LinkId, MediumConfig, ROUTER_BIT, Router, RouterConfig, RouterId,
     Subnet, SubnetId, TopologyError,
@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{
-    ActorId, ChannelId, Event, Prefix, Scheduler, SimDuration, SimTime, Streams, prefetch,
+    ActorId, ChannelId, Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime, prefetch,
 };
 
 /// The payload bit that marks events scheduled by the network. All other events must leave it
@@ -48,7 +48,7 @@ pub enum Delivery {
         packet: PacketHandle,
     },
     /// A packet for every host on a subnet except the sender. The world selects the interested
-    /// hosts and calls [`Network::hears`] for each.
+    /// hosts and calls [`Network::receives_broadcast`] for each.
     Broadcast {
         /// The subnet on which the broadcast is delivered.
         subnet: SubnetId,
@@ -69,7 +69,7 @@ pub enum SendError {
 
 /// A simulated network of subnets, routers, links and interfaces, and the packets in flight on it.
 pub struct Network {
-    streams: Streams,
+    rng_factory: RngFactory,
     packets: Packets,
     media: Vec<Medium>,
     interfaces: Vec<Interface>,
@@ -83,25 +83,25 @@ pub struct Network {
     /// The event channel for each distinct fixed delay.
     channels: BTreeMap<SimDuration, ChannelId>,
     capture: Option<Box<dyn Capture>>,
-    postmarks: Postmarks,
+    packet_events: PacketEventLog,
     /// The number of packets dropped for each host because its interface was down.
     missed: BTreeMap<ActorId, u64>,
     /// Whether any host may have several interfaces. Stays `false` while interfaces are added in
     /// strictly increasing host order.
     multihomed: bool,
     started: bool,
-    announced: Announced,
+    prefetch_history: PrefetchHistory,
 }
 
 /// Building the topology.
 impl Network {
     /// Creates an empty network that takes its random streams from `streams`.
-    pub fn new(streams: Streams) -> Network {
+    pub fn new(streams: RngFactory) -> Network {
         // The loopback's location is never read, because captures see only subnets and links.
-        let nowhere = FramePlace::Subnet(SubnetId(u32::MAX));
+        let nowhere = FrameLocation::Subnet(SubnetId(u32::MAX));
         let still = MediumConfig::fixed(SimDuration::ZERO);
         Network {
-            streams,
+            rng_factory: streams,
             packets: Packets::default(),
             media: vec![Medium::new(still, nowhere, streams, "loopback")],
             interfaces: Vec::new(),
@@ -114,11 +114,11 @@ impl Network {
             outages: Outages::default(),
             channels: BTreeMap::new(),
             capture: None,
-            postmarks: Postmarks::default(),
+            packet_events: PacketEventLog::default(),
             missed: BTreeMap::new(),
             multihomed: false,
             started: false,
-            announced: Announced::default(),
+            prefetch_history: PrefetchHistory::default(),
         }
     }
 
@@ -140,7 +140,7 @@ impl Network {
             return Err(TopologyError::Overlap(prefix, other.prefix));
         }
         let id = SubnetId(self.subnets.len() as u32);
-        let medium = self.add_medium(config, FramePlace::Subnet(id), &format!("subnet/{name}"));
+        let medium = self.add_medium(config, FrameLocation::Subnet(id), &format!("subnet/{name}"));
         self.prefixes.insert(prefix, id);
         self.subnets.push(Subnet {
             prefix,
@@ -226,7 +226,7 @@ impl Network {
         let id = LinkId(self.links.len() as u32);
         let media = [(true, "forward"), (false, "back")].map(|(forward, way)| {
             let path = format!("link/{name}/{way}");
-            self.add_medium(config, FramePlace::Link { link: id, forward }, &path)
+            self.add_medium(config, FrameLocation::Link { link: id, forward }, &path)
         });
         self.links.push(Link { ends: [from, to], media, name: name.to_owned() });
         self.routers[from.0 as usize].links.push(id);
@@ -258,7 +258,7 @@ impl Network {
         let on = &mut self.subnets[subnet.0 as usize];
         match on.holder(u32::from(address)) {
             Some(holder) if holder & ROUTER_BIT != 0 => on.set_holder(address, Some(id.0)),
-            _ => on.take(address, id.0)?,
+            _ => on.assign_address(address, id.0)?,
         }
         let address = u32::from(address);
         self.multihomed |= self.interfaces.last().is_some_and(|last| host <= last.host);
@@ -285,7 +285,7 @@ impl Network {
         if old.attached && old.subnet == subnet && old.address == u32::from(address) {
             return Ok(());
         }
-        self.subnets[subnet.0 as usize].take(address, interface.0)?;
+        self.subnets[subnet.0 as usize].assign_address(address, interface.0)?;
         self.detach(interface);
         let moved = &mut self.interfaces[interface.0 as usize];
         (moved.subnet, moved.address, moved.attached) = (subnet, u32::from(address), true);
@@ -328,8 +328,8 @@ impl Network {
         self.reroute();
     }
 
-    fn add_medium(&mut self, config: MediumConfig, place: FramePlace, path: &str) -> u32 {
-        self.media.push(Medium::new(config, place, self.streams, path));
+    fn add_medium(&mut self, config: MediumConfig, place: FrameLocation, path: &str) -> u32 {
+        self.media.push(Medium::new(config, place, self.rng_factory, path));
         self.media.len() as u32 - 1
     }
 
@@ -365,32 +365,32 @@ impl Network {
         let subnet = &self.subnets[here as usize];
         let medium = subnet.medium;
         let mut message = None;
-        if self.postmarks.is_on {
+        if self.packet_events.is_on {
             let to = self.interface_at(*header.destination.ip()).map(|to| self.interface(to).2);
-            message = Some(self.postmarks.sent(interface.host, to, *header, payload));
+            message = Some(self.packet_events.sent(interface.host, to, *header, payload));
         }
         if !interface.is_live() {
-            let lost = |message| Postmark::Lost {
+            let lost = |message| PacketEvent::Lost {
                 message,
                 cause: DropCause::InterfaceDown,
                 missed_by: None,
             };
-            self.postmarks.list.extend(message.map(lost));
+            self.packet_events.list.extend(message.map(lost));
             self.media[medium as usize].counters.drop_one(DropCause::InterfaceDown);
-            self.miss(interface.host);
+            self.count_missed(interface.host);
             return Ok(());
         }
         let index = self.packets.insert(header, payload, from);
         if let Some(message) = message {
-            self.postmarks.put(index, message);
+            self.packet_events.put(index, message);
         }
         let slot = self.packets.slot_mut(index);
         slot.medium = medium;
-        slot.going = Going::Interface;
+        slot.target_kind = HopTarget::Interface;
         let address = slot.destination;
         let prefix = subnet.prefix;
         if address == u32::MAX || address == u32::from(prefix.broadcast()) {
-            self.broadcast(index, here, Going::Subnet, sched);
+            self.broadcast(index, here, HopTarget::Subnet, sched);
         } else if prefix.contains(Ipv4Addr::from(address)) {
             self.packets.slot_mut(index).subnet = here;
             self.deliver_on(index, here, sched);
@@ -399,7 +399,7 @@ impl Network {
         } else {
             self.packets.slot_mut(index).subnet = here;
             let holder = self.holder_anywhere(address).unwrap_or(from.0);
-            self.transmit(LOOPBACK, index, Going::Interface, holder, interface.host, sched);
+            self.transmit(LOOPBACK, index, HopTarget::Interface, holder, interface.host, sched);
         }
         Ok(())
     }
@@ -411,7 +411,7 @@ impl Network {
         debug_assert!(event.payload & NETWORK_EVENT != 0);
         let index = event.payload & !NETWORK_EVENT;
         let slot = self.packets.slot(index);
-        let (going, target) = (slot.going, slot.target);
+        let (going, target) = (slot.target_kind, slot.target);
         let medium = &mut self.media[slot.medium as usize];
         if medium.epoch != slot.epoch {
             self.drop_packet(index, DropCause::MediumDown);
@@ -419,23 +419,23 @@ impl Network {
         }
         // The outcome is unpredictable either way, and two comparisons resolve sooner than a jump
         // table.
-        if going == Going::Router {
+        if going == HopTarget::Router {
             medium.counters.delivered += 1;
             self.forward(index, target, sched);
             return None;
         }
-        if going == Going::Interface {
+        if going == HopTarget::Interface {
             let interface = &self.interfaces[target as usize];
             if interface.address != slot.destination || !interface.is_live() {
                 if !interface.is_live() {
-                    self.miss(interface.host);
+                    self.count_missed(interface.host);
                 }
                 self.drop_packet(index, DropCause::InterfaceDown);
                 return None;
             }
             medium.counters.delivered += 1;
             let host = interface.host;
-            sched.fold(self.packets.content(index));
+            sched.fold(self.packets.content_hash(index));
             let (interface, packet) = (InterfaceId(target), PacketHandle(index));
             return Some(Delivery::Unicast { host, interface, packet });
         }
@@ -456,21 +456,21 @@ impl Network {
         sched: &mut S,
     ) -> Option<(SubnetId, InterfaceId)> {
         let slot = self.packets.slot(index);
-        let (going, target, from) = (slot.going, slot.target, slot.from);
+        let (going, target, from) = (slot.target_kind, slot.target, slot.from);
         match going {
-            Going::Subnet | Going::SubnetRelayed => {
-                if going == Going::Subnet && self.subnets[target as usize].relayed {
+            HopTarget::Subnet | HopTarget::SubnetRelayed => {
+                if going == HopTarget::Subnet && self.subnets[target as usize].relayed {
                     self.relay_from(index, target, sched);
                 }
-                sched.fold(self.packets.content(index));
+                sched.fold(self.packets.content_hash(index));
                 Some((SubnetId(target), from))
             }
-            Going::Relay => {
+            HopTarget::Relay => {
                 self.relay_onto(index, target, None, sched);
                 self.packets.remove(index);
                 None
             }
-            Going::Nowhere | Going::Router | Going::Interface => {
+            HopTarget::Nowhere | HopTarget::Router | HopTarget::Interface => {
                 unreachable!("packet {index} is no broadcast")
             }
         }
@@ -493,7 +493,7 @@ impl Network {
     /// If a packet has been freed in the meantime, the hint is merely wasted.
     #[inline(never)]
     fn prefetch_addressees(&self, index: u32) {
-        let [for_entry, for_interface] = self.announced.shift(index).map(|index| {
+        let [for_entry, for_interface] = self.prefetch_history.shift(index).map(|index| {
             let slot = self.packets.slot(index);
             self.subnets.get(slot.subnet as usize).map(|on| (on, slot.destination))
         });
@@ -524,18 +524,24 @@ impl Network {
 
     /// Returns `true` if `interface` receives the broadcast: it is up, on the subnet, not the
     /// sender and not partitioned from the sender.
-    pub fn hears(&mut self, handle: PacketHandle, interface: InterfaceId, now: SimTime) -> bool {
+    pub fn receives_broadcast(
+        &mut self,
+        handle: PacketHandle,
+        interface: InterfaceId,
+        now: SimTime,
+    ) -> bool {
         let slot = self.packets.slot(handle.0);
         let listener = self.interfaces[interface.0 as usize];
         if !listener.is_live() || listener.subnet.0 != slot.subnet || interface == slot.from {
             return false;
         }
-        if self.rules.any_alive(now) {
+        if self.rules.any_active(now) {
             let port = Some((self.packets.header(handle.0).destination.port(), true));
-            let between = RuledPacket::between(self.interfaces[slot.from.0 as usize], listener);
-            if self.rules.parts(&RuledPacket { port, ..between }, now) {
+            let between =
+                PacketAttributes::between(self.interfaces[slot.from.0 as usize], listener);
+            if self.rules.blocks(&PacketAttributes { port, ..between }, now) {
                 let (cause, missed_by) = (DropCause::Partition, Some(listener.host));
-                self.postmarks.mark(handle.0, |message| Postmark::Lost {
+                self.packet_events.mark(handle.0, |message| PacketEvent::Lost {
                     message,
                     cause,
                     missed_by,
@@ -559,7 +565,7 @@ impl Network {
         self.packets.slot_mut(index).subnet = there.0;
         let medium = self.subnets[here as usize].medium;
         let actor = self.routers[router.0 as usize].actor;
-        self.transmit(medium, index, Going::Router, router.0, actor, sched);
+        self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
     }
 
     /// Forwards a packet that has arrived at `router`.
@@ -586,14 +592,14 @@ impl Network {
                 if slot.destination != u32::from(prefix.broadcast()) {
                     self.deliver_on(index, subnet, sched);
                 } else if at.config.directed_broadcasts {
-                    self.broadcast(index, subnet, Going::SubnetRelayed, sched);
+                    self.broadcast(index, subnet, HopTarget::SubnetRelayed, sched);
                 } else {
                     self.drop_packet(index, DropCause::BroadcastRefused);
                 }
             }
             Hop::Router { medium, router } => {
                 let actor = self.routers[router.0 as usize].actor;
-                self.transmit(medium, index, Going::Router, router.0, actor, sched);
+                self.transmit(medium, index, HopTarget::Router, router.0, actor, sched);
             }
         }
     }
@@ -611,10 +617,16 @@ impl Network {
         };
         let medium = if holder == from.0 { LOOPBACK } else { on.medium };
         let actor = self.interfaces[holder as usize].host;
-        self.transmit(medium, index, Going::Interface, holder, actor, sched);
+        self.transmit(medium, index, HopTarget::Interface, holder, actor, sched);
     }
 
-    fn broadcast<S: Scheduler>(&mut self, index: u32, subnet: u32, going: Going, sched: &mut S) {
+    fn broadcast<S: Scheduler>(
+        &mut self,
+        index: u32,
+        subnet: u32,
+        going: HopTarget,
+        sched: &mut S,
+    ) {
         let on = &self.subnets[subnet as usize];
         let (medium, actor) = (on.medium, on.actor);
         self.packets.slot_mut(index).subnet = subnet;
@@ -634,10 +646,10 @@ impl Network {
                 let link = &self.links[self.routers[router.0 as usize].links[l].0 as usize];
                 let (medium, other) = link.leaving(router);
                 let copy = self.packets.duplicate(index);
-                self.postmarks.copied(index, copy);
+                self.packet_events.copied(index, copy);
                 self.packets.slot_mut(copy).ttl -= 1;
                 let actor = self.routers[other.0 as usize].actor;
-                self.transmit(medium, copy, Going::Relay, other.0, actor, sched);
+                self.transmit(medium, copy, HopTarget::Relay, other.0, actor, sched);
             }
         }
     }
@@ -658,9 +670,9 @@ impl Network {
             let subnet = self.routers[router as usize].attached[i].0.0;
             if Some(subnet) != except {
                 let copy = self.packets.duplicate(index);
-                self.postmarks.copied(index, copy);
+                self.packet_events.copied(index, copy);
                 self.packets.slot_mut(copy).ttl -= 1;
-                self.broadcast(copy, subnet, Going::SubnetRelayed, sched);
+                self.broadcast(copy, subnet, HopTarget::SubnetRelayed, sched);
             }
         }
     }
@@ -671,16 +683,17 @@ impl Network {
         &mut self,
         medium: u32,
         index: u32,
-        going: Going,
+        going: HopTarget,
         target: u32,
         actor: ActorId,
         sched: &mut S,
     ) {
         let slot = self.packets.slot_mut(index);
         let on = &mut self.media[medium as usize];
-        (slot.medium, slot.epoch, slot.going, slot.target) = (medium, on.epoch, going, target);
+        (slot.medium, slot.epoch, slot.target_kind, slot.target) =
+            (medium, on.epoch, going, target);
         let now = sched.now();
-        if on.plain && on.up && !self.rules.any_alive(now) && self.capture.is_none() {
+        if on.plain && on.up && !self.rules.any_active(now) && self.capture.is_none() {
             on.counters.sent += 1;
             on.counters.bytes += u64::from(slot.wire_bytes());
             let payload = NETWORK_EVENT | index;
@@ -690,12 +703,12 @@ impl Network {
             };
             return;
         }
-        self.transmit_with_care(medium, index, actor, true, sched);
+        self.transmit_slow_path(medium, index, actor, true, sched);
     }
 
     /// Puts a packet on a medium that has random effects, a queue, an active fault or a capture.
     #[inline(never)]
-    fn transmit_with_care<S: Scheduler>(
+    fn transmit_slow_path<S: Scheduler>(
         &mut self,
         medium: u32,
         index: u32,
@@ -704,14 +717,14 @@ impl Network {
         sched: &mut S,
     ) {
         let now = sched.now();
-        let mut verdict = self.judge(medium, index, now);
+        let mut verdict = self.packet_fate(medium, index, now);
         let bytes = self.packets.slot(index).wire_bytes();
         let on = &mut self.media[medium as usize];
         on.counters.sent += 1;
         on.counters.bytes += u64::from(bytes);
         let mut arrival = Arrival::Fixed;
         if verdict.dropped.is_none() {
-            arrival = on.arrival(now, bytes, verdict.extra);
+            arrival = on.arrival(now, bytes, verdict.extra_delay);
             if arrival == Arrival::QueueFull {
                 verdict.dropped = Some(DropCause::QueueFull);
             }
@@ -737,13 +750,13 @@ impl Network {
         if verdict.duplicate && may_duplicate {
             on.counters.duplicated += 1;
             let copy = self.packets.duplicate(index);
-            self.postmarks.copied(index, copy);
-            self.transmit_with_care(medium, copy, actor, false, sched);
+            self.packet_events.copied(index, copy);
+            self.transmit_slow_path(medium, copy, actor, false, sched);
         }
     }
 
     /// Determines the effect of the medium and the active rules on a packet.
-    fn judge(&mut self, medium: u32, index: u32, now: SimTime) -> PacketFate {
+    fn packet_fate(&mut self, medium: u32, index: u32, now: SimTime) -> PacketFate {
         if medium == LOOPBACK {
             return PacketFate::PASS;
         }
@@ -752,29 +765,31 @@ impl Network {
             return PacketFate { dropped: Some(DropCause::MediumDown), ..PacketFate::PASS };
         }
         let place = on.place;
-        let mut verdict = on.judge();
-        if verdict.dropped.is_none() && self.rules.any_alive(now) {
+        let mut verdict = on.draw_fate();
+        if verdict.dropped.is_none() && self.rules.any_active(now) {
             let slot = self.packets.slot(index);
             let sender = &self.interfaces[slot.from.0 as usize];
-            let is_broadcast =
-                matches!(slot.going, Going::Subnet | Going::SubnetRelayed | Going::Relay);
+            let is_broadcast = matches!(
+                slot.target_kind,
+                HopTarget::Subnet | HopTarget::SubnetRelayed | HopTarget::Relay
+            );
             let subnet = Some(SubnetId(slot.subnet));
             let holder = self.holder_anywhere(slot.destination).filter(|_| !is_broadcast);
             let host = holder.map(|holder| self.interfaces[holder as usize].host);
             let source = (sender.subnet, sender.host);
-            // A broadcast within a subnet is evaluated separately for each listener, in `hears`.
+            // A broadcast within a subnet is evaluated separately for each listener, in `receives_broadcast`.
             let concerned =
                 if is_broadcast && sender.subnet.0 == slot.subnet { None } else { subnet };
             let port = Some((self.packets.header(index).destination.port(), is_broadcast));
-            let judged = RuledPacket { place, source, destination: (concerned, host), port };
-            self.rules.judge(&judged, now, &mut verdict);
+            let judged = PacketAttributes { place, source, destination: (concerned, host), port };
+            self.rules.apply(&judged, now, &mut verdict);
         }
         verdict
     }
 
     /// Counts a packet dropped because an interface of `host` is down.
     #[cold]
-    fn miss(&mut self, host: ActorId) {
+    fn count_missed(&mut self, host: ActorId) {
         *self.missed.entry(host).or_default() += 1;
     }
 
@@ -782,7 +797,7 @@ impl Network {
         self.mark_lost(PacketHandle(index), cause);
         let medium = &mut self.media[self.packets.slot(index).medium as usize];
         medium.counters.drop_one(cause);
-        if let (DropCause::MediumDown, FramePlace::Link { link, .. }) = (cause, medium.place) {
+        if let (DropCause::MediumDown, FrameLocation::Link { link, .. }) = (cause, medium.place) {
             self.outages.count(Carrier::Link(link));
         }
         self.packets.remove(index);
@@ -840,17 +855,17 @@ impl Network {
     /// and no partition separates them.
     ///
     /// The state of the interfaces themselves is ignored.
-    pub fn reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
+    pub fn broadcast_reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
         let is_up = self.media[self.subnets[a.subnet.0 as usize].medium as usize].up;
-        a.subnet == b.subnet && is_up && !self.rules.parts(&RuledPacket::between(a, b), now)
+        a.subnet == b.subnet && is_up && !self.rules.blocks(&PacketAttributes::between(a, b), now)
     }
 
     /// Returns `true` if a packet from `from` can currently reach `to`: both interfaces and the
     /// path between them are up, and no partition separates them.
     ///
     /// Does not update any counters.
-    pub fn connects(&self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
+    pub fn can_deliver(&self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
         let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
         let is_up = |i: Interface| {
             i.is_live() && self.media[self.subnets[i.subnet.0 as usize].medium as usize].up
@@ -858,12 +873,12 @@ impl Network {
         is_up(a)
             && is_up(b)
             && self.is_reachable(a.subnet, b.subnet)
-            && self.rules.parting(&RuledPacket::between(a, b), now).is_none()
+            && self.rules.blocking_rule(&PacketAttributes::between(a, b), now).is_none()
     }
 
     /// Adds a fault rule, which takes effect automatically during its time window.
     pub fn add_rule(&mut self, rule: Rule) -> RuleId {
-        self.rules.add(rule, self.streams)
+        self.rules.add(rule, self.rng_factory)
     }
 
     /// Ends a rule early, at `now`.
@@ -885,24 +900,28 @@ impl Network {
     }
 
     /// Enables or disables the recording of packet events for messages.
-    pub fn follow(&mut self, on: bool) {
-        self.postmarks.turn(on);
+    pub fn set_packet_tracking(&mut self, on: bool) {
+        self.packet_events.set_enabled(on);
     }
 
     /// Returns the packet events recorded since the caller last cleared the list.
-    pub fn postmarks(&mut self) -> &mut Vec<Postmark> {
-        &mut self.postmarks.list
+    pub fn packet_events(&mut self) -> &mut Vec<PacketEvent> {
+        &mut self.packet_events.list
     }
 
     /// Records that host `by` processed a delivered packet.
     #[inline]
     pub fn mark_taken(&mut self, packet: PacketHandle, by: ActorId) {
-        self.postmarks.mark(packet.0, |message| Postmark::Taken { message, by });
+        self.packet_events.mark(packet.0, |message| PacketEvent::Taken { message, by });
     }
 
     /// Records that no host will process the packet, for the given cause.
     pub fn mark_lost(&mut self, packet: PacketHandle, cause: DropCause) {
-        self.postmarks.mark(packet.0, |message| Postmark::Lost { message, cause, missed_by: None });
+        self.packet_events.mark(packet.0, |message| PacketEvent::Lost {
+            message,
+            cause,
+            missed_by: None,
+        });
     }
 
     /// Returns a link's counters for the forward and the reverse direction.
@@ -932,7 +951,7 @@ impl Network {
 
     /// Returns a counter that increases whenever a packet is lost in transit or affected by a
     /// fault. Packets without a live recipient are not counted.
-    pub fn mishaps(&self) -> u64 {
+    pub fn disturbance_count(&self) -> u64 {
         let totals = self.totals();
         let unwanted = [DropCause::NoHost, DropCause::InterfaceDown, DropCause::BroadcastRefused];
         let unwanted: u64 = unwanted.into_iter().map(|cause| totals.dropped(cause)).sum();
@@ -958,7 +977,7 @@ impl Network {
     }
 
     /// Returns the number of interfaces. Their ids are consecutive from zero.
-    pub fn interfaces(&self) -> usize {
+    pub fn interface_count(&self) -> usize {
         self.interfaces.len()
     }
 
@@ -1002,11 +1021,11 @@ impl Network {
     }
 
     /// Returns the memory that the network uses in bytes, excluding names.
-    pub fn bytes(&self) -> usize {
-        let tables: usize = self.subnets.iter().map(|s| s.addresses.bytes()).sum();
+    pub fn memory_bytes(&self) -> usize {
+        let tables: usize = self.subnets.iter().map(|s| s.addresses.memory_bytes()).sum();
         tables
-            + self.packets.bytes()
-            + self.routes.bytes()
+            + self.packets.memory_bytes()
+            + self.routes.memory_bytes()
             + self.interfaces.capacity() * size_of::<Interface>()
             + self.media.capacity() * size_of::<Medium>()
     }

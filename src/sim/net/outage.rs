@@ -26,7 +26,7 @@ pub(super) struct Outages {
     down: Vec<Carrier>,
     /// Connected components after the first `n` failures, indexed by `n`. Each entry holds a
     /// component label for every subnet, followed by one for every router.
-    islands: Vec<Vec<usize>>,
+    components: Vec<Vec<usize>>,
     stopped: BTreeMap<Carrier, u64>,
 }
 
@@ -47,7 +47,7 @@ impl Outages {
         links: &[Link],
         media: &[Medium],
     ) {
-        self.islands.clear();
+        self.components.clear();
         if self.down.is_empty() {
             return;
         }
@@ -73,7 +73,7 @@ impl Outages {
                     island.union(a, b);
                 }
             }
-            self.islands.push(island.into_labeling());
+            self.components.push(island.into_labeling());
         }
     }
 
@@ -90,7 +90,7 @@ impl Outages {
         let parted = |island: &Vec<usize>| island[here] != island[to.0 as usize];
         // The first entry assumes no outages, so nodes separated there were never connected and no
         // failure is to blame.
-        if let Some(last) = self.islands.iter().position(parted).and_then(|n| n.checked_sub(1)) {
+        if let Some(last) = self.components.iter().position(parted).and_then(|n| n.checked_sub(1)) {
             self.count(self.down[last]);
         }
     }

@@ -93,7 +93,7 @@ impl PacketHeader {
 /// The kind of receiver at the end of a packet's current hop. The slot's `target` field holds the
 /// receiver's index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum Going {
+pub(super) enum HopTarget {
     /// The slot is free.
     #[default]
     Nowhere,
@@ -117,7 +117,7 @@ pub(super) struct PacketSlot {
     destination_port: u16,
     length: u16,
     pub(super) ttl: u8,
-    pub(super) going: Going,
+    pub(super) target_kind: HopTarget,
     /// The index of the interface, router or subnet at the end of the current hop.
     pub(super) target: u32,
     /// The index of the medium that carries the packet.
@@ -236,8 +236,8 @@ impl Packets {
     #[inline]
     pub(super) fn remove(&mut self, index: u32) {
         let slot = &mut self.slots[index as usize];
-        assert!(slot.going != Going::Nowhere, "packet {index} released twice");
-        slot.going = Going::Nowhere;
+        assert!(slot.target_kind != HopTarget::Nowhere, "packet {index} released twice");
+        slot.target_kind = HopTarget::Nowhere;
         if slot.spill != 0 {
             self.free_spills.push(slot.spill - 1);
         }
@@ -286,7 +286,7 @@ impl Packets {
 
     /// Returns a hash of the headers and payload for the run's digest.
     #[inline(always)]
-    pub(super) fn content(&self, index: u32) -> u64 {
+    pub(super) fn content_hash(&self, index: u32) -> u64 {
         let slot = &self.slots[index as usize];
         slot.hash_headers().wrapping_add(match slot.spill {
             0 => slot.hash_inline(),
@@ -300,7 +300,7 @@ impl Packets {
     }
 
     /// Returns the memory used by slots and spill buffers, in bytes.
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         self.slots.capacity() * size_of::<PacketSlot>()
             + (self.free.capacity() + self.free_spills.capacity()) * size_of::<u32>()
             + self.spills.len() * PAYLOAD_MAX
@@ -331,12 +331,12 @@ impl Packets {
 ///
 /// Uses cells because prefetching takes a shared reference.
 #[derive(Default, Debug)]
-pub(super) struct Announced {
+pub(super) struct PrefetchHistory {
     last: [Cell<u32>; 16],
     count: Cell<usize>,
 }
 
-impl Announced {
+impl PrefetchHistory {
     /// Records a packet and returns the packets recorded 6 and 11 calls ago.
     ///
     /// The event loop prefetches 16 events ahead, which gives each of the three dependent reads a
@@ -361,12 +361,12 @@ mod tests {
     }
 
     #[test]
-    fn headers_and_payloads_of_every_length_come_back() {
+    fn headers_and_payloads_of_every_length_round_trip() {
         let mut packets = Packets::default();
         for length in [0, 1, INLINE, INLINE + 1, 576, PAYLOAD_MAX] {
             let payload: Vec<u8> = (0..length).map(|i| i as u8).collect();
             let index = packets.insert(&header(), &payload, InterfaceId(9));
-            packets.slot_mut(index).going = Going::Interface;
+            packets.slot_mut(index).target_kind = HopTarget::Interface;
             let copy = packets.duplicate(index);
             packets.remove(index);
             assert_eq!(packets.payload(copy), payload);
@@ -382,7 +382,7 @@ mod tests {
     fn a_packet_is_released_once() {
         let mut packets = Packets::default();
         let index = packets.insert(&header(), b"x", InterfaceId(0));
-        packets.slot_mut(index).going = Going::Interface;
+        packets.slot_mut(index).target_kind = HopTarget::Interface;
         packets.remove(index);
         packets.remove(index);
     }

@@ -12,7 +12,7 @@ use winstorm_base::ActorId;
 /// Tracked messages are numbered from 1 in sending order. A copy made by the network has the number
 /// of its original.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Postmark {
+pub enum PacketEvent {
     /// A host sent the message.
     Sent {
         /// The number assigned to the message.
@@ -49,16 +49,16 @@ pub enum Postmark {
 
 /// The packet events recorded since they were last fetched.
 #[derive(Default, Debug)]
-pub(super) struct Postmarks {
+pub(super) struct PacketEventLog {
     pub is_on: bool,
-    pub list: Vec<Postmark>,
+    pub list: Vec<PacketEvent>,
     /// The message number for each packet slot; 0 if the packet was sent while tracking was off.
     messages: Vec<u64>,
     sent: u64,
 }
 
-impl Postmarks {
-    pub fn turn(&mut self, on: bool) {
+impl PacketEventLog {
+    pub fn set_enabled(&mut self, on: bool) {
         self.is_on = on;
         self.messages.clear();
     }
@@ -73,7 +73,7 @@ impl Postmarks {
         payload: &[u8],
     ) -> u64 {
         self.sent += 1;
-        self.list.push(Postmark::Sent {
+        self.list.push(PacketEvent::Sent {
             message: self.sent,
             by,
             to,
@@ -99,7 +99,7 @@ impl Postmarks {
     /// Recent duplicates are suppressed, because several services on a host may process the same
     /// message.
     #[inline]
-    pub fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> Postmark) {
+    pub fn mark(&mut self, slot: u32, mark: impl FnOnce(u64) -> PacketEvent) {
         if let Some(&message @ 1..) = self.messages.get(slot as usize) {
             let mark = mark(message);
             if !self.list.iter().rev().take(8).any(|known| *known == mark) {

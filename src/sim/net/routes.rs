@@ -117,7 +117,7 @@ impl Routes {
     }
 
     /// Returns the memory used by the tables, in bytes.
-    pub(super) fn bytes(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         self.next.capacity() * size_of::<Hop>()
             + self.first.capacity() * size_of::<Option<RouterId>>()
     }

@@ -4,11 +4,11 @@
 //! active, the cost is one comparison per packet. Each rule counts its effects and has its own
 //! random stream, `fault/NAME`, so adding a rule leaves all other random draws unchanged.
 
-use super::capture::FramePlace;
+use super::capture::FrameLocation;
 use super::counters::DropCause;
 use super::medium::PacketFate;
 use super::topology::{Interface, LinkId, SubnetId};
-use winstorm_base::{ActorId, Odds, SimDuration, SimTime, Stream, Streams};
+use winstorm_base::{ActorId, Odds, RngFactory, RngStream, SimDuration, SimTime};
 
 /// The identifier of a [`Rule`] that has been added to a network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -46,7 +46,7 @@ pub enum RuleEffect {
         /// The packets that are affected.
         scope: RuleScope,
         /// The kind of degradation.
-        how: Impairment,
+        impairment: Impairment,
     },
 }
 
@@ -110,7 +110,7 @@ pub enum Impairment {
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct RuleCounters {
     /// The number of packets that matched the rule while it was active.
-    pub judged: u64,
+    pub matched: u64,
     /// The number of packets that the rule dropped, delayed or duplicated.
     pub acted: u64,
     /// The time at which the rule first affected a packet, if it has.
@@ -121,8 +121,8 @@ pub struct RuleCounters {
 
 /// The attributes of a packet that rules match against.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct RuledPacket {
-    pub(super) place: FramePlace,
+pub(super) struct PacketAttributes {
+    pub(super) place: FrameLocation,
     pub(super) source: (SubnetId, ActorId),
     /// The destination subnet and host. The host is `None` for a broadcast or an unassigned
     /// address.
@@ -136,7 +136,7 @@ pub(super) struct RuledPacket {
 struct RuleEntry {
     rule: Rule,
     counters: RuleCounters,
-    stream: Stream,
+    rng: RngStream,
 }
 
 /// All packet rules of a run.
@@ -147,17 +147,17 @@ pub(super) struct Rules {
     /// occurrence of a fault.
     unfinished: Vec<u32>,
     /// The rules that are currently active.
-    alive: Vec<u32>,
+    active: Vec<u32>,
     /// The time at which `alive` must next be recomputed.
     next_change: SimTime,
 }
 
-impl RuledPacket {
+impl PacketAttributes {
     /// Describes a generic packet from `from` to `to`, located on the destination's subnet.
-    pub(super) fn between(from: Interface, to: Interface) -> RuledPacket {
+    pub(super) fn between(from: Interface, to: Interface) -> PacketAttributes {
         let destination = (Some(to.subnet), Some(to.host));
-        RuledPacket {
-            place: FramePlace::Subnet(to.subnet),
+        PacketAttributes {
+            place: FrameLocation::Subnet(to.subnet),
             source: (from.subnet, from.host),
             destination,
             port: None,
@@ -167,7 +167,7 @@ impl RuledPacket {
 
 impl RuleCounters {
     fn count(&mut self, has_acted: bool, now: SimTime) {
-        self.judged += 1;
+        self.matched += 1;
         if has_acted {
             self.acted += 1;
             self.first.get_or_insert(now);
@@ -194,10 +194,10 @@ impl SideMembers {
 }
 
 impl Rules {
-    pub(super) fn add(&mut self, rule: Rule, streams: Streams) -> RuleId {
+    pub(super) fn add(&mut self, rule: Rule, streams: RngFactory) -> RuleId {
         let stream = streams.stream(&format!("fault/{}", rule.name));
         self.unfinished.push(self.entries.len() as u32);
-        self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), stream });
+        self.entries.push(RuleEntry { rule, counters: RuleCounters::default(), rng: stream });
         self.next_change = SimTime::ZERO;
         RuleId(self.entries.len() as u32 - 1)
     }
@@ -216,11 +216,11 @@ impl Rules {
 
     /// Returns `true` if any rule is active at `now`.
     #[inline]
-    pub(super) fn any_alive(&mut self, now: SimTime) -> bool {
+    pub(super) fn any_active(&mut self, now: SimTime) -> bool {
         if now >= self.next_change {
             self.refresh(now);
         }
-        !self.alive.is_empty()
+        !self.active.is_empty()
     }
 
     /// Returns the total number of times that any rule has affected a packet.
@@ -230,7 +230,7 @@ impl Rules {
 
     #[cold]
     fn refresh(&mut self, now: SimTime) {
-        self.alive.clear();
+        self.active.clear();
         self.next_change = SimTime::MAX;
         self.unfinished.retain(|&i| now < self.entries[i as usize].rule.end);
         for &i in &self.unfinished {
@@ -238,7 +238,7 @@ impl Rules {
             if now < rule.begin {
                 self.next_change = self.next_change.min(rule.begin);
             } else {
-                self.alive.push(i);
+                self.active.push(i);
                 self.next_change = self.next_change.min(rule.end);
             }
         }
@@ -246,10 +246,15 @@ impl Rules {
 
     /// Applies every active rule to a packet, on top of the medium's own random effects in
     /// `verdict`.
-    pub(super) fn judge(&mut self, packet: &RuledPacket, now: SimTime, verdict: &mut PacketFate) {
-        for &i in &self.alive {
-            let RuleEntry { rule, counters, stream } = &mut self.entries[i as usize];
-            if verdict.dropped.is_none() && rule.effect.concerns(packet) {
+    pub(super) fn apply(
+        &mut self,
+        packet: &PacketAttributes,
+        now: SimTime,
+        verdict: &mut PacketFate,
+    ) {
+        for &i in &self.active {
+            let RuleEntry { rule, counters, rng: stream } = &mut self.entries[i as usize];
+            if verdict.dropped.is_none() && rule.effect.applies_to(packet) {
                 counters.count(rule.effect.act(stream, verdict), now);
             }
         }
@@ -257,34 +262,34 @@ impl Rules {
 
     /// Returns `true` if a partition or filter keeps a broadcast from one listener, and counts the
     /// drop for that rule.
-    pub(super) fn parts(&mut self, packet: &RuledPacket, now: SimTime) -> bool {
-        let parting = if self.any_alive(now) { self.parting(packet, now) } else { None };
+    pub(super) fn blocks(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
+        let parting = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
         parting.inspect(|&i| self.entries[i].counters.count(true, now)).is_some()
     }
 
     /// Returns the index of the partition or filter that would drop `packet` now.
     ///
     /// A filter never separates hosts completely, so it is ignored if the packet has no port.
-    pub(super) fn parting(&self, packet: &RuledPacket, now: SimTime) -> Option<usize> {
+    pub(super) fn blocking_rule(&self, packet: &PacketAttributes, now: SimTime) -> Option<usize> {
         let parts = |&i: &usize| match self.entries[i].rule.effect {
             RuleEffect::Partition { .. } => true,
             RuleEffect::Block(_) => packet.port.is_some(),
             RuleEffect::Impair { .. } => false,
         };
-        self.about(packet, now).find(parts)
+        self.matching(packet, now).find(parts)
     }
 
     /// Returns the indices of the active rules that match `packet`.
-    fn about(&self, packet: &RuledPacket, now: SimTime) -> impl Iterator<Item = usize> {
+    fn matching(&self, packet: &PacketAttributes, now: SimTime) -> impl Iterator<Item = usize> {
         self.unfinished.iter().map(|&i| i as usize).filter(move |&i| {
             let rule = &self.entries[i].rule;
-            (rule.begin..rule.end).contains(&now) && rule.effect.concerns(packet)
+            (rule.begin..rule.end).contains(&now) && rule.effect.applies_to(packet)
         })
     }
 }
 
 impl RuleEffect {
-    fn concerns(&self, packet: &RuledPacket) -> bool {
+    fn applies_to(&self, packet: &PacketAttributes) -> bool {
         let (source_subnet, source_host) = packet.source;
         let (to_subnet, to_host) = packet.destination;
         match self {
@@ -303,15 +308,15 @@ impl RuleEffect {
             }
             RuleEffect::Impair { scope, .. } => match (*scope, packet.place) {
                 (RuleScope::Everything, _) => true,
-                (RuleScope::Subnet(mine), FramePlace::Subnet(subnet)) => mine == subnet,
-                (RuleScope::Link(mine), FramePlace::Link { link, .. }) => mine == link,
-                (RuleScope::Sent(host, mine), FramePlace::Subnet(subnet)) => {
+                (RuleScope::Subnet(mine), FrameLocation::Subnet(subnet)) => mine == subnet,
+                (RuleScope::Link(mine), FrameLocation::Link { link, .. }) => mine == link,
+                (RuleScope::Sent(host, mine), FrameLocation::Subnet(subnet)) => {
                     mine == subnet && host == source_host && subnet == source_subnet
                 }
-                (RuleScope::Received(host, mine), FramePlace::Subnet(subnet)) => {
+                (RuleScope::Received(host, mine), FrameLocation::Subnet(subnet)) => {
                     mine == subnet && to_host == Some(host) && to_subnet == Some(subnet)
                 }
-                (RuleScope::Host(host), FramePlace::Subnet(subnet)) => {
+                (RuleScope::Host(host), FrameLocation::Subnet(subnet)) => {
                     (host == source_host && subnet == source_subnet)
                         || (to_host == Some(host) && to_subnet == Some(subnet))
                 }
@@ -321,18 +326,18 @@ impl RuleEffect {
     }
 
     /// Applies the effect to a matching packet. Returns `true` if the packet was affected.
-    fn act(&self, stream: &mut Stream, verdict: &mut PacketFate) -> bool {
+    fn act(&self, stream: &mut RngStream, verdict: &mut PacketFate) -> bool {
         use Impairment::*;
-        let RuleEffect::Impair { how, .. } = *self else {
+        let RuleEffect::Impair { impairment: how, .. } = *self else {
             verdict.dropped = Some(DropCause::Partition);
             return true;
         };
         match how {
-            Loss(odds) if stream.chance(odds) => verdict.dropped = Some(DropCause::RuleLoss),
-            Corrupt(odds) if stream.chance(odds) => verdict.dropped = Some(DropCause::Corrupted),
-            Duplicate(odds) if stream.chance(odds) => verdict.duplicate = true,
-            Reorder(odds, extra) if stream.chance(odds) => verdict.extra += extra,
-            Delay(low, high) => verdict.extra += stream.duration(low, high),
+            Loss(odds) if stream.bernoulli(odds) => verdict.dropped = Some(DropCause::RuleLoss),
+            Corrupt(odds) if stream.bernoulli(odds) => verdict.dropped = Some(DropCause::Corrupted),
+            Duplicate(odds) if stream.bernoulli(odds) => verdict.duplicate = true,
+            Reorder(odds, extra) if stream.bernoulli(odds) => verdict.extra_delay += extra,
+            Delay(low, high) => verdict.extra_delay += stream.duration(low, high),
             Loss(_) | Corrupt(_) | Duplicate(_) | Reorder(..) => return false,
         }
         true
@@ -350,11 +355,11 @@ mod tests {
         let effect =
             RuleEffect::Block(PacketFilter { from, to, ports: vec![7], only_broadcasts: true });
         let (begin, end) = (SimTime::ZERO, SimTime::MAX);
-        rules.add(Rule { name: "wall".into(), begin, end, effect }, Streams::new(1));
+        rules.add(Rule { name: "wall".into(), begin, end, effect }, RngFactory::new(1));
         let mut stops = |from, to, port| {
             let (source, destination) = ((here, ActorId(from)), (Some(here), Some(ActorId(to))));
-            rules.parts(
-                &RuledPacket { place: FramePlace::Subnet(here), source, destination, port },
+            rules.blocks(
+                &PacketAttributes { place: FrameLocation::Subnet(here), source, destination, port },
                 begin,
             )
         };
@@ -366,10 +371,10 @@ mod tests {
     }
 
     #[test]
-    fn rules_that_are_over_are_not_looked_at_again() {
+    fn expired_rules_are_not_checked_again() {
         let (mut rules, here) = (Rules::default(), SubnetId(0));
-        let packet = RuledPacket {
-            place: FramePlace::Subnet(here),
+        let packet = PacketAttributes {
+            place: FrameLocation::Subnet(here),
             source: (here, ActorId(0)),
             destination: (Some(here), None),
             port: None,
@@ -378,8 +383,8 @@ mod tests {
             let (from, to) = (SideMembers::subnet(here), SideMembers::subnet(here));
             let effect = RuleEffect::Partition { from, to, both_ways: true };
             let (begin, end) = (SimTime(n), SimTime::MAX);
-            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, Streams::new(1));
-            assert!(rules.parts(&packet, begin));
+            let id = rules.add(Rule { name: "cut".into(), begin, end, effect }, RngFactory::new(1));
+            assert!(rules.blocks(&packet, begin));
             assert_eq!((rules.unfinished.len(), rules.get(id).1.acted), (1, 1));
             rules.end(id, SimTime(n + 1));
         }

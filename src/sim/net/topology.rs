@@ -225,7 +225,11 @@ impl Subnet {
     }
 
     /// Assigns a free address to `holder`. Does nothing for 0.0.0.0, which means no address.
-    pub(super) fn take(&mut self, address: Ipv4Addr, holder: u32) -> Result<(), TopologyError> {
+    pub(super) fn assign_address(
+        &mut self,
+        address: Ipv4Addr,
+        holder: u32,
+    ) -> Result<(), TopologyError> {
         if !address.is_unspecified() {
             self.check_free(address)?;
             self.set_holder(address, Some(holder));

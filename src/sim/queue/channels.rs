@@ -26,7 +26,7 @@ const CACHED: usize = 2048;
 type OrderKey = (u64, u64);
 
 /// The key of an empty channel. No event has this key, because IDs never reach `u64::MAX`.
-const NOTHING: OrderKey = (u64::MAX, u64::MAX);
+const EMPTY_KEY: OrderKey = (u64::MAX, u64::MAX);
 
 /// All channels of an event queue.
 #[derive(Default, Debug)]
@@ -40,7 +40,7 @@ pub struct Channels {
 
 /// Where [`Channels::push`] or [`Channels::overtake`] put an event.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Pushed {
+pub enum PushOutcome {
     /// The event became the head of its channel.
     First,
     /// The event was queued after others.
@@ -62,7 +62,7 @@ impl Channels {
         let leaves = self.channels.len().next_power_of_two();
         if self.heads.len() < 2 * leaves {
             let old = self.heads.len() / 2;
-            let heads = std::mem::replace(&mut self.heads, vec![(NOTHING, 0); 2 * leaves]);
+            let heads = std::mem::replace(&mut self.heads, vec![(EMPTY_KEY, 0); 2 * leaves]);
             for (channel, &(key, _)) in heads[old..].iter().enumerate() {
                 self.set_head(channel as u32, key);
             }
@@ -78,11 +78,11 @@ impl Channels {
 
     /// Appends an event to a channel, unless it sorts before the channel's last event.
     #[inline(always)]
-    pub fn push(&mut self, channel: ChannelId, event: Event) -> Pushed {
+    pub fn push(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
         let queue = &mut self.channels[channel.0 as usize].events;
         let before = queue.len();
-        if before > 0 && whole(key_of(queue.at(before - 1))) > whole(key_of(&event)) {
-            return Pushed::OutOfOrder;
+        if before > 0 && pack_key(key_of(queue.at(before - 1))) > pack_key(key_of(&event)) {
+            return PushOutcome::OutOfOrder;
         }
         queue.push(event);
         self.events += 1;
@@ -91,35 +91,35 @@ impl Channels {
             prefetch(queue.at(before + AHEAD));
         }
         if before > 0 {
-            return Pushed::Behind;
+            return PushOutcome::Behind;
         }
         self.set_head(channel.0, key_of(&event));
-        Pushed::First
+        PushOutcome::First
     }
 
     /// Inserts an event in sorted position, provided that is near the tail of the channel.
-    pub fn overtake(&mut self, channel: ChannelId, event: Event) -> Pushed {
+    pub fn overtake(&mut self, channel: ChannelId, event: Event) -> PushOutcome {
         let queue = &mut self.channels[channel.0 as usize].events;
         let near = (0..queue.len()).rev().take(OVERTAKEN_MAX + 1);
         let overtaken = near.take_while(|&at| key_of(queue.at(at)) > key_of(&event)).count();
         if overtaken > OVERTAKEN_MAX {
-            return Pushed::OutOfOrder;
+            return PushOutcome::OutOfOrder;
         }
         let place = queue.len() - overtaken;
         queue.insert(place, event);
         self.events += 1;
         if place > 0 {
-            return Pushed::Behind;
+            return PushOutcome::Behind;
         }
         self.set_head(channel.0, key_of(&event));
-        Pushed::First
+        PushOutcome::First
     }
 
     /// Returns the `(time, id)` of the earliest head, or [`u64::MAX`] for both if all channels are
     /// empty.
     #[inline(always)]
     pub fn first(&self) -> (u64, u64) {
-        self.heads.get(1).map_or(NOTHING, |&(key, _)| key)
+        self.heads.get(1).map_or(EMPTY_KEY, |&(key, _)| key)
     }
 
     /// Removes and returns the earliest event. At least one channel must be non-empty.
@@ -135,7 +135,7 @@ impl Channels {
         if queue.len() > ahead {
             touch(queue.at(ahead));
         }
-        let key = if queue.len() > 0 { key_of(queue.at(0)) } else { NOTHING };
+        let key = if queue.len() > 0 { key_of(queue.at(0)) } else { EMPTY_KEY };
         self.set_head(channel, key);
         event
     }
@@ -149,7 +149,7 @@ impl Channels {
         heads[at] = best;
         while at > 1 {
             let other = heads[at ^ 1];
-            let is_less = whole(other.0) < whole(best.0);
+            let is_less = pack_key(other.0) < pack_key(best.0);
             best = std::hint::select_unpredictable(is_less, other, best);
             at /= 2;
             heads[at] = best;
@@ -186,6 +186,6 @@ fn key_of(event: &Event) -> OrderKey {
 /// Packs a key into one integer so that it can be compared without a branch, which would be
 /// mispredicted half of the time.
 #[inline(always)]
-fn whole((time, id): OrderKey) -> u128 {
+fn pack_key((time, id): OrderKey) -> u128 {
     u128::from(time) << 64 | u128::from(id)
 }

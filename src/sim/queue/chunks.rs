@@ -17,7 +17,7 @@ const BITS: u32 = CHUNK.trailing_zeros();
 pub const NONE: u32 = u32::MAX;
 /// The exclusive upper bound of slot indices. Bit 31 distinguishes timers from events in a sorted
 /// run.
-pub const PLACES_MAX: usize = 1 << 31;
+pub const SLOTS_MAX: usize = 1 << 31;
 
 /// The placeholder stored in unused slots.
 pub const EMPTY: Event =
@@ -122,7 +122,7 @@ impl Chunks {
     #[inline(never)]
     fn grow(&mut self) -> u32 {
         let count = self.chunks.len();
-        assert!(count < PLACES_MAX / CHUNK, "2^31 events are pending");
+        assert!(count < SLOTS_MAX / CHUNK, "2^31 events are pending");
         if count == self.chunks.capacity() {
             let more = 64 + count / 8;
             reserve_in_large_pages(&mut self.chunks, more);

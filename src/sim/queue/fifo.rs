@@ -11,7 +11,7 @@ use winstorm_base::{Event, reserve_in_large_pages};
 #[derive(Debug)]
 pub struct EventFifo {
     /// The ring buffer, whose length is a power of two.
-    room: Vec<Event>,
+    buffer: Vec<Event>,
     /// The index of the first event, before wrapping.
     first: usize,
     len: usize,
@@ -19,7 +19,7 @@ pub struct EventFifo {
 
 impl Default for EventFifo {
     fn default() -> Self {
-        EventFifo { room: vec![EMPTY; 4], first: 0, len: 0 }
+        EventFifo { buffer: vec![EMPTY; 4], first: 0, len: 0 }
     }
 }
 
@@ -34,17 +34,17 @@ impl EventFifo {
     /// meaningless but safe to prefetch.
     #[inline(always)]
     pub fn at(&self, behind: usize) -> &Event {
-        &self.room[self.place(behind)]
+        &self.buffer[self.slot_index(behind)]
     }
 
     /// Adds an event at the end.
     #[inline(always)]
     pub fn push(&mut self, event: Event) {
-        if self.len == self.room.len() {
+        if self.len == self.buffer.len() {
             self.grow();
         }
-        let place = self.place(self.len);
-        let room = &mut self.room[place];
+        let place = self.slot_index(self.len);
+        let room = &mut self.buffer[place];
         (room.time, room.id) = (event.time, event.id);
         (room.target, room.payload) = (event.target, event.payload);
         self.len += 1;
@@ -54,8 +54,8 @@ impl EventFifo {
     pub fn insert(&mut self, behind: usize, event: Event) {
         self.push(event);
         for at in (behind + 1..self.len).rev() {
-            let (a, b) = (self.place(at - 1), self.place(at));
-            self.room.swap(a, b);
+            let (a, b) = (self.slot_index(at - 1), self.slot_index(at));
+            self.buffer.swap(a, b);
         }
     }
 
@@ -71,12 +71,12 @@ impl EventFifo {
 
     /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
-        self.room.capacity() * size_of::<Event>()
+        self.buffer.capacity() * size_of::<Event>()
     }
 
     #[inline(always)]
-    fn place(&self, behind: usize) -> usize {
-        self.first.wrapping_add(behind) & (self.room.len() - 1)
+    fn slot_index(&self, behind: usize) -> usize {
+        self.first.wrapping_add(behind) & (self.buffer.len() - 1)
     }
 
     /// Doubles the buffer by duplicating its contents, so that every event is also at the right
@@ -84,7 +84,7 @@ impl EventFifo {
     #[cold]
     #[inline(never)]
     fn grow(&mut self) {
-        reserve_in_large_pages(&mut self.room, self.len);
-        self.room.extend_from_within(..);
+        reserve_in_large_pages(&mut self.buffer, self.len);
+        self.buffer.extend_from_within(..);
     }
 }

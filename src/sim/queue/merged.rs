@@ -14,12 +14,12 @@
 //! executed (or arrived late) as are pending, so the amortized cost of moving everything is
 //! constant.
 
-use super::channels::{Channels, Pushed};
+use super::channels::{Channels, PushOutcome};
 use super::chunks::Chunks;
 use super::fifo::EventFifo;
-use super::ring::{BUCKETS, Contents, Opened, Rings, SHIFT_MAX, SHIFT_MIN};
+use super::ring::{BUCKETS, BucketContents, OpenOutcome, Rings, SHIFT_MAX, SHIFT_MIN};
 use super::sort::KeySorter;
-use super::wheel::{TimerWheel, Was};
+use super::wheel::{PreviousTimerState, TimerWheel};
 use super::{Queue, QueueMemory};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -33,7 +33,7 @@ const WANTED_MAX: u64 = 4096;
 /// The factor by which bucket occupancy may differ from the target before the width is changed.
 const TOLERANCE: u64 = 4;
 /// The size at which a bucket is considered for splitting before it is sorted.
-const CROWD: usize = 1024;
+const CROWDED_LEN: usize = 1024;
 /// The minimum number of executed events, or late arrivals, between two changes of the width.
 const REVIEW_MIN: u64 = 1024;
 /// The base-2 logarithm of the initial bucket width: 2^20 ns, about a millisecond.
@@ -54,12 +54,12 @@ pub struct Merged {
     run: Vec<u64>,
     run_at: usize,
     /// The index in `run` up to which events have been prefetched.
-    announced: usize,
+    prefetched: usize,
     run_begin: u64,
     /// A lower bound on the times of all entries in the rings, in nanoseconds.
     horizon: u64,
     /// The earliest head among late events, late timers and channels.
-    side: LeastAside,
+    side: SideHead,
     rings: Rings,
     chunks: Chunks,
     timers: TimerWheel,
@@ -73,10 +73,10 @@ pub struct Merged {
     stored: usize,
     /// The chunks of the run, released once it is exhausted.
     run_chunks: Vec<Range<u32>>,
-    spill: Vec<Contents>,
+    spill: Vec<BucketContents>,
     sorter: KeySorter,
     last: u64,
-    pace: Pace,
+    pace: ExecutionStats,
     /// The current cap on the target number of events per bucket. It only decreases, so that the
     /// width does not oscillate.
     wanted_most: u64,
@@ -98,7 +98,7 @@ pub struct Tuning {
 
 /// The earliest entry outside the run and the rings.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-struct LeastAside {
+struct SideHead {
     time: u64,
     id: u64,
     source: EventSource,
@@ -112,12 +112,11 @@ enum EventSource {
     Nowhere,
 }
 
-const NO_SIDE: LeastAside =
-    LeastAside { time: u64::MAX, id: u64::MAX, source: EventSource::Nowhere };
+const NO_SIDE: SideHead = SideHead { time: u64::MAX, id: u64::MAX, source: EventSource::Nowhere };
 
 /// Execution statistics since the bucket width was last reviewed.
 #[derive(Copy, Clone, Default, Debug)]
-struct Pace {
+struct ExecutionStats {
     buckets: u64,
     /// Events executed from the run and the late heaps.
     executed: u64,
@@ -136,7 +135,7 @@ impl Default for Merged {
         Merged {
             run: Vec::new(),
             run_at: 0,
-            announced: 0,
+            prefetched: 0,
             run_begin: 0,
             horizon: 0,
             side: NO_SIDE,
@@ -151,7 +150,7 @@ impl Default for Merged {
             spill: Vec::new(),
             sorter: KeySorter::default(),
             last: 0,
-            pace: Pace::default(),
+            pace: ExecutionStats::default(),
             wanted_most: WANTED_MAX,
             tuning: Tuning::default(),
         }
@@ -185,9 +184,9 @@ impl Queue for Merged {
     #[inline(always)]
     fn push_on(&mut self, channel: ChannelId, event: Event) {
         match self.channels.push(channel, event) {
-            Pushed::First => self.offer(event.time.0, event.id.0, EventSource::Channel),
-            Pushed::Behind => {}
-            Pushed::OutOfOrder => {
+            PushOutcome::First => self.offer(event.time.0, event.id.0, EventSource::Channel),
+            PushOutcome::Behind => {}
+            PushOutcome::OutOfOrder => {
                 self.push_out_of_order(channel, event.time, event.id, event.target, event.payload)
             }
         }
@@ -202,7 +201,7 @@ impl Queue for Merged {
         self.cancel(timer);
         if self.timers.arm(timer.0, at.0, id.0, &mut self.rings) {
             self.offer(at.0, id.0, EventSource::Timer);
-            self.came_late();
+            self.record_late_arrival();
         } else {
             self.horizon = self.horizon.min(at.0);
         }
@@ -211,10 +210,10 @@ impl Queue for Merged {
     #[inline(always)]
     fn cancel(&mut self, timer: TimerId) -> bool {
         match self.timers.cancel(timer.0, &mut self.rings) {
-            Was::Idle => false,
-            Was::Linked | Was::InRun => true,
-            Was::Late => {
-                self.look_aside();
+            PreviousTimerState::Idle => false,
+            PreviousTimerState::Linked | PreviousTimerState::InRun => true,
+            PreviousTimerState::Late => {
+                self.refresh_side_head();
                 true
             }
         }
@@ -252,7 +251,7 @@ impl Queue for Merged {
             if time > end.0 {
                 return None;
             }
-            self.announce(&mut touch);
+            self.prefetch_run(&mut touch);
             self.run_at += 1;
             let what = key as u32;
             let event = if what & TIMER == 0 {
@@ -309,7 +308,7 @@ impl Queue for Merged {
                 + self.sorter.bytes()
                 + self.fresh.bytes()
                 + self.run_chunks.capacity() * size_of::<Range<u32>>()
-                + self.spill.capacity() * size_of::<Contents>(),
+                + self.spill.capacity() * size_of::<BucketContents>(),
         }
     }
 }
@@ -320,7 +319,7 @@ impl Merged {
     fn push_late(&mut self, event: Event) {
         self.late.push(Reverse((event.time.0, event.id.0, event.target.0, event.payload)));
         self.offer(event.time.0, event.id.0, EventSource::Event);
-        self.came_late();
+        self.record_late_arrival();
     }
 
     /// Inserts an event that sorts before the tail of its channel.
@@ -339,9 +338,9 @@ impl Merged {
     ) {
         let event = Event { time, id, target, payload };
         match self.channels.overtake(channel, event) {
-            Pushed::First => self.offer(time.0, id.0, EventSource::Channel),
-            Pushed::Behind => {}
-            Pushed::OutOfOrder => self.push(event),
+            PushOutcome::First => self.offer(time.0, id.0, EventSource::Channel),
+            PushOutcome::Behind => {}
+            PushOutcome::OutOfOrder => self.push(event),
         }
     }
 
@@ -354,20 +353,20 @@ impl Merged {
     #[inline(always)]
     fn offer(&mut self, time: u64, id: u64, source: EventSource) {
         if (time, id) < (self.side.time, self.side.id) {
-            self.side = LeastAside { time, id, source };
+            self.side = SideHead { time, id, source };
         }
     }
 
     /// Recomputes the earliest head of the side queues.
     #[inline(always)]
-    fn look_aside(&mut self) {
+    fn refresh_side_head(&mut self) {
         let (time, id) = self.channels.first();
         let source = if time == u64::MAX && id == u64::MAX {
             EventSource::Nowhere
         } else {
             EventSource::Channel
         };
-        self.side = LeastAside { time, id, source };
+        self.side = SideHead { time, id, source };
         if let Some(&Reverse((time, id, _, _))) = self.late.peek() {
             self.offer(time, id, EventSource::Event);
         }
@@ -384,7 +383,7 @@ impl Merged {
         if self.side.source == EventSource::Channel {
             self.last = self.side.time;
             let event = self.channels.pop(touch);
-            self.look_aside();
+            self.refresh_side_head();
             return Some(event);
         }
         // Destructure the event; otherwise every event in `pop` would pass through this call's
@@ -406,7 +405,7 @@ impl Merged {
                 Event { time, id, target: ActorId(target), payload }
             }
         };
-        self.look_aside();
+        self.refresh_side_head();
         self.pace.late += 1;
         self.pace.late_together += together as u64;
         self.executed(event.time.0);
@@ -434,11 +433,11 @@ impl Merged {
 
     /// Passes the upcoming events of the run to the prefetch hint `touch`.
     #[inline(always)]
-    fn announce(&mut self, touch: &mut impl FnMut(&Event)) {
+    fn prefetch_run(&mut self, touch: &mut impl FnMut(&Event)) {
         let upto = (self.run_at + AHEAD).min(self.run.len());
-        while self.announced < upto {
-            let what = self.run[self.announced] as u32;
-            self.announced += 1;
+        while self.prefetched < upto {
+            let what = self.run[self.prefetched] as u32;
+            self.prefetched += 1;
             if what & TIMER == 0 {
                 touch(self.chunks.get(what));
             } else {
@@ -454,19 +453,19 @@ impl Merged {
         self.close_run();
         self.place_fresh();
         if self.pace.executed >= REVIEW_MIN {
-            self.review();
+            self.review_width();
         }
         loop {
             match self.rings.open_next(end.0.min(self.side.time), &mut self.spill) {
-                Opened::Nothing(horizon) => {
+                OpenOutcome::Nothing(horizon) => {
                     self.horizon = horizon;
                     return false;
                 }
-                Opened::Moved => self.place_spill(),
-                Opened::Bucket { begin, contents } => {
+                OpenOutcome::Moved => self.place_spill(),
+                OpenOutcome::Bucket { begin, contents } => {
                     self.place_spill();
                     self.load(begin, contents);
-                    if self.run.len() >= CROWD && self.cut_up() {
+                    if self.run.len() >= CROWDED_LEN && self.split_crowded_run() {
                         continue;
                     }
                     self.horizon = self.rings.opened_up_to();
@@ -495,10 +494,10 @@ impl Merged {
         }
         self.run.clear();
         self.run_at = 0;
-        self.announced = 0;
+        self.prefetched = 0;
     }
 
-    fn load(&mut self, begin: u64, (bag, strands): Contents) {
+    fn load(&mut self, begin: u64, (bag, strands): BucketContents) {
         self.run_begin = begin;
         self.chunks.gather(bag, &mut self.run_chunks);
         for part in &self.run_chunks {
@@ -545,7 +544,7 @@ impl Merged {
                 }
                 self.chunks.release_part(&part);
             }
-            self.timers.respread(strands, &mut self.rings);
+            self.timers.redistribute(strands, &mut self.rings);
         }
         self.run_chunks = parts;
     }
@@ -567,17 +566,17 @@ impl Merged {
 
     /// Returns the target number of events per bucket. The target lets the finest ring hold most
     /// pending entries, because those in a coarser ring have to be moved again.
-    fn wanted_each(&self) -> u64 {
+    fn target_bucket_len(&self) -> u64 {
         (self.pending_in_rings() / (BUCKETS / 2)).clamp(WANTED_MIN, self.wanted_most)
     }
 
     /// Changes the bucket width if the observed occupancy is far from the target.
-    fn review(&mut self) {
-        let Pace { buckets, executed, times, late, late_together, .. } = self.pace;
+    fn review_width(&mut self) {
+        let ExecutionStats { buckets, executed, times, late, late_together, .. } = self.pace;
         if executed < self.pending_in_rings() {
             return;
         }
-        self.pace = Pace::default();
+        self.pace = ExecutionStats::default();
         let shift = self.rings.shift();
         let buckets = buckets.max(1);
         let (each, times_each) = (executed / buckets, times / buckets);
@@ -586,7 +585,7 @@ impl Merged {
             // Short delays: a wider bucket would only send more of them through the late heaps.
             self.wanted_most = (each / TOLERANCE).clamp(WANTED_MIN, self.wanted_most);
         }
-        let wanted_each = self.wanted_each();
+        let wanted_each = self.target_bucket_len();
         let wanted = if each < wanted_each / TOLERANCE {
             shift + (wanted_each / each.max(1)).ilog2()
         } else if each > wanted_each * TOLERANCE && times_each >= 2 {
@@ -605,7 +604,7 @@ impl Merged {
     /// Narrows the buckets if the run just loaded is crowded and a finer width would divide it.
     /// Returns `true` if the queue was rebuilt, which empties the run.
     #[cold]
-    fn cut_up(&mut self) -> bool {
+    fn split_crowded_run(&mut self) -> bool {
         let count = self.run.len() as u64;
         let shift = self.rings.shift();
         if count < self.pending_in_rings() / 16 || shift == SHIFT_MIN {
@@ -614,7 +613,7 @@ impl Merged {
         let offsets = || self.run.iter().map(|key| key >> 32);
         let spread = offsets().max().unwrap_or(0) - offsets().min().unwrap_or(0);
         let wanted =
-            (spread.saturating_mul(self.wanted_each()) / count).max(1).ilog2().max(SHIFT_MIN);
+            (spread.saturating_mul(self.target_bucket_len()) / count).max(1).ilog2().max(SHIFT_MIN);
         if spread == 0 || wanted >= shift {
             return false;
         }
@@ -625,23 +624,23 @@ impl Merged {
     /// Records a late arrival. If the late heaps have grown large, rebuilds the queue at the
     /// current time, with narrower buckets if the current bucket is itself crowded.
     #[inline(always)]
-    fn came_late(&mut self) {
+    fn record_late_arrival(&mut self) {
         self.pace.arrived_late += 1;
         let together = self.late.len() + self.timers.late();
         self.tuning.late_most = self.tuning.late_most.max(together);
-        if together >= CROWD {
-            self.late_crowd();
+        if together >= CROWDED_LEN {
+            self.handle_crowded_late_heaps();
         }
     }
 
     #[cold]
     #[inline(never)]
-    fn late_crowd(&mut self) {
+    fn handle_crowded_late_heaps(&mut self) {
         let shift = self.rings.shift();
         if self.pace.arrived_late < self.pending_in_rings().max(REVIEW_MIN) {
             return;
         }
-        self.pace = Pace::default();
+        self.pace = ExecutionStats::default();
         let far_ahead = self.rings.next() > (self.last >> shift) + 1;
         let wanted = if far_ahead { shift } else { shift.saturating_sub(6).max(SHIFT_MIN) };
         if far_ahead || wanted != shift {
@@ -685,6 +684,6 @@ impl Merged {
             self.timers.relink(timer, &mut self.rings);
         }
         self.horizon = self.rings.opened_up_to();
-        self.look_aside();
+        self.refresh_side_head();
     }
 }

@@ -56,13 +56,13 @@ pub struct Rings {
 
 /// The position of a bucket: its ring and its index in that ring.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct RingPlace {
+pub struct BucketPosition {
     pub level: usize,
     pub index: usize,
 }
 
 /// The contents of a bucket: its bag of events and its timer lists.
-pub type Contents = (u32, Strands);
+pub type BucketContents = (u32, Strands);
 
 impl RingLevel {
     fn new(end: u64) -> RingLevel {
@@ -112,7 +112,7 @@ impl RingLevel {
         (number < to).then_some(number)
     }
 
-    fn take(&mut self, index: usize) -> Contents {
+    fn take(&mut self, index: usize) -> BucketContents {
         self.unmark(index);
         (
             std::mem::take(&mut self.bags[index]),
@@ -162,15 +162,15 @@ impl Rings {
 
     /// Returns the position of the bucket for `time`, which must not lie in an opened bucket.
     #[inline(always)]
-    pub fn place(&mut self, time: u64) -> RingPlace {
+    pub fn place(&mut self, time: u64) -> BucketPosition {
         let number = time >> self.shift;
         if number < self.levels[0].end {
-            return RingPlace { level: 0, index: number as usize & MASK };
+            return BucketPosition { level: 0, index: number as usize & MASK };
         }
         self.place_far(number)
     }
 
-    fn place_far(&mut self, mut number: u64) -> RingPlace {
+    fn place_far(&mut self, mut number: u64) -> BucketPosition {
         let mut level = 0;
         loop {
             if level == self.levels.len() {
@@ -179,7 +179,7 @@ impl Rings {
                 self.levels.push(RingLevel::new(end_above(below >> COARSER)));
             }
             if number < self.levels[level].end {
-                return RingPlace { level, index: number as usize & MASK };
+                return BucketPosition { level, index: number as usize & MASK };
             }
             number >>= COARSER;
             level += 1;
@@ -188,7 +188,7 @@ impl Rings {
 
     /// Marks a bucket as non-empty and returns its bag, so that an event can be added.
     #[inline(always)]
-    pub fn bag(&mut self, place: RingPlace) -> &mut u32 {
+    pub fn bag(&mut self, place: BucketPosition) -> &mut u32 {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         if level.bags[index] == 0 {
@@ -199,7 +199,7 @@ impl Rings {
 
     /// Makes `timer` the head of its list in a bucket, and returns the previous head.
     #[inline(always)]
-    pub fn replace_first(&mut self, place: RingPlace, timer: u32) -> u32 {
+    pub fn replace_first(&mut self, place: BucketPosition, timer: u32) -> u32 {
         let level = &mut self.levels[place.level];
         level.mark(place.index);
         std::mem::replace(&mut level.lists[place.index & MASK][strand_of(timer)], timer)
@@ -207,7 +207,7 @@ impl Rings {
 
     /// Makes `timer` the head of a bucket's list after the previous head, `left`, has been removed.
     #[inline(always)]
-    pub fn set_first(&mut self, place: RingPlace, left: u32, timer: u32) {
+    pub fn set_first(&mut self, place: BucketPosition, left: u32, timer: u32) {
         let level = &mut self.levels[place.level];
         let index = place.index & MASK;
         level.lists[index][strand_of(left)] = timer;
@@ -220,31 +220,31 @@ impl Rings {
     ///
     /// The contents of coarser buckets that come within range of a finer ring are appended to
     /// `spill`, and the caller must redistribute them.
-    pub fn open_next(&mut self, end: u64, spill: &mut Vec<Contents>) -> Opened {
+    pub fn open_next(&mut self, end: u64, spill: &mut Vec<BucketContents>) -> OpenOutcome {
         let levels = &mut self.levels;
         if let Some(number) = levels[0].next_used(self.next, levels[0].end) {
             if number << self.shift > end {
-                return Opened::Nothing(number << self.shift);
+                return OpenOutcome::Nothing(number << self.shift);
             }
             let contents = levels[0].take(number as usize & MASK);
             self.advance(number + 1, spill);
-            return Opened::Bucket { begin: number << self.shift, contents };
+            return OpenOutcome::Bucket { begin: number << self.shift, contents };
         }
         for level in 1..levels.len() {
             let from = levels[level - 1].end >> COARSER;
             let Some(number) = levels[level].next_used(from, levels[level].end) else { continue };
             let number = number << (COARSER * level as u32);
             if number << self.shift > end {
-                return Opened::Nothing(number << self.shift);
+                return OpenOutcome::Nothing(number << self.shift);
             }
             self.advance(number, spill);
-            return Opened::Moved;
+            return OpenOutcome::Moved;
         }
-        Opened::Nothing(u64::MAX)
+        OpenOutcome::Nothing(u64::MAX)
     }
 
     /// Moves the contents of every bucket to `spill`.
-    pub fn take_all(&mut self, spill: &mut Vec<Contents>) {
+    pub fn take_all(&mut self, spill: &mut Vec<BucketContents>) {
         for level in &mut self.levels {
             while level.summary != 0 {
                 let word = level.summary.trailing_zeros() as usize;
@@ -267,7 +267,7 @@ impl Rings {
     }
 
     #[inline(always)]
-    fn advance(&mut self, next: u64, spill: &mut Vec<Contents>) {
+    fn advance(&mut self, next: u64, spill: &mut Vec<BucketContents>) {
         let same_end = next >> COARSER == self.next >> COARSER;
         self.next = next;
         if !same_end {
@@ -275,7 +275,7 @@ impl Rings {
         }
     }
 
-    fn move_ends(&mut self, spill: &mut Vec<Contents>) {
+    fn move_ends(&mut self, spill: &mut Vec<BucketContents>) {
         let mut end = end_above(self.next);
         // The range of a ring that the next finer ring has taken over; empty for the finest ring.
         let (mut from, mut to) = (0, 0);
@@ -295,13 +295,13 @@ impl Rings {
     /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
         self.levels.capacity() * size_of::<RingLevel>()
-            + self.levels.len() * BUCKETS as usize * size_of::<Contents>()
+            + self.levels.len() * BUCKETS as usize * size_of::<BucketContents>()
     }
 }
 
 /// The result of [`Rings::open_next`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Opened {
+pub enum OpenOutcome {
     /// No bucket begins early enough. The next one begins at this time or later.
     Nothing(u64),
     /// Coarser buckets came within range. The caller must redistribute the spilled contents and try
@@ -312,6 +312,6 @@ pub enum Opened {
         /// The start time of the bucket, in nanoseconds.
         begin: u64,
         /// The events and timers of the bucket.
-        contents: Contents,
+        contents: BucketContents,
     },
 }

@@ -139,7 +139,7 @@ fn chaos_on<Q: Queue>(mut world: Chaos, peek: bool) -> (Vec<Dispatched>, Vec<u64
 }
 
 #[test]
-fn a_cancelled_timer_in_the_run_does_not_hide_what_stands_behind_it() {
+fn a_cancelled_timer_in_the_run_does_not_hide_later_entries() {
     // A cancelled timer's key stays in the run while its ID changes. Comparing the new ID would let
     // a late event jump ahead.
     let chaos = || Chaos::new(14_785_628_368_615_278_292, &[2, 29], false, 48);
@@ -169,9 +169,9 @@ proptest! {
 }
 
 /// A load test's world, in which a closure reschedules each event after a delay.
-struct Law<F>(F);
+struct LoadModel<F>(F);
 
-impl<K: Scheduler, F: FnMut(&Event, &mut K)> Actors<K> for Law<F> {
+impl<K: Scheduler, F: FnMut(&Event, &mut K)> Actors<K> for LoadModel<F> {
     fn dispatch(&mut self, event: Event, kernel: &mut K) {
         (self.0)(&event, kernel);
     }
@@ -183,7 +183,7 @@ fn mix(n: u64) -> u64 {
 }
 
 /// Runs a load model on a queue of type `Q`.
-fn driven<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
+fn run_load_model<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
     far: u32,
     near: u32,
     events: u64,
@@ -198,7 +198,7 @@ fn driven<Q: Queue, F: FnMut(&Event, &mut Engine<Q>)>(
     for i in 0..near {
         kernel.schedule(SimTime(u64::from(i)), actor, i);
     }
-    kernel.run_some(SimTime::MAX, events, &mut Law(law));
+    kernel.run_some(SimTime::MAX, events, &mut LoadModel(law));
     kernel
 }
 
@@ -216,8 +216,8 @@ fn one_near_driver_and_many_far_timers_do_not_widen_for_ever() {
             kernel.arm(timer, event.time + SimDuration(3_600_000_000_000 + mix(n) % (1 << 40)));
         }
     }
-    let fast = driven::<Merged, _>(FAR, 1, 300_000, law());
-    let slow = driven::<Reference, _>(FAR, 1, 300_000, law());
+    let fast = run_load_model::<Merged, _>(FAR, 1, 300_000, law());
+    let slow = run_load_model::<Reference, _>(FAR, 1, 300_000, law());
     assert_eq!(fast.digest(), slow.digest());
     let tuning = fast.queue().tuning();
     assert!(tuning.width_ns <= 1 << 20, "buckets as wide as {} ns", tuning.width_ns);
@@ -239,8 +239,8 @@ fn a_crowd_at_one_instant_and_late_arrivals_stay_cheap() {
             );
         }
     }
-    let fast = driven::<Merged, _>(0, 100_000, 600_000, law());
-    let slow = driven::<Reference, _>(0, 100_000, 600_000, law());
+    let fast = run_load_model::<Merged, _>(0, 100_000, 600_000, law());
+    let slow = run_load_model::<Reference, _>(0, 100_000, 600_000, law());
     assert_eq!(fast.digest(), slow.digest());
     let tuning = fast.queue().tuning();
     // Rebuilding must remain a constant share of the work.
@@ -256,7 +256,7 @@ fn short_delays_among_many_far_timers_do_not_make_the_width_swing() {
             kernel.schedule(event.time + SimDuration(delay), event.target, 0);
         }
     }
-    let fast = driven::<Merged, _>(150_000, 300, 1_500_000, law());
+    let fast = run_load_model::<Merged, _>(150_000, 300, 1_500_000, law());
     let tuning = fast.queue().tuning();
     assert!(tuning.rebuilds <= 4, "rebuilt {} times", tuning.rebuilds);
 }
@@ -273,7 +273,7 @@ fn a_long_channel_keeps_the_order_of_ties() {
             kernel.set_lane(actor);
             kernel.schedule(SimTime(mix(i) % 200), actor, 0);
         }
-        let mut law = Law(|event: &Event, kernel: &mut Engine<Q>| {
+        let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Q>| {
             kernel.schedule_on(channel, ActorId((mix(event.id.0) % 5000) as u32), 0);
         });
         kernel.run_some(SimTime::MAX, 50_000, &mut law);
@@ -293,7 +293,7 @@ fn memory_stays_within_its_bounds() {
         kernel.schedule(SimTime(mix(u64::from(!i)) % 1_000_000_000), actor, 1);
     }
     let mut n = 0u64;
-    let mut law = Law(|event: &Event, kernel: &mut Engine<Merged>| {
+    let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
         n += 1;
         let at = event.time + SimDuration(100_000_000 + mix(n) % 2_000_000_000);
         if event.payload == 1 {
@@ -347,7 +347,7 @@ fn idle_time_costs_nothing() {
         kernel.schedule(SimTime(at), actor, 0);
     }
     let mut times = Vec::new();
-    let mut law = Law(|event: &Event, _: &mut Engine<Merged>| times.push(event.time.0));
+    let mut law = LoadModel(|event: &Event, _: &mut Engine<Merged>| times.push(event.time.0));
     kernel.run_until(SimTime::MAX, &mut law);
     assert!(times.is_sorted() && times.len() == 7);
 }
@@ -360,7 +360,7 @@ fn a_cause_can_be_named_and_a_difference_found() {
         kernel.set_lane(actors[0]);
         kernel.schedule(SimTime(5), actors[1], 0);
         let mut recording = crate::trace::RunTrace::default();
-        let mut law = Law(|event: &Event, kernel: &mut Engine<Merged>| {
+        let mut law = LoadModel(|event: &Event, kernel: &mut Engine<Merged>| {
             let delay = if event.time.0 == 305 { change } else { 100 };
             kernel.schedule(event.time + SimDuration(delay), actors[0], event.payload + 1);
         });

@@ -5,7 +5,7 @@
 //! open, in the indexed heap of late timers.
 
 use super::chunks::NONE;
-use super::ring::{BUCKETS, RingPlace, Rings, STRANDS, Strands};
+use super::ring::{BUCKETS, BucketPosition, Rings, STRANDS, Strands};
 use winstorm_base::{ActorId, Event, EventId, SimTime, TimerId, prefetch, reserve_in_large_pages};
 
 const IDLE: u32 = u32::MAX;
@@ -22,7 +22,7 @@ const TIMERS_MAX: usize = FIRST as usize;
 pub struct TimerWheel {
     slots: Vec<WheelSlot>,
     armed: usize,
-    late: Vec<Late>,
+    late: Vec<LateTimer>,
 }
 
 #[derive(Debug)]
@@ -37,19 +37,19 @@ struct WheelSlot {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Late {
+struct LateTimer {
     time: u64,
     id: u64,
     timer: u32,
 }
 
-fn code(place: RingPlace) -> u32 {
+fn encode(place: BucketPosition) -> u32 {
     FIRST | (place.level as u32 * BUCKETS as u32 + place.index as u32)
 }
 
-fn decode(previous: u32) -> RingPlace {
+fn decode(previous: u32) -> BucketPosition {
     let code = (previous & !FIRST) as usize;
-    RingPlace { level: code / BUCKETS as usize, index: code % BUCKETS as usize }
+    BucketPosition { level: code / BUCKETS as usize, index: code % BUCKETS as usize }
 }
 
 impl TimerWheel {
@@ -73,7 +73,7 @@ impl TimerWheel {
         self.armed += 1;
         if rings.is_open(time) {
             slot.previous = LATE;
-            self.late.push(Late { time, id, timer });
+            self.late.push(LateTimer { time, id, timer });
             self.sift_up(self.late.len() - 1);
             return true;
         }
@@ -87,7 +87,7 @@ impl TimerWheel {
         let time = slot.time;
         if rings.is_open(time) {
             slot.previous = LATE;
-            let late = Late { time, id: slot.id, timer };
+            let late = LateTimer { time, id: slot.id, timer };
             self.late.push(late);
             self.sift_up(self.late.len() - 1);
         } else {
@@ -103,24 +103,24 @@ impl TimerWheel {
             self.slots[first as usize].previous = timer;
         }
         let slot = &mut self.slots[timer as usize];
-        (slot.previous, slot.next) = (code(place), first);
+        (slot.previous, slot.next) = (encode(place), first);
     }
 
     /// Disarms a timer and returns its previous state.
     #[inline(always)]
-    pub fn cancel(&mut self, timer: u32, rings: &mut Rings) -> Was {
+    pub fn cancel(&mut self, timer: u32, rings: &mut Rings) -> PreviousTimerState {
         let slot = &mut self.slots[timer as usize];
         let (previous, next) = (slot.previous, slot.next);
         if previous == IDLE {
-            return Was::Idle;
+            return PreviousTimerState::Idle;
         }
         slot.previous = IDLE;
         self.armed -= 1;
         match previous {
-            IN_RUN => return Was::InRun,
+            IN_RUN => return PreviousTimerState::InRun,
             LATE => {
                 self.remove_late(next as usize);
-                return Was::Late;
+                return PreviousTimerState::Late;
             }
             _ => {}
         }
@@ -132,7 +132,7 @@ impl TimerWheel {
         } else {
             rings.set_first(decode(previous), timer, next);
         }
-        Was::Linked
+        PreviousTimerState::Linked
     }
 
     /// Returns the deadline of a timer, or `None` if it is not armed.
@@ -153,7 +153,7 @@ impl TimerWheel {
     }
 
     /// Relinks the timers of a spilled bucket into their new buckets.
-    pub fn respread(&mut self, strands: Strands, rings: &mut Rings) {
+    pub fn redistribute(&mut self, strands: Strands, rings: &mut Rings) {
         self.walk(strands, |wheel, timer| wheel.relink(timer, rings));
     }
 
@@ -282,7 +282,7 @@ impl TimerWheel {
         self.put_late(at, late);
     }
 
-    fn put_late(&mut self, at: usize, late: Late) {
+    fn put_late(&mut self, at: usize, late: LateTimer) {
         self.late[at] = late;
         self.slots[late.timer as usize].next = at as u32;
     }
@@ -294,13 +294,14 @@ impl TimerWheel {
 
     /// Returns the bytes allocated.
     pub fn bytes(&self) -> usize {
-        self.slots.capacity() * size_of::<WheelSlot>() + self.late.capacity() * size_of::<Late>()
+        self.slots.capacity() * size_of::<WheelSlot>()
+            + self.late.capacity() * size_of::<LateTimer>()
     }
 }
 
 /// The state that a timer was in when it was cancelled.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Was {
+pub enum PreviousTimerState {
     /// Not armed.
     Idle,
     /// In the list of a bucket.

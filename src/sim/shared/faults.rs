@@ -1,11 +1,11 @@
 //! Faults of the shared bus: cables, terminators, disks and media.
 
-use super::volume::{Harm, Volume};
+use super::volume::{Volume, VolumeDamage};
 use super::{
     Initiator, ScsiError, SharedBus, SharedDisk, SharedDiskSpec, Signature, SignatureTaken,
 };
 use crate::disk::{DiskLoss, SECTOR_BYTES};
-use winstorm_base::{SimTime, Stream};
+use winstorm_base::{RngStream, SimTime};
 
 /// The start or end of a fault on a shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -119,7 +119,7 @@ impl SharedBus {
             }
             BusFault::Media { disk, error } => {
                 let i = place(*disk)?;
-                self.disks[i].spoil(error)?;
+                self.disks[i].apply_media_error(error)?;
             }
         }
         self.bus_changed(now);
@@ -159,7 +159,7 @@ impl SharedBus {
     ///
     /// Returns [`SignatureTaken`] if another disk has the new signature, or if `disk` does not
     /// exist.
-    pub fn sign(
+    pub fn set_signature(
         &mut self,
         disk: Signature,
         signature: Signature,
@@ -187,10 +187,10 @@ impl SharedBus {
     ) {
         if let Some(i) = self.index(disk) {
             let platter = &self.disks[i].platter;
-            let changed = change(platter.look(file));
+            let changed = change(platter.peek(file));
             platter.remove_file(file);
             if let Some(bytes) = changed.filter(|bytes| !bytes.is_empty()) {
-                platter.strike(file, 0, &bytes);
+                platter.write_raw(file, 0, &bytes);
             }
         }
     }
@@ -204,7 +204,7 @@ impl SharedBus {
     /// Returns a file's content on the disk, without charging read time. The result is empty if the
     /// file does not exist.
     pub fn file_bytes(&self, disk: Signature, file: &str) -> Vec<u8> {
-        self.index(disk).map_or(Vec::new(), |i| self.disks[i].platter.look(file))
+        self.index(disk).map_or(Vec::new(), |i| self.disks[i].platter.peek(file))
     }
 
     /// Creates a file system on an unformatted disk. Does nothing if the disk does not exist.
@@ -217,7 +217,7 @@ impl SharedBus {
 
     /// Power-cycles the disk enclosure. All reservations are cleared, writes in flight are kept,
     /// dropped or torn, and nodes lose their mounted volumes.
-    pub fn enclosure_power_cut(&mut self, now: SimTime, chance: &mut Stream) {
+    pub fn enclosure_power_cut(&mut self, now: SimTime, chance: &mut RngStream) {
         self.on_deadline(now);
         for i in 0..self.disks.len() {
             for n in 0..self.nodes.len() {
@@ -225,10 +225,10 @@ impl SharedBus {
             }
             let disk = &mut self.disks[i];
             if let Some(node) = disk.last_mounter {
-                disk.volume.died(node, now);
+                disk.volume.record_node_loss(node, now);
             }
             disk.reserved_by = None;
-            disk.platter.lose(DiskLoss::PowerCut, now, chance);
+            disk.platter.apply_loss(DiskLoss::PowerCut, now, chance);
             disk.platter.stall(self.busy_until);
         }
         self.bus_changed(now);
@@ -236,16 +236,16 @@ impl SharedBus {
 }
 
 impl SharedDisk {
-    fn spoil(&mut self, error: &MediaError) -> Result<(), ScsiError> {
+    fn apply_media_error(&mut self, error: &MediaError) -> Result<(), ScsiError> {
         let volume = &mut self.volume;
         match error {
             MediaError::Dirty => volume.dirty = true,
-            MediaError::Minor => volume.harm = volume.harm.max(Harm::Minor),
-            MediaError::Major => volume.harm = volume.harm.max(Harm::Major),
-            MediaError::Severe => volume.harm = Harm::Severe,
+            MediaError::Minor => volume.damage = volume.damage.max(VolumeDamage::Minor),
+            MediaError::Major => volume.damage = volume.damage.max(VolumeDamage::Major),
+            MediaError::Severe => volume.damage = VolumeDamage::Severe,
             MediaError::Unreadable { file, offset } | MediaError::Changed { file, offset } => {
                 let sector = offset - offset % SECTOR_BYTES as u64;
-                let bytes = self.platter.look(file);
+                let bytes = self.platter.peek(file);
                 let Some(from) = bytes.get(sector as usize..).filter(|from| !from.is_empty())
                 else {
                     return Err(ScsiError::NoSuchDisk);
@@ -254,7 +254,7 @@ impl SharedDisk {
                     volume.unreadable.insert(file.clone(), sector);
                 } else {
                     let changed: Vec<u8> = from.iter().take(SECTOR_BYTES).map(|b| !b).collect();
-                    self.platter.strike(file, sector, &changed);
+                    self.platter.write_raw(file, sector, &changed);
                 }
             }
         }

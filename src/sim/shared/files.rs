@@ -15,10 +15,10 @@
 //! Write-behind data waits in the node's cache. If the node loses the disk, the data is lost
 //! (event 26) or, under the quirk of Q289863, written anyway. See [`BusQuirks`](super::BusQuirks).
 
-use super::volume::Cached;
+use super::volume::CachedWrite;
 use super::{
-    BusAnswer, BusHappening, CACHE_BYTES_MAX, FileError, Flush, Initiator, MountPhase, ScsiError,
-    SharedBus, Signature, Violation,
+    BusAnswer, BusEventKind, BusViolation, CACHE_BYTES_MAX, FileError, Flush, Initiator,
+    MountPhase, ScsiError, SharedBus, Signature,
 };
 use crate::disk::{Disk, DiskLease};
 use redb::StorageBackend;
@@ -49,7 +49,7 @@ impl SharedBus {
                 return Err(FileError::Damaged);
             }
             let platter = &bus.disks[i].platter;
-            let read = platter.read_file(file).map_err(failure)?.unwrap_or_default();
+            let read = platter.read_file(file).map_err(to_file_error)?.unwrap_or_default();
             let at = platter.submit(now).unwrap_or(now);
             let mount = bus.disks[i].slots[usize::from(node.0)].mount.as_ref();
             let cache = mount.map_or(&[][..], |mount| &mount.cache);
@@ -135,7 +135,7 @@ impl SharedBus {
         self.operate(node, disk, now, |bus, i| {
             bus.drain(i, node, now)?;
             let end = bus.disks[i].platter.len_of(file);
-            Ok((bus.land(i, node, file, FileChange::At(end, bytes), now)?, ()))
+            Ok((bus.apply_write(i, node, file, FileChange::At(end, bytes), now)?, ()))
         })
     }
 
@@ -152,7 +152,7 @@ impl SharedBus {
             if bus.disks[i].platter.len_of(file) == 0 {
                 return Err(FileError::NotFound);
             }
-            bus.judge(i, node, now);
+            bus.check_single_writer(i, node, now);
             bus.disks[i].volume.unreadable.remove(file);
             bus.disks[i].platter.remove_file(file);
             Ok((bus.disks[i].platter.occupy(now, bus.params.command), ()))
@@ -182,7 +182,7 @@ impl SharedBus {
         disk: Signature,
         now: SimTime,
     ) -> Result<DiskLease, FileError> {
-        let i = self.begin(node, disk, now)?;
+        let i = self.begin_file_operation(node, disk, now)?;
         // Writes under a lease bypass the two-writer check, so only the last node to mount the
         // volume may have one.
         let own = self.disks[i].last_mounter == Some(node);
@@ -194,7 +194,7 @@ impl SharedBus {
     }
 
     /// Returns the disk's index if the volume is online on `node` and the node may access the disk.
-    fn begin(
+    fn begin_file_operation(
         &mut self,
         node: Initiator,
         disk: Signature,
@@ -221,8 +221,8 @@ impl SharedBus {
             Err(ScsiError::Conflict) if self.params.quirks.loser_breaks_reservation => {
                 self.disks[i].reserved_by = None;
                 self.disks[i].platter.stall(now + self.params.reset);
-                self.disturb(i, now);
-                self.has_reset(node, Some(i), 1, now);
+                self.schedule_renewals(i, now);
+                self.record_reset(node, Some(i), 1, now);
                 Ok(())
             }
             Err(why) => {
@@ -241,7 +241,7 @@ impl SharedBus {
         now: SimTime,
         operate: impl FnOnce(&mut SharedBus, usize) -> Result<(SimTime, T), FileError>,
     ) -> BusAnswer<T, FileError> {
-        let why = match self.begin(node, disk, now).and_then(|i| operate(self, i)) {
+        let why = match self.begin_file_operation(node, disk, now).and_then(|i| operate(self, i)) {
             Ok((at, value)) => {
                 return BusAnswer { at: at.max(self.busy_until).max(now), result: Ok(value) };
             }
@@ -266,7 +266,7 @@ impl SharedBus {
         self.operate(node, disk, now, |bus, i| {
             // Flush the cache first, to preserve the order of writes.
             bus.drain(i, node, now)?;
-            Ok((bus.land(i, node, file, change, now)?, ()))
+            Ok((bus.apply_write(i, node, file, change, now)?, ()))
         })
     }
 
@@ -297,7 +297,7 @@ impl SharedBus {
             if mount.cache.is_empty() {
                 mount.write_at = write_at;
             }
-            mount.cache.push(Cached { file: file.to_owned(), offset, bytes: bytes.to_vec() });
+            mount.cache.push(CachedWrite { file: file.to_owned(), offset, bytes: bytes.to_vec() });
             bus.next_due = bus.next_due.min(write_at);
             if waiting + bytes.len() <= CACHE_BYTES_MAX {
                 return Ok((now, ()));
@@ -335,7 +335,7 @@ impl SharedBus {
         let mut outcome = Ok(now);
         for write in std::mem::take(&mut mount.cache) {
             let change = FileChange::At(write.offset, &write.bytes);
-            match self.land(i, node, &write.file, change, now) {
+            match self.apply_write(i, node, &write.file, change, now) {
                 Ok(at) => outcome = outcome.map(|_| at),
                 Err(why) => {
                     self.lost_write(i, node, write.file, write.bytes.len(), now);
@@ -348,7 +348,7 @@ impl SharedBus {
 
     /// Applies a write to the disk after checking the two-writer invariant, and returns its
     /// completion time.
-    fn land(
+    fn apply_write(
         &mut self,
         i: usize,
         node: Initiator,
@@ -356,7 +356,7 @@ impl SharedBus {
         change: FileChange<'_>,
         now: SimTime,
     ) -> Result<SimTime, FileError> {
-        let own = self.judge(i, node, now);
+        let own = self.check_single_writer(i, node, now);
         let disk = &mut self.disks[i];
         if matches!(change, FileChange::Replace(_) | FileChange::Overwrite(_)) {
             disk.volume.unreadable.remove(file);
@@ -366,21 +366,21 @@ impl SharedBus {
         }
         match change {
             FileChange::Replace(bytes) | FileChange::Overwrite(bytes) => {
-                disk.platter.strike(file, 0, bytes)
+                disk.platter.write_raw(file, 0, bytes)
             }
-            FileChange::At(offset, bytes) => disk.platter.strike(file, offset, bytes),
+            FileChange::At(offset, bytes) => disk.platter.write_raw(file, offset, bytes),
         }
         Ok(disk.platter.occupy(now, self.params.command))
     }
 
     /// Checks the two-writer invariant. Returns `true` if `node` was the last to mount the volume;
     /// otherwise damages the volume and emits a violation.
-    fn judge(&mut self, i: usize, node: Initiator, now: SimTime) -> bool {
+    fn check_single_writer(&mut self, i: usize, node: Initiator, now: SimTime) -> bool {
         let disk = &mut self.disks[i];
         let Some(owner) = disk.last_mounter.filter(|&owner| owner != node) else { return true };
-        disk.volume.struck();
-        let violation = Violation::TwoWriters { disk: disk.signature, nodes: [owner, node] };
-        self.tell(now, Some(i), BusHappening::Violated(violation));
+        disk.volume.record_second_writer();
+        let violation = BusViolation::TwoWriters { disk: disk.signature, nodes: [owner, node] };
+        self.emit(now, Some(i), BusEventKind::Violated(violation));
         false
     }
 }
@@ -394,7 +394,7 @@ impl super::volume::Mount {
 }
 
 /// Overlays the cached writes to `file` on the bytes read from the platter.
-fn with_cached(mut bytes: Vec<u8>, cache: &[Cached], file: &str) -> Vec<u8> {
+fn with_cached(mut bytes: Vec<u8>, cache: &[CachedWrite], file: &str) -> Vec<u8> {
     for write in cache.iter().filter(|write| write.file == file) {
         let (start, end) = (write.offset as usize, write.offset as usize + write.bytes.len());
         if bytes.len() < end {
@@ -426,11 +426,11 @@ fn put(
             file.write(offset, bytes).and_then(|()| file.sync_data())
         }
     };
-    done.map_err(failure)?;
+    done.map_err(to_file_error)?;
     Ok(platter.submit(now).unwrap_or(now))
 }
 
-fn failure(error: io::Error) -> FileError {
+fn to_file_error(error: io::Error) -> FileError {
     match error.kind() {
         io::ErrorKind::StorageFull => FileError::Full,
         _ => FileError::Lost(ScsiError::Failed),

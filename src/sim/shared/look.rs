@@ -1,21 +1,21 @@
 //! Comparable snapshots of a shared bus, for tests and for display.
 
-use super::{Initiator, MountPhase, NodeLife, SharedBus, Signature};
+use super::{BusNodeState, Initiator, MountPhase, SharedBus, Signature};
 use std::collections::BTreeMap;
 use winstorm_base::{SimTime, hash_bytes};
 
 /// The state of a bus at one instant.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BusLook {
+pub struct BusSnapshot {
     /// The nodes, indexed by initiator.
-    pub nodes: Vec<NodeLook>,
+    pub nodes: Vec<BusNodeSnapshot>,
     /// The disks, in order of position.
-    pub disks: Vec<DiskLook>,
+    pub disks: Vec<DiskSnapshot>,
 }
 
 /// The state of a node on a bus.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct NodeLook {
+pub struct BusNodeSnapshot {
     /// Whether the node's operating system is up, even if paused.
     pub up: bool,
     /// Whether the node is paused.
@@ -28,7 +28,7 @@ pub struct NodeLook {
 
 /// The state of a disk on a bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DiskLook {
+pub struct DiskSnapshot {
     /// The signature that identifies the disk.
     pub signature: Signature,
     /// The node that holds the reservation, if any.
@@ -47,19 +47,19 @@ pub struct DiskLook {
 
 impl SharedBus {
     /// Returns a snapshot of the bus at `now`.
-    pub fn look(&self, now: SimTime) -> BusLook {
-        let nodes = self.nodes.iter().enumerate().map(|(n, node)| NodeLook {
-            up: node.life != NodeLife::Down,
-            paused: node.life == NodeLife::Paused,
+    pub fn snapshot(&self, now: SimTime) -> BusSnapshot {
+        let nodes = self.nodes.iter().enumerate().map(|(n, node)| BusNodeSnapshot {
+            up: node.state != BusNodeState::Down,
+            paused: node.state == BusNodeState::Paused,
             powered: node.powered,
             on_bus: self.on_bus(Initiator(n as u8)).is_ok(),
         });
         let nodes = nodes.collect();
-        let disks = (0..self.disks.len()).map(|i| self.look_at(i, now)).collect();
-        BusLook { nodes, disks }
+        let disks = (0..self.disks.len()).map(|i| self.disk_snapshot(i, now)).collect();
+        BusSnapshot { nodes, disks }
     }
 
-    fn look_at(&self, i: usize, now: SimTime) -> DiskLook {
+    fn disk_snapshot(&self, i: usize, now: SimTime) -> DiskSnapshot {
         let disk = &self.disks[i];
         let nodes = || (0..self.nodes.len()).map(|n| Initiator(n as u8));
         let phases = nodes().map(|node| (node, self.phase_at(i, node, now)));
@@ -70,10 +70,10 @@ impl SharedBus {
         });
         let names = disk.platter.names("").into_iter();
         let files = names.map(|name| {
-            let hash = hash_bytes(&disk.platter.look(&name));
+            let hash = hash_bytes(&disk.platter.peek(&name));
             (name, hash)
         });
-        DiskLook {
+        DiskSnapshot {
             signature: disk.signature,
             reserved_by: disk.reserved_by,
             last_mounter: disk.last_mounter,

@@ -21,7 +21,7 @@
 //!
 //! **Two writers.** For every write that reaches the platter, the bus checks that its node was the
 //! last to mount the volume. If not, the write overwrites another node's data and
-//! [`Violation::TwoWriters`] is reported. Reservations prevent this, except under the quirks of NT
+//! [`BusViolation::TwoWriters`] is reported. Reservations prevent this, except under the quirks of NT
 //! 4.0 (Q289863).
 //!
 //! Not modelled: individual bus transfers, queue tags, more than one volume per disk, and
@@ -40,11 +40,12 @@ mod volume;
 mod tests;
 
 pub use faults::{BusFault, MediaError};
-pub use look::{BusLook, DiskLook, NodeLook};
+pub use look::{BusNodeSnapshot, BusSnapshot, DiskSnapshot};
 pub use params::{BusParams, BusQuirks, CACHE_BYTES_MAX, EVENTS_MAX};
 pub use types::{
-    BootReport, BusAnswer, BusEvent, BusHappening, Chkdsk, FileError, Flush, Initiator, MountError,
-    MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError, Signature, Violation,
+    BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
+    Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,
+    Signature,
 };
 
 use super::disk::{Disk, DiskParams};
@@ -89,7 +90,7 @@ pub struct SignatureTaken(pub Signature);
 
 #[derive(Debug)]
 struct BusHost {
-    life: NodeLife,
+    state: BusNodeState,
     powered: bool,
     /// Whether the node's adapter terminates the bus, which works only while the node has power
     /// (Q169414).
@@ -101,7 +102,7 @@ struct BusHost {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum NodeLife {
+enum BusNodeState {
     Up,
     Paused,
     Down,
@@ -119,15 +120,15 @@ struct SharedDisk {
     /// belong.
     last_mounter: Option<Initiator>,
     /// Each node's state for this disk, indexed by initiator.
-    slots: Vec<KnownDisk>,
+    slots: Vec<NodeDiskState>,
 }
 
 /// A node's state for one disk.
 #[derive(Debug, Default)]
-struct KnownDisk {
+struct NodeDiskState {
     /// The time of a reservation renewal; the driver repeats it every `renewal`. `None` if the
     /// driver is not renewing.
-    keeping: Option<SimTime>,
+    renewing_from: Option<SimTime>,
     /// The time of the next renewal that may have an effect.
     due: Option<SimTime>,
     mount: Option<Mount>,
@@ -166,14 +167,14 @@ impl SharedBus {
     /// power (Q169414). Pass `false` if the bus has separate terminators.
     pub fn add_node(&mut self, terminates: bool) -> Initiator {
         self.nodes.push(BusHost {
-            life: NodeLife::Up,
+            state: BusNodeState::Up,
             powered: true,
             terminates,
             cable: true,
             last_reset: 0,
             counters: NodeCounters::default(),
         });
-        self.disks.iter_mut().for_each(|disk| disk.slots.push(KnownDisk::default()));
+        self.disks.iter_mut().for_each(|disk| disk.slots.push(NodeDiskState::default()));
         Initiator((self.nodes.len() - 1) as u8)
     }
 
@@ -243,7 +244,7 @@ impl SharedBus {
         for (i, disk) in self.disks.iter().enumerate() {
             for (n, slot) in disk.slots.iter().enumerate() {
                 if let Some(at) = slot.next()
-                    && self.nodes[n].life == NodeLife::Up
+                    && self.nodes[n].state == BusNodeState::Up
                     && first.is_none_or(|first| (at, n, i) < first)
                 {
                     first = Some((at, n, i));
@@ -257,16 +258,16 @@ impl SharedBus {
         self.disks.iter().position(|disk| disk.signature == signature)
     }
 
-    fn tell(&mut self, at: SimTime, disk: Option<usize>, what: BusHappening) {
+    fn emit(&mut self, at: SimTime, disk: Option<usize>, what: BusEventKind) {
         let disk = disk.map(|i| self.disks[i].signature);
         if self.events.len() < EVENTS_MAX {
-            self.events.push(BusEvent { at, disk, what });
+            self.events.push(BusEvent { at, disk, kind: what });
         } else {
             self.events_missed += 1;
         }
     }
 
-    fn slot(&mut self, i: usize, node: Initiator) -> &mut KnownDisk {
+    fn slot(&mut self, i: usize, node: Initiator) -> &mut NodeDiskState {
         &mut self.disks[i].slots[usize::from(node.0)]
     }
 }
@@ -281,12 +282,12 @@ impl SharedDisk {
             reserved_by: None,
             volume: Volume::new(spec.formatted, spec.raw),
             last_mounter: None,
-            slots: (0..nodes).map(|_| KnownDisk::default()).collect(),
+            slots: (0..nodes).map(|_| NodeDiskState::default()).collect(),
         }
     }
 }
 
-impl KnownDisk {
+impl NodeDiskState {
     /// Returns the time of the next renewal or cache write-back, if any.
     fn next(&self) -> Option<SimTime> {
         earliest(&[self.due, self.mount.as_ref().and_then(Mount::cache_due)])

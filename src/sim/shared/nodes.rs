@@ -7,38 +7,38 @@
 //! | power cut | kept; a terminating adapter takes the bus down | dirty | kept, dropped or torn |
 //! | pause | kept, not renewed | unchanged | remain in the cache |
 
-use super::{BootReport, Initiator, NodeLife, ResetScope, SharedBus, Signature};
-use crate::Death;
+use super::{BootReport, BusNodeState, Initiator, ResetScope, SharedBus, Signature};
+use crate::StopKind;
 use crate::disk::DiskLossReport;
-use winstorm_base::{SimTime, Stream};
+use winstorm_base::{RngStream, SimTime};
 
 impl SharedBus {
     /// Boots a node with no volumes mounted. Does nothing unless the node is down.
     pub fn boot(&mut self, node: Initiator, now: SimTime) -> BootReport {
         self.on_deadline(now);
         let state = &mut self.nodes[usize::from(node.0)];
-        if state.life != NodeLife::Down {
+        if state.state != BusNodeState::Down {
             return BootReport::default();
         }
-        (state.life, state.powered) = (NodeLife::Up, true);
+        (state.state, state.powered) = (BusNodeState::Up, true);
         self.bus_changed(now);
         let mut report = BootReport::default();
         if self.params.quirks.bios_resets_bus {
             report.reset = self.reset(node, ResetScope::Bus, now).result.is_ok();
         }
         if let Some(boots_max) = self.params.quirks.array_lost_after_boots {
-            report.arrays_lost = self.meet_reservations(node, boots_max);
+            report.arrays_lost = self.count_boot_conflicts(node, boots_max);
         }
         report
     }
 
     /// Counts the reservation conflicts during disk discovery, which the driver mishandles
     /// (Q195636). Returns the disks that the node has now lost permanently.
-    fn meet_reservations(&mut self, node: Initiator, boots_max: u32) -> Vec<Signature> {
+    fn count_boot_conflicts(&mut self, node: Initiator, boots_max: u32) -> Vec<Signature> {
         let mut lost = Vec::new();
         for i in 0..self.disks.len() {
             let signature = self.disks[i].signature;
-            if self.reach(node, signature).is_ok() && self.permit(i, node).is_err() {
+            if self.reach(node, signature).is_ok() && self.check_reservation(i, node).is_err() {
                 let slot = self.slot(i, node);
                 slot.boot_conflicts += 1;
                 if slot.boot_conflicts >= boots_max {
@@ -57,33 +57,33 @@ impl SharedBus {
     pub fn stop(
         &mut self,
         node: Initiator,
-        how: Death,
+        how: StopKind,
         now: SimTime,
-        chance: &mut Stream,
+        chance: &mut RngStream,
     ) -> Vec<(Signature, DiskLossReport)> {
         self.on_deadline(now);
-        if self.nodes[usize::from(node.0)].life == NodeLife::Down {
-            self.nodes[usize::from(node.0)].powered &= how == Death::Crash;
+        if self.nodes[usize::from(node.0)].state == BusNodeState::Down {
+            self.nodes[usize::from(node.0)].powered &= how == StopKind::Crash;
             self.bus_changed(now);
             return Vec::new();
         }
         // A wipe affects only the node's local disk; for shared disks it is a power cut.
-        let loss = if how == Death::Wipe { Death::PowerCut } else { how }.loss();
+        let loss = if how == StopKind::Wipe { StopKind::PowerCut } else { how }.disk_loss();
         let mut reports = Vec::new();
         for i in 0..self.disks.len() {
-            if how == Death::ShutDown {
+            if how == StopKind::ShutDown {
                 let _ = self.dismount(node, self.disks[i].signature, now);
             }
             let slot = self.slot(i, node);
-            (slot.keeping, slot.due, slot.mount) = (None, None, None);
+            (slot.renewing_from, slot.due, slot.mount) = (None, None, None);
             let disk = &mut self.disks[i];
             // The operations in the platter's queue belong to the node that mounted the volume
             // last.
             if disk.last_mounter == Some(node)
                 && let Some(loss) = loss
             {
-                disk.volume.died(node, now);
-                let report = disk.platter.lose(loss, now, chance);
+                disk.volume.record_node_loss(node, now);
+                let report = disk.platter.apply_loss(loss, now, chance);
                 if report != DiskLossReport::default() {
                     reports.push((disk.signature, report));
                 }
@@ -92,7 +92,7 @@ impl SharedBus {
             }
         }
         let state = &mut self.nodes[usize::from(node.0)];
-        (state.life, state.powered) = (NodeLife::Down, how == Death::Crash);
+        (state.state, state.powered) = (BusNodeState::Down, how == StopKind::Crash);
         self.bus_changed(now);
         reports
     }
@@ -101,9 +101,9 @@ impl SharedBus {
     /// terminates the bus.
     pub fn pause(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
-        let life = &mut self.nodes[usize::from(node.0)].life;
-        if *life == NodeLife::Up {
-            *life = NodeLife::Paused;
+        let life = &mut self.nodes[usize::from(node.0)].state;
+        if *life == BusNodeState::Up {
+            *life = BusNodeState::Paused;
         }
     }
 
@@ -111,13 +111,13 @@ impl SharedBus {
     pub fn resume(&mut self, node: Initiator, now: SimTime) {
         self.on_deadline(now);
         let n = usize::from(node.0);
-        if self.nodes[n].life != NodeLife::Paused {
+        if self.nodes[n].state != BusNodeState::Paused {
             return;
         }
-        self.nodes[n].life = NodeLife::Up;
+        self.nodes[n].state = BusNodeState::Up;
         for slot in self.disks.iter_mut().map(|disk| &mut disk.slots[n]) {
             // An overdue timer fires immediately, and its period restarts from then.
-            slot.keeping = slot.keeping.map(|_| now);
+            slot.renewing_from = slot.renewing_from.map(|_| now);
             slot.due = slot.due.map(|_| now);
             if let Some(mount) = &mut slot.mount {
                 mount.delay_cache(now);
@@ -133,7 +133,7 @@ impl SharedBus {
             let unreachable =
                 disk.last_mounter.is_some_and(|node| self.reach(node, disk.signature).is_err());
             disk.platter.set_unreachable(unreachable);
-            self.disturb(i, now);
+            self.schedule_renewals(i, now);
         }
     }
 }

@@ -5,7 +5,7 @@
 //! Commands take effect in call order.
 
 use super::{
-    BusAnswer, BusHappening, Initiator, NodeLife, ResetScope, ScsiError, SharedBus, Signature,
+    BusAnswer, BusEventKind, BusNodeState, Initiator, ResetScope, ScsiError, SharedBus, Signature,
 };
 use winstorm_base::SimTime;
 
@@ -32,7 +32,7 @@ impl SharedBus {
         self.on_deadline(now);
         if let Some(i) = self.index(disk) {
             let slot = self.slot(i, node);
-            (slot.keeping, slot.due) = (None, None);
+            (slot.renewing_from, slot.due) = (None, None);
         }
         let result = self.reach(node, disk).map(|i| {
             let disk = &mut self.disks[i];
@@ -67,18 +67,18 @@ impl SharedBus {
         for i in targets {
             dropped += u32::from(self.disks[i].reserved_by.take().is_some());
             self.disks[i].platter.stall(until);
-            self.disturb(i, now);
+            self.schedule_renewals(i, now);
         }
         let disk = match scope {
             ResetScope::Bus => None,
             ResetScope::Target(disk) => self.index(disk),
         };
-        self.has_reset(node, disk, dropped, now);
+        self.record_reset(node, disk, dropped, now);
         BusAnswer { at: until, result: Ok(()) }
     }
 
     /// Records a reset and emits its event.
-    pub(super) fn has_reset(
+    pub(super) fn record_reset(
         &mut self,
         by: Initiator,
         disk: Option<usize>,
@@ -88,7 +88,7 @@ impl SharedBus {
         self.resets += 1;
         self.nodes[usize::from(by.0)].last_reset = self.resets;
         self.count(by).resets += 1;
-        self.tell(now, disk, BusHappening::Reset { by, dropped });
+        self.emit(now, disk, BusEventKind::Reset { by, dropped });
     }
 
     /// Returns `true` if another node has reset the bus or a disk since `node` last did. A target
@@ -102,13 +102,13 @@ impl SharedBus {
     /// partition table.
     pub fn test(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
-        let result = self.reach(node, disk).and_then(|i| self.permit(i, node));
+        let result = self.reach(node, disk).and_then(|i| self.check_reservation(i, node));
         self.answer(result, now)
     }
 
     /// Makes the node's driver renew its reservation every [`BusParams::renewal`] while the node
     /// runs, until [`SharedBus::release`]. If a renewal is refused, the driver stops and emits
-    /// [`BusHappening::ReservationLost`].
+    /// [`BusEventKind::ReservationLost`].
     ///
     /// This is equivalent to calling [`SharedBus::reserve`] periodically, except that renewals with
     /// no effect cost nothing to simulate.
@@ -118,7 +118,7 @@ impl SharedBus {
     /// # Errors
     ///
     /// Fails if the node cannot reach the disk or another node holds it.
-    pub fn keep(
+    pub fn start_renewing(
         &mut self,
         node: Initiator,
         disk: Signature,
@@ -126,16 +126,16 @@ impl SharedBus {
     ) -> Result<(), ScsiError> {
         self.on_deadline(now);
         let i = self.reach(node, disk)?;
-        self.permit(i, node)?;
+        self.check_reservation(i, node)?;
         let slot = self.slot(i, node);
-        (slot.keeping, slot.due) = (Some(now), None);
-        self.disturb(i, now);
+        (slot.renewing_from, slot.due) = (Some(now), None);
+        self.schedule_renewals(i, now);
         Ok(())
     }
 
     /// Returns the disks that `node` can reach, in order of position.
     pub fn visible(&self, node: Initiator) -> Vec<Signature> {
-        self.signatures().filter(|&disk| self.sees(node, disk).is_ok()).collect()
+        self.signatures().filter(|&disk| self.check_reachable(node, disk).is_ok()).collect()
     }
 
     /// Returns the node that holds the reservation on `disk`, if any.
@@ -148,7 +148,7 @@ impl SharedBus {
     /// # Errors
     ///
     /// Fails if the node or the bus is down, or if the disk is missing or has failed.
-    pub fn sees(&self, node: Initiator, disk: Signature) -> Result<(), ScsiError> {
+    pub fn check_reachable(&self, node: Initiator, disk: Signature) -> Result<(), ScsiError> {
         self.reach(node, disk).map(|_| ())
     }
 
@@ -168,7 +168,7 @@ impl SharedBus {
     pub(super) fn on_bus(&self, node: Initiator) -> Result<(), ScsiError> {
         let ended = |node: &super::BusHost| !node.terminates || (node.powered && node.cable);
         let state = &self.nodes[usize::from(node.0)];
-        if state.life == NodeLife::Down {
+        if state.state == BusNodeState::Down {
             return Err(ScsiError::NodeDown);
         }
         let works = state.cable && !self.unterminated && self.nodes.iter().all(ended);
@@ -176,7 +176,7 @@ impl SharedBus {
     }
 
     /// Checks that no other node has reserved the disk, and counts a conflict otherwise.
-    pub(super) fn permit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
+    pub(super) fn check_reservation(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let disk = &self.disks[i];
         if disk.reserved_by.is_none_or(|holder| holder == node) {
             return Ok(());
@@ -197,7 +197,7 @@ impl SharedBus {
     /// volume last.
     pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
-        self.reach(node, signature).and_then(|i| self.permit(i, node))?;
+        self.reach(node, signature).and_then(|i| self.check_reservation(i, node))?;
         self.verify(i, node)
     }
 
@@ -208,7 +208,7 @@ impl SharedBus {
     }
 
     fn claim(&mut self, i: usize, node: Initiator, now: SimTime) -> Result<(), ScsiError> {
-        self.permit(i, node)?;
+        self.check_reservation(i, node)?;
         self.verify(i, node)?;
         let disk = &mut self.disks[i];
         disk.reserved_by = Some(node);
@@ -222,10 +222,10 @@ impl SharedBus {
     /// Handles a refused reservation: stops the node's renewals and normally ends its mount.
     fn refused(&mut self, i: usize, node: Initiator, why: ScsiError, now: SimTime) {
         let slot = self.slot(i, node);
-        let kept = slot.keeping.take().is_some();
+        let kept = slot.renewing_from.take().is_some();
         slot.due = None;
         if kept {
-            self.tell(now, Some(i), BusHappening::ReservationLost { node, why });
+            self.emit(now, Some(i), BusEventKind::ReservationLost { node, why });
         }
         // Under the quirk, the losing node's file system does not notice and keeps running.
         if why != ScsiError::Conflict || !self.params.quirks.loser_breaks_reservation {
@@ -246,11 +246,13 @@ impl SharedBus {
 
     /// Schedules the next renewal of each node for which it may now have an effect, after a change
     /// to the disk or its bus.
-    pub(super) fn disturb(&mut self, i: usize, now: SimTime) {
+    pub(super) fn schedule_renewals(&mut self, i: usize, now: SimTime) {
         for n in 0..self.nodes.len() {
             let node = Initiator(n as u8);
             let disk = &self.disks[i];
-            let (Some(phase), None) = (disk.slots[n].keeping, disk.slots[n].due) else { continue };
+            let (Some(phase), None) = (disk.slots[n].renewing_from, disk.slots[n].due) else {
+                continue;
+            };
             if disk.reserved_by == Some(node) && self.reach(node, disk.signature).is_ok() {
                 continue;
             }

@@ -133,7 +133,7 @@ pub enum MountPhase {
     Mounting,
     /// Being checked by `chkdsk`.
     Checking,
-    /// The check or mount is over; [`super::SharedBus::mounted`] has not been called yet.
+    /// The check or mount is over; [`super::SharedBus::finish_mount`] has not been called yet.
     Mounted,
     /// Available to the node's programs.
     Online,
@@ -185,12 +185,12 @@ pub struct BusEvent {
     /// The affected disk, or `None` if the event concerns the whole bus.
     pub disk: Option<Signature>,
     /// The kind of event, with its details.
-    pub what: BusHappening,
+    pub kind: BusEventKind,
 }
 
 /// The kind of a [`BusEvent`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum BusHappening {
+pub enum BusEventKind {
     /// The bus or a disk was reset.
     Reset {
         /// The node that sent the reset.
@@ -223,12 +223,12 @@ pub enum BusHappening {
         status: Chkdsk,
     },
     /// An invariant of the bus was violated.
-    Violated(Violation),
+    Violated(BusViolation),
 }
 
 /// A violation of an invariant of the shared bus.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Violation {
+pub enum BusViolation {
     /// A node wrote to a disk that another node had mounted more recently.
     TwoWriters {
         /// The disk that was written to.

@@ -5,7 +5,7 @@
 //! | offline | | [`SharedBus::mount`] |
 //! | mounting | `mount` | after [`BusParams::mount`], or when the disk is lost |
 //! | checking | the volume needs a check, and the rule does not skip it | after [`BusParams::check_time`] |
-//! | online | [`SharedBus::mounted`], called at the time that `mount` returned | dismount, or loss of the disk |
+//! | online | [`SharedBus::finish_mount`], called at the time that `mount` returned | dismount, or loss of the disk |
 //!
 //! A volume needs a check if the node that had it mounted crashed or lost the disk, if a media
 //! error or a second writer damaged it, or if a file in its root or quorum folder is unreadable
@@ -13,7 +13,7 @@
 //! leaves the volume unchanged.
 
 use super::{
-    BusAnswer, BusHappening, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
+    BusAnswer, BusEventKind, BusParams, Chkdsk, FileError, Initiator, MountError, MountPhase,
     MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
 use crate::disk::SECTOR_BYTES;
@@ -27,7 +27,7 @@ pub(super) struct Volume {
     pub(super) raw: bool,
     /// Whether the volume is marked as needing a check.
     pub(super) dirty: bool,
-    pub(super) harm: Harm,
+    pub(super) damage: VolumeDamage,
     /// The files with an unreadable sector, each with that sector's offset.
     pub(super) unreadable: BTreeMap<String, u64>,
     /// The node that mounted the volume, and the time at which its dismount is durable, if it has
@@ -37,7 +37,7 @@ pub(super) struct Volume {
 
 /// The severity of file system damage.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(super) enum Harm {
+pub(super) enum VolumeDamage {
     #[default]
     None,
     Minor,
@@ -55,14 +55,14 @@ pub(super) struct Mount {
     /// The time at which the check completes, or `None` if there is no check.
     checked_at: Option<SimTime>,
     pub(super) online: bool,
-    pub(super) cache: Vec<Cached>,
+    pub(super) cache: Vec<CachedWrite>,
     /// The time at which the cache is written back.
     pub(super) write_at: SimTime,
 }
 
 /// A write that waits in a node's cache.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Cached {
+pub(super) struct CachedWrite {
     pub(super) file: String,
     pub(super) offset: u64,
     pub(super) bytes: Vec<u8>,
@@ -71,8 +71,8 @@ pub(super) struct Cached {
 impl SharedBus {
     /// Begins mounting the volume on a node that has reserved the disk.
     ///
-    /// Call [`SharedBus::mounted`] at the time of the response. Until then the disk may be lost,
-    /// and [`SharedBus::give_up`] can abort the check.
+    /// Call [`SharedBus::finish_mount`] at the time of the response. Until then the disk may be lost,
+    /// and [`SharedBus::abandon_mount`] can abort the check.
     pub fn mount(
         &mut self,
         node: Initiator,
@@ -100,7 +100,7 @@ impl SharedBus {
         let check = state.volume.needs_check(&self.params, now) && !rule.skip_chkdsk;
         let capacity = state.platter.capacity();
         let checked_at = check.then(|| mounted_at + self.params.check_time(capacity));
-        state.volume.taken(node, &self.params, now);
+        state.volume.record_mount(node, &self.params, now);
         state.last_mounter = Some(node);
         self.slot(i, node).mount = Some(Mount {
             rule,
@@ -116,7 +116,7 @@ impl SharedBus {
 
     fn mountable(&mut self, node: Initiator, disk: Signature) -> Result<usize, MountError> {
         let i = self.reach(node, disk).map_err(MountError::Scsi)?;
-        self.permit(i, node).map_err(MountError::Scsi)?;
+        self.check_reservation(i, node).map_err(MountError::Scsi)?;
         let state = &self.disks[i];
         if state.slots[usize::from(node.0)].mount.is_some() {
             return Err(MountError::Already);
@@ -131,7 +131,7 @@ impl SharedBus {
     ///
     /// Fails if the disk has been lost, if the rule requires a clean volume and the check did not
     /// produce one, or if the mount has not finished yet.
-    pub fn mounted(
+    pub fn finish_mount(
         &mut self,
         node: Initiator,
         disk: Signature,
@@ -157,12 +157,12 @@ impl SharedBus {
                     // The bad sector is replaced by an empty one.
                     let len = state.platter.len_of(&file).saturating_sub(offset);
                     let zeros = vec![0; len.min(SECTOR_BYTES as u64) as usize];
-                    state.platter.strike(&file, offset, &zeros);
+                    state.platter.write_raw(&file, offset, &zeros);
                 }
             }
-            self.tell(now, Some(i), BusHappening::Checked { node, status });
+            self.emit(now, Some(i), BusEventKind::Checked { node, status });
             if !status.leaves_clean() && rule.conditional_mount {
-                self.disks[i].volume.closed(node, now);
+                self.disks[i].volume.record_dismount(node, now);
                 self.slot(i, node).mount = None;
                 return Err(MountError::CheckFailed(status));
             }
@@ -185,12 +185,12 @@ impl SharedBus {
         let Some(i) =
             self.index(disk).filter(|&i| self.phase_at(i, node, now) == MountPhase::Online)
         else {
-            self.give_up(node, disk, now);
+            self.abandon_mount(node, disk, now);
             return BusAnswer { at: now, result: Err(FileError::NotMounted) };
         };
         if self.disks[i].volume.raw && self.params.quirks.raw_not_dismounted {
             self.lose_mount(i, node, now);
-            self.disks[i].volume.closed(node, now);
+            self.disks[i].volume.record_dismount(node, now);
             return BusAnswer { at: self.answer_at(None, now), result: Ok(()) };
         }
         let written = self.access(i, node, now).map_err(FileError::Lost);
@@ -206,7 +206,7 @@ impl SharedBus {
             state.platter.end_leases();
         }
         let at = state.platter.occupy(now, self.params.command);
-        state.volume.closed(node, at);
+        state.volume.record_dismount(node, at);
         self.slot(i, node).mount = None;
         BusAnswer { at, result: Ok(()) }
     }
@@ -214,13 +214,13 @@ impl SharedBus {
     /// Abandons the volume without a dismount, as when the cluster service has stopped or a check
     /// has timed out. Cached writes are lost, a running check ends as [`Chkdsk::Aborted`], and the
     /// volume stays dirty.
-    pub fn give_up(&mut self, node: Initiator, disk: Signature, now: SimTime) {
+    pub fn abandon_mount(&mut self, node: Initiator, disk: Signature, now: SimTime) {
         self.on_deadline(now);
         let Some(i) = self.index(disk) else { return };
         let phase = self.phase_at(i, node, now);
         if phase == MountPhase::Checking {
             let status = Chkdsk::Aborted;
-            self.tell(now, Some(i), BusHappening::Checked { node, status });
+            self.emit(now, Some(i), BusEventKind::Checked { node, status });
         }
         if phase == MountPhase::Online && self.params.quirks.loser_breaks_reservation {
             // With this driver the file system is not stopped, so it still flushes its cache.
@@ -251,7 +251,7 @@ impl SharedBus {
             self.lost_write(i, node, write.file, write.bytes.len(), now);
         }
         if self.disks[i].last_mounter == Some(node) {
-            self.disks[i].volume.died(node, now);
+            self.disks[i].volume.record_node_loss(node, now);
             self.end_leases(i, node, now);
         }
     }
@@ -272,8 +272,8 @@ impl SharedBus {
         bytes: usize,
         now: SimTime,
     ) {
-        let what = BusHappening::LostDelayedWrite { node, file, bytes: bytes as u32 };
-        self.tell(now, Some(i), what);
+        let what = BusEventKind::LostDelayedWrite { node, file, bytes: bytes as u32 };
+        self.emit(now, Some(i), what);
     }
 }
 
@@ -283,7 +283,7 @@ impl Volume {
             formatted,
             raw,
             dirty: false,
-            harm: Harm::None,
+            damage: VolumeDamage::None,
             unreadable: BTreeMap::new(),
             in_use: None,
         }
@@ -300,19 +300,19 @@ impl Volume {
             Some((folder, _)) => folder.eq_ignore_ascii_case(&params.quorum_folder),
         };
         self.dirty
-            || self.harm > Harm::None
+            || self.damage > VolumeDamage::None
             || (self.left_open(now) && !params.recovers_by_log)
             || self.unreadable.keys().any(|file| seen(file))
     }
 
     /// Records that `node` has begun to mount the volume.
-    fn taken(&mut self, node: Initiator, params: &BusParams, now: SimTime) {
+    fn record_mount(&mut self, node: Initiator, params: &BusParams, now: SimTime) {
         self.dirty |= self.left_open(now) && !params.recovers_by_log;
         self.in_use = Some((node, None));
     }
 
     /// Records that the dismount by `node` is durable at `at`.
-    fn closed(&mut self, node: Initiator, at: SimTime) {
+    fn record_dismount(&mut self, node: Initiator, at: SimTime) {
         if let Some((user, closed)) = &mut self.in_use
             && *user == node
         {
@@ -321,7 +321,7 @@ impl Volume {
     }
 
     /// Records that `node` has lost the volume, cancelling a dismount that is not yet durable.
-    pub(super) fn died(&mut self, node: Initiator, now: SimTime) {
+    pub(super) fn record_node_loss(&mut self, node: Initiator, now: SimTime) {
         if let Some((user, closed)) = &mut self.in_use
             && *user == node
         {
@@ -330,20 +330,20 @@ impl Volume {
     }
 
     /// Marks the volume as damaged by a second writer.
-    pub(super) fn struck(&mut self) {
+    pub(super) fn record_second_writer(&mut self) {
         self.dirty = true;
-        self.harm = self.harm.max(Harm::Major);
+        self.damage = self.damage.max(VolumeDamage::Major);
     }
 
     fn check(&mut self) -> Chkdsk {
-        let status = match self.harm {
-            Harm::Severe => return Chkdsk::Incomplete,
-            Harm::Major => Chkdsk::MajorFixed,
-            Harm::Minor => Chkdsk::MinorFixed,
-            Harm::None if !self.unreadable.is_empty() => Chkdsk::MinorFixed,
-            Harm::None => Chkdsk::Clean,
+        let status = match self.damage {
+            VolumeDamage::Severe => return Chkdsk::Incomplete,
+            VolumeDamage::Major => Chkdsk::MajorFixed,
+            VolumeDamage::Minor => Chkdsk::MinorFixed,
+            VolumeDamage::None if !self.unreadable.is_empty() => Chkdsk::MinorFixed,
+            VolumeDamage::None => Chkdsk::Clean,
         };
-        (self.dirty, self.harm) = (false, Harm::None);
+        (self.dirty, self.damage) = (false, VolumeDamage::None);
         status
     }
 }

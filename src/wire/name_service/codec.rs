@@ -6,7 +6,7 @@
 
 use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
 use crate::name::{NetbiosName, ScopeId, first_level};
-use winstorm_base::{ByteReader, Misread};
+use winstorm_base::{BinaryFormatError, ByteReader};
 
 /// The length of the header in bytes.
 pub(super) const HEADER_LEN: usize = 12;
@@ -32,7 +32,7 @@ pub fn peek_name(bytes: &[u8]) -> Option<NetbiosName> {
 ///
 /// Such a request ends with its only address entry (RFC 1002 4.2.2, 4.2.4, 4.2.9). Other layouts
 /// are not recognised.
-pub fn peek_is_of_member(bytes: &[u8]) -> bool {
+pub fn peek_is_group_claim(bytes: &[u8]) -> bool {
     let is_request = peek(bytes).is_some_and(|(_, flags)| !flags.is_response());
     let has_claim = is_request && bytes[4..HEADER_LEN] == [0, 1, 0, 0, 0, 0, 0, 1];
     let Some(&[0, 6, f0, f1, ..]) = bytes.last_chunk::<8>() else { return false };
@@ -64,7 +64,7 @@ impl<'a> NamePacket<'a> {
             return Err(DecodeError::Counts(count(0), count(1), count(2), count(3)));
         }
         if flags.is_response() && flags.rcode() != Rcode::Ok && counts == 0 {
-            return Ok(read_refusal(reader, id, flags));
+            return Ok(negative_response(reader, id, flags));
         }
         Ok(NamePacket {
             id,
@@ -128,8 +128,8 @@ pub(super) fn push_record_head(
     out.extend_from_slice(&[t0, t1, c0, c1, l0, l1, l2, l3, r0, r1]);
 }
 
-impl Misread for DecodeError {
-    const HIGHEST_FIRST: bool = true;
+impl BinaryFormatError for DecodeError {
+    const BIG_ENDIAN: bool = true;
     fn truncated(len: usize) -> DecodeError {
         DecodeError::Truncated(len)
     }
@@ -138,14 +138,14 @@ impl Misread for DecodeError {
 /// Reads a negative response whose counts are all zero, but which may still carry an uncounted
 /// record.
 #[cold]
-fn read_refusal<'a>(
+fn negative_response<'a>(
     mut reader: ByteReader<'a, DecodeError>,
     id: u16,
     flags: Flags,
 ) -> NamePacket<'a> {
-    let behind_header = reader.ahead();
+    let behind_header = reader.peek_rest();
     let answer = read_record(&mut reader).ok();
-    let trailing = if answer.is_some() { reader.ahead() } else { behind_header };
+    let trailing = if answer.is_some() { reader.peek_rest() } else { behind_header };
     NamePacket {
         id,
         flags,
@@ -162,11 +162,17 @@ fn read_refusal<'a>(
 fn read_name(
     reader: &mut ByteReader<'_, DecodeError>,
 ) -> Result<(NetbiosName, ScopeId), DecodeError> {
-    match first_level::decode(reader.ahead()) {
+    match first_level::decode(reader.peek_rest()) {
         Ok((name, scope, len)) => reader.take(len).map(|_| (name, scope)),
-        Err(first_level::Flaw::Short) => Err(DecodeError::Truncated(reader.at() + reader.left())),
-        Err(first_level::Flaw::Bad) => Err(DecodeError::BadName(reader.at())),
-        Err(first_level::Flaw::Pointer) => Err(DecodeError::BadPointer(reader.at())),
+        Err(first_level::NameDecodeError::Truncated) => {
+            Err(DecodeError::Truncated(reader.position() + reader.remaining()))
+        }
+        Err(first_level::NameDecodeError::Malformed) => {
+            Err(DecodeError::BadName(reader.position()))
+        }
+        Err(first_level::NameDecodeError::Pointer) => {
+            Err(DecodeError::BadPointer(reader.position()))
+        }
     }
 }
 
@@ -182,7 +188,8 @@ fn read_question(reader: &mut ByteReader<'_, DecodeError>) -> Result<Question, D
 fn read_record<'a>(
     reader: &mut ByteReader<'a, DecodeError>,
 ) -> Result<ResourceRecord<'a>, DecodeError> {
-    let points = reader.ahead().starts_with(&FIRST_NAME.to_be_bytes()) && reader.at() > HEADER_LEN;
+    let points =
+        reader.peek_rest().starts_with(&FIRST_NAME.to_be_bytes()) && reader.position() > HEADER_LEN;
     let name = if points { reader.take(2).map(|_| None)? } else { Some(read_name(reader)?) };
     let (rr_type, class, ttl, length) =
         (reader.u16()?, reader.u16()?, reader.u32()?, reader.u16()?);

@@ -104,7 +104,7 @@ pub fn registration_response(
     entry: NbEntry,
     out: &mut Vec<u8>,
 ) {
-    let flags = registration_answer(rcode).with_recursion_available(true);
+    let flags = registration_response_flags(rcode).with_recursion_available(true);
     push_nb_answer(id, flags, name, scope, ttl, &[entry], out);
 }
 
@@ -119,7 +119,7 @@ pub fn end_node_challenge(
     entry: NbEntry,
     out: &mut Vec<u8>,
 ) {
-    push_nb_answer(id, registration_answer(Rcode::Ok), name, scope, ttl, &[entry], out);
+    push_nb_answer(id, registration_response_flags(Rcode::Ok), name, scope, ttl, &[entry], out);
 }
 
 /// Appends a name conflict demand (RFC 1002 4.2.8), with flags 0xAD87 and a zero TTL and address.
@@ -276,7 +276,7 @@ pub fn node_status_response(
     out.extend_from_slice(&statistics.to_bytes());
 }
 
-const fn registration_answer(rcode: Rcode) -> Flags {
+const fn registration_response_flags(rcode: Rcode) -> Flags {
     Flags::response(Opcode::Registration, rcode)
         .with_authoritative(true)
         .with_recursion_desired(true)

@@ -11,7 +11,7 @@ use winstorm_sim::net::{Capture, Frame};
 
 /// A scenario under construction, with subnets a, b and c on one router, and one domain.
 #[derive(Clone)]
-pub struct Setting {
+pub struct LabScenario {
     text: String,
     seed: u64,
 }
@@ -46,21 +46,22 @@ impl Capture for Tap {
 
 const FIRST_ADDRESS: u8 = 10;
 
-impl Setting {
-    pub fn new(seed: u64) -> Setting {
+impl LabScenario {
+    pub fn new(seed: u64) -> LabScenario {
         let text = "subnet = { a = '10.77.1.0/24', b = '10.77.2.0/24', c = '10.77.3.0/24' }\n\
                     router.r.on = ['a', 'b', 'c']\ndomain.lab = 'LAB'\n";
-        Setting { text: text.into(), seed }
+        LabScenario { text: text.into(), seed }
     }
 
     /// Returns a pseudorandom number of seconds below `most`, determined by the seed and `what`.
-    pub fn some(&self, what: &str, most: f64) -> f64 {
-        winstorm_base::Streams::new(self.seed).stream(what).below((most * 1e3) as u64) as f64 / 1e3
+    pub fn random_seconds(&self, what: &str, most: f64) -> f64 {
+        winstorm_base::RngFactory::new(self.seed).stream(what).below((most * 1e3) as u64) as f64
+            / 1e3
     }
 
     /// Adds host `hN`: on subnet a if `n` is below 10, on b if below 20, and otherwise on c. `keys`
     /// are additional lines for its table.
-    pub fn host(mut self, n: u8, profile: &str, starts: f64, keys: &str) -> Setting {
+    pub fn host(mut self, n: u8, profile: &str, starts: f64, keys: &str) -> LabScenario {
         let (on, third) = (char::from(b'a' + n / 10), 1 + n / 10);
         let plain = if keys.contains("browser") { "" } else { "browser = true" };
         self.text += &format!(
@@ -73,12 +74,12 @@ impl Setting {
     }
 
     /// Adds a `fault` or a `step` at `at` seconds.
-    pub fn at(mut self, table: &str, at: f64, what: &str) -> Setting {
+    pub fn at(mut self, table: &str, at: f64, what: &str) -> LabScenario {
         self.text += &format!("[[{table}]]\nat = '{:.0}ms'\n{what}\n", at * 1e3);
         self
     }
 
-    pub fn watch(mut self, n: u8) -> Setting {
+    pub fn watch(mut self, n: u8) -> LabScenario {
         self.text += &format!("[[probe]]\nname = 'list {n}'\nbrowse_list = 'h{n}'\nevery = '1s'\n");
         self
     }

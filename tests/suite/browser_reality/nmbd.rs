@@ -1,7 +1,7 @@
 //! Simulates the experiments in which nmbd was measured.
 
-use super::Real::*;
-use super::laboratory::{Recording, Setting, bursts, nth};
+use super::Reference::*;
+use super::laboratory::{LabScenario, Recording, bursts, nth};
 use super::{ELECTION, Figures, IDLE};
 use winstorm_browser::wire::browse::BrowseFrame;
 use winstorm_browser::wire::browse::FrameKind::*;
@@ -16,9 +16,9 @@ const MEMBER: &str = "browser.maintain_server_list = 'no'";
 
 /// Returns a scenario and a random start time, since real programs do not start exactly on the
 /// second.
-fn begin(seed: u64) -> (Setting, f64) {
-    let setting = Setting::new(seed);
-    let start = 1.0 + setting.some("start", 1.0);
+fn begin(seed: u64) -> (LabScenario, f64) {
+    let setting = LabScenario::new(seed);
+    let start = 1.0 + setting.random_seconds("start", 1.0);
     (setting, start)
 }
 
@@ -37,8 +37,10 @@ fn is_master(run: &Recording, n: u8) -> bool {
 
 fn master_goes(seed: u64, figures: &mut Figures) {
     let (setting, t) = begin(seed);
-    let (soon, sometime) =
-        (t + 40.0 + setting.some("end", 10.0), t + 40.0 + setting.some("end", 300.0));
+    let (soon, sometime) = (
+        t + 40.0 + setting.random_seconds("end", 10.0),
+        t + 40.0 + setting.random_seconds("end", 300.0),
+    );
     let three = setting.host(1, "samba", t, PREFERRED).host(2, "samba", t + 5.0, "").host(
         3,
         "samba",
@@ -114,7 +116,8 @@ fn equals(seed: u64, figures: &mut Figures) {
     // nmbd counts whole seconds, so it matters whether a second boundary falls between the two
     // starts.
     let together = |from: f64, seconds| {
-        let [first, second] = ["first", "second"].map(|host| from + setting.some(host, 1.0));
+        let [first, second] =
+            ["first", "second"].map(|host| from + setting.random_seconds(host, 1.0));
         setting.clone().host(1, "samba", first, "").host(2, "samba", second, "").run(seconds)
     };
     let has_none = |run: &Recording| f64::from(!is_master(run, 1) && !is_master(run, 2));
@@ -143,7 +146,7 @@ fn equals(seed: u64, figures: &mut Figures) {
 
 fn member(seed: u64, figures: &mut Figures) {
     let (setting, t) = begin(seed);
-    let start = t + 40.0 + setting.some("member", 10.0);
+    let start = t + 40.0 + setting.random_seconds("member", 10.0);
     let run = setting.host(1, "samba", t, PREFERRED).host(2, "samba", start, "").run(2900.0);
     let times = run.times(2, HostAnnouncement, 0.0);
     for (place, real) in [0, 74, 194, 376, 617, 920, 1282, 1703, 2182, 2730].into_iter().enumerate()
@@ -193,7 +196,7 @@ fn far_subnet(seed: u64, figures: &mut Figures) {
     let sites = |smb1: bool| {
         let (setting, t) = begin(seed);
         let (start, keys) = (
-            t + 60.0 + setting.some("far", 20.0),
+            t + 60.0 + setting.random_seconds("far", 20.0),
             format!("nbt.servers = ['h21']\nbrowser.smb1 = {smb1}"),
         );
         let setting = setting.host(21, "nt40", 0.0, "wins = {}\nbrowser = false").host(
@@ -275,7 +278,7 @@ fn preferred_masters(seed: u64, figures: &mut Figures) {
             run.times(0, RequestElection, 60.0).len() as f64,
         );
     }
-    let gap = setting.some("gap", 2.0 - t + 0.001);
+    let gap = setting.random_seconds("gap", 2.0 - t + 0.001);
     figures.note(
         "C7 levels 33 and 65 together: elections",
         Between(1.0, 1.0),
@@ -296,7 +299,7 @@ fn preferred_masters(seed: u64, figures: &mut Figures) {
 
 fn ageing(seed: u64, figures: &mut Figures) {
     let (setting, t) = begin(seed);
-    let start = t + 40.0 + setting.some("member", 10.0);
+    let start = t + 40.0 + setting.random_seconds("member", 10.0);
     for (period, real) in [(60.0, [194.0, 195.0, 195.0]), (720.0, [2177.0, 2177.0, 2178.0])] {
         let keys = format!("browser = {{ first_periods = [{}] }}", period / 60.0);
         let two = setting.clone().host(1, "samba", t, PREFERRED).host(2, "samba", start, &keys);

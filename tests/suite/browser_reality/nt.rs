@@ -1,7 +1,7 @@
 //! Compares the simulation with the documented periods, elections and aging of Windows browsers.
 
-use super::Real::*;
-use super::laboratory::{Setting, nth};
+use super::Reference::*;
+use super::laboratory::{LabScenario, nth};
 use super::{ELECTION, Figures, IDLE};
 use winstorm_browser::wire::browse::FrameKind::*;
 
@@ -32,7 +32,8 @@ fn periods(seed: u64, figures: &mut Figures) {
         ("w2k", [&[4, 8, 12, 12], &[8, 12, 12], &[1, 1, 5, 5, 10, 10, 15]], 720.0),
     ];
     for (version, [host, master, domain], fetch) in versions {
-        let lab = Setting::new(seed).host(1, version, 0.0, SERVER).host(2, version, 100.0, MEMBER);
+        let lab =
+            LabScenario::new(seed).host(1, version, 0.0, SERVER).host(2, version, 100.0, MEMBER);
         let run = lab.host(11, version, 0.0, SERVER).host(12, version, 100.0, BACKUP).run(3000.0);
         for (n, kind, minutes) in [
             (2, HostAnnouncement, host),
@@ -66,7 +67,7 @@ fn elections(seed: u64, figures: &mut Figures) {
         ("nt40", [exactly(0.4), exactly(3.1), Between(0.8, 2.4), Between(3.2, 12.0)]),
     ];
     for (version, [pdc, master, backup, potential]) in versions {
-        let lab = Setting::new(seed)
+        let lab = LabScenario::new(seed)
             .host(1, version, 0.0, "nbt.role = 'pdc'")
             .host(4, version, 20.0, MEMBER);
         let lab = lab.host(2, version, 20.0, BACKUP).host(3, version, 40.0, "").at(
@@ -101,7 +102,7 @@ fn elections(seed: u64, figures: &mut Figures) {
 }
 
 fn gaps(seed: u64, figures: &mut Figures) {
-    let lab = Setting::new(seed)
+    let lab = LabScenario::new(seed)
         .host(1, "xp", 0.0, "")
         .host(11, "nt40", 0.0, "")
         .host(21, "nt40", 0.0, MEMBER);
@@ -134,8 +135,8 @@ fn gaps(seed: u64, figures: &mut Figures) {
 }
 
 fn on_a_subnet(seed: u64, figures: &mut Figures) {
-    let (lab, version, dies) = (Setting::new(seed), "nt351-sp4", 1800.0);
-    let backup = 30.0 + lab.some("backup", 900.0);
+    let (lab, version, dies) = (LabScenario::new(seed), "nt351-sp4", 1800.0);
+    let backup = 30.0 + lab.random_seconds("backup", 900.0);
     let lab = lab
         .host(1, version, 0.0, SERVER)
         .host(2, version, backup, BACKUP)
@@ -162,11 +163,11 @@ fn on_a_subnet(seed: u64, figures: &mut Figures) {
 
 fn in_a_domain(seed: u64, figures: &mut Figures) {
     let (mut lab, wins) = (
-        Setting::new(seed).host(1, "nt40", 0.0, "nbt.role = 'pdc'\nwins = {}"),
+        LabScenario::new(seed).host(1, "nt40", 0.0, "nbt.role = 'pdc'\nwins = {}"),
         "nbt.servers = ['h1']",
     );
     for (n, from, keys) in [(11, 60.0, SERVER), (21, 60.0, SERVER), (22, 800.0, BACKUP)] {
-        let starts = from + lab.some(&n.to_string(), 720.0);
+        let starts = from + lab.random_seconds(&n.to_string(), 720.0);
         lab = lab.host(n, "nt40", starts, &format!("{wins}\n{keys}"));
     }
     // The documented worst case begins with a lost announcement.

@@ -4,9 +4,11 @@ use super::Features;
 use super::browser::written;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{
+    Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SuspendedRngStream, WallTime,
+};
 use winstorm_browser::fetch::*;
-use winstorm_browser::wire::browse::{ServerType, name_of, peek_frame};
+use winstorm_browser::wire::browse::{ServerType, peek_frame, to_netbios_name};
 use winstorm_browser::wire::datagram::{DatagramBody, DatagramPacket};
 use winstorm_browser::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use winstorm_browser::*;
@@ -21,14 +23,14 @@ const DEADLINES_MAX: u32 = 1000;
 const MESSAGES: usize = 10;
 
 /// A host that is alone on its subnet: NetBT registers every name and resolves none.
-struct Lonely(BrowserHost, Now);
+struct IsolatedHost(BrowserHost, Now);
 
 /// Derives a choice from `data`, so that any mutation makes a new choice.
 fn choice(data: &[u8]) -> usize {
     winstorm_base::hash_bytes(data) as usize
 }
 
-impl Lonely {
+impl IsolatedHost {
     fn give(&mut self, input: BrowserInput<'_>, features: &mut Features) {
         let mut out = Outbox::default();
         self.0.handle(input, self.1, &mut out);
@@ -85,16 +87,17 @@ pub fn host(data: &[u8], features: &mut Features) {
     let (choice, data) = (choice(data), &data[..data.len().min(1400)]);
     let version = [W98, Nt351, Nt40, Xp, Samba][choice % 5];
     let role = [DomainRole::Workstation, DomainRole::PrimaryController][choice / 5 % 2];
-    let [own, domain] = [&b"DESK8"[..], b"CORP"].map(|name| name_of(name, Suffix::WORKSTATION));
+    let [own, domain] =
+        [&b"DESK8"[..], b"CORP"].map(|name| to_netbios_name(name, Suffix::WORKSTATION));
     let config = Arc::new(BrowserConfig { profile: BrowserProfile::new(version, 0, role), domain });
     let host = BrowserHost::new(
         config,
         own,
         role,
         &[ADDRESS],
-        (Streams::new(1), RestingStream::new("desk")),
+        (RngFactory::new(1), SuspendedRngStream::new("desk")),
     );
-    let mut host = Lonely(host, Now { time: SimTime::ZERO, wall: WallTime(1 << 60) });
+    let mut host = IsolatedHost(host, Now { time: SimTime::ZERO, wall: WallTime(1 << 60) });
     host.give(BrowserInput::Boot, features);
     host.wait((choice / 10 % 60) as u64, features);
     let write = written(|out| MailslotWrite::new(MailslotStyle::Plain, BROWSE, data).encode(out));
@@ -148,7 +151,7 @@ pub fn session(data: &[u8], features: &mut Features) {
 /// Runs a session in which a host fetches its own list, and returns the messages.
 fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Vec<u8>> {
     let (now, timeout, server) =
-        (SimTime::ZERO, SimDuration::from_secs(9), name_of(b"A", Suffix::SERVER));
+        (SimTime::ZERO, SimDuration::from_secs(9), to_netbios_name(b"A", Suffix::SERVER));
     let profile = SessionProfile {
         smb1: true,
         anonymous: true,
@@ -159,7 +162,7 @@ fn converse(stranger: Option<(usize, &[u8])>, features: &mut Features) -> Vec<Ve
     let (mut sessions, mut out) = (ListSessions::new(profile, server), Outbox::default());
     let questions = vec![ListQuestion { types: ServerType::ALL, domain: None }];
     sessions.fetch(
-        FetchOrder { request: 1, adapter: 0, server, address: ADDRESS, questions },
+        FetchRequest { request: 1, adapter: 0, server, address: ADDRESS, questions },
         now,
         &mut out,
     );

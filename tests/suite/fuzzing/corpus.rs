@@ -4,7 +4,7 @@ use super::server::{OPERATIONS, Op, push_step};
 use std::fs;
 use std::net::Ipv4Addr;
 use std::path::Path;
-use winstorm_base::{Streams, WallTime};
+use winstorm_base::{RngFactory, WallTime};
 use winstorm_netbios::wins::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use winstorm_netbios::wire::discovery::Announcement;
 use winstorm_wire::ScopeId;
@@ -118,7 +118,7 @@ pub fn scripts() -> Vec<Vec<u8>> {
         push_step(Op::Data, &[&[0], &bytes[..]].concat(), &mut all);
     }
     seeds.push(all);
-    let mut chance = Streams::new(3).stream("fuzz/scripts");
+    let mut chance = RngFactory::new(3).stream("fuzz/scripts");
     for n in 0..24u8 {
         let mut script = vec![n];
         push_step(Op::Durable, &[], &mut script);

@@ -4,7 +4,7 @@
 use super::Features;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, RestingStream, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, SuspendedRngStream, WallTime};
 use winstorm_dhcp::*;
 
 const SERVER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -68,8 +68,9 @@ fn converse(stranger: Option<(u8, &[u8])>, features: &mut Features) -> Vec<DhcpM
     let mut server = server(now);
     let mut relay =
         RelayAgent::new(RelayConfig { secs_min: 0, ..RelayConfig::new(vec![SERVER]) }, vec![RELAY]);
-    let (profile, chance) = (Arc::new(ClientProfile::w2k()), RestingStream::new("desk"));
-    let mut client = DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"DESK", Streams::new(1), chance);
+    let (profile, chance) = (Arc::new(ClientProfile::w2k()), SuspendedRngStream::new("desk"));
+    let mut client =
+        DhcpClient::new(profile, [2, 0, 0, 0, 0, 1], b"DESK", RngFactory::new(1), chance);
     let (mut asked, mut answered, mut relayed) =
         (Outbox::default(), Outbox::default(), Outbox::default());
     client.handle(ClientInput::Start { remembered: None }, now, &mut asked);

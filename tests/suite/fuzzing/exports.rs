@@ -5,7 +5,7 @@ use super::Features;
 use crate::formats::{samples, tdb};
 use winstorm_base::hash_bytes;
 use winstorm_import::formats::read;
-use winstorm_wire::is_a_host;
+use winstorm_wire::is_host_address;
 
 pub fn export(bytes: &[u8], features: &mut Features) {
     let export = match read("file", bytes) {
@@ -13,11 +13,13 @@ pub fn export(bytes: &[u8], features: &mut Features) {
         Err(why) => return features.variant(0, &why),
     };
     features.shape(1, &export.format);
-    for remark in &export.remarks {
+    for remark in &export.warnings {
         features.reach(2, hash_bytes([export.format, remark.why].concat().as_bytes()));
         assert!(!remark.text.contains(char::is_control));
     }
-    assert!(export.records.iter().flat_map(|record| &record.addresses).all(|&a| is_a_host(a)));
+    assert!(
+        export.records.iter().flat_map(|record| &record.addresses).all(|&a| is_host_address(a))
+    );
     for scope in export.dhcp.iter().flat_map(|server| &server.scopes) {
         for &(first, last) in scope.ranges.iter().chain(&scope.excluded) {
             assert!(first <= last && scope.subnet.has_host(first) && scope.subnet.has_host(last));

@@ -2,14 +2,14 @@
 //! tokens.
 
 use super::server::steps;
-use winstorm_base::Stream;
+use winstorm_base::RngStream;
 
 /// Maximum input length, enough for a few dozen datagrams or one long message.
 const LEN_MAX: usize = 8 * 1024;
 
 /// The dictionary of tokens that reach deeper code: flags, types, magic numbers, keywords and
 /// boundary values.
-const WORDS: [&[u8]; 30] = [
+const DICTIONARY: [&[u8]; 30] = [
     &[0x29, 0x00],
     &[0x79, 0x00],
     &[0x41, 0x00],
@@ -43,7 +43,7 @@ const WORDS: [&[u8]; 30] = [
 ];
 
 /// Returns a mutated copy of `input`, which may include parts of `other`.
-pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut Stream) -> Vec<u8> {
+pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut RngStream) -> Vec<u8> {
     let mut data = input.to_vec();
     for _ in 0..chance.between(1, 4) {
         if script && chance.below(2) == 0 {
@@ -57,55 +57,55 @@ pub fn mutate(input: &[u8], other: &[u8], script: bool, chance: &mut Stream) -> 
 }
 
 /// Returns a random index in `0..=data.len()`.
-fn place(data: &[u8], chance: &mut Stream) -> usize {
+fn random_index(data: &[u8], chance: &mut RngStream) -> usize {
     chance.between(0, data.len() as u64) as usize
 }
 
 /// Returns a random, usually short range within `data`.
-fn stretch(data: &[u8], chance: &mut Stream) -> std::ops::Range<usize> {
-    let start = place(data, chance);
+fn random_range(data: &[u8], chance: &mut RngStream) -> std::ops::Range<usize> {
+    let start = random_index(data, chance);
     let most = [4, 16, 64, 4096][chance.below(4) as usize];
     let len = chance.between(0, most).min((data.len() - start) as u64) as usize;
     start..start + len
 }
 
-fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut Stream) {
+fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut RngStream) {
     match chance.below(9) {
         0 => {
-            let at = place(data, chance);
+            let at = random_index(data, chance);
             if let Some(byte) = data.get_mut(at) {
                 *byte ^= 1 << chance.below(8);
             }
         }
         1 => {
-            let at = place(data, chance);
+            let at = random_index(data, chance);
             if let Some(byte) = data.get_mut(at) {
                 *byte = chance.next_u64() as u8;
             }
         }
-        2 => data.truncate(place(data, chance)),
-        3 => drop(data.drain(stretch(data, chance))),
+        2 => data.truncate(random_index(data, chance)),
+        3 => drop(data.drain(random_range(data, chance))),
         4 => {
             // Repeat a range up to 40 times, to push lists beyond their limits.
-            let part = data[stretch(data, chance)].to_vec();
-            let at = place(data, chance);
+            let part = data[random_range(data, chance)].to_vec();
+            let at = random_index(data, chance);
             let times = chance.between(1, 40) as usize;
             data.splice(at..at, part.repeat(times.min(LEN_MAX / part.len().max(1))));
         }
         5 => {
-            let part = other[stretch(other, chance)].to_vec();
-            let range = stretch(data, chance);
+            let part = other[random_range(other, chance)].to_vec();
+            let range = random_range(data, chance);
             data.splice(range, part);
         }
         6 => {
-            let word = WORDS[chance.below(WORDS.len() as u64) as usize];
-            let at = place(data, chance);
+            let word = DICTIONARY[chance.below(DICTIONARY.len() as u64) as usize];
+            let at = random_index(data, chance);
             let end = if chance.below(2) == 0 { at } else { (at + word.len()).min(data.len()) };
             data.splice(at..end, word.iter().copied());
         }
         7 => lie_about_length(data, chance),
         _ => {
-            let at = place(data, chance);
+            let at = random_index(data, chance);
             if let Some(byte) = data.get_mut(at) {
                 *byte = byte.wrapping_add([1, 255, 2, 128][chance.below(4) as usize]);
             }
@@ -115,8 +115,8 @@ fn mutate_bytes(data: &mut Vec<u8>, other: &[u8], chance: &mut Stream) {
 
 /// Overwrites two or four bytes with a number close to the remaining length or to their maximum
 /// value.
-fn lie_about_length(data: &mut [u8], chance: &mut Stream) {
-    let at = place(data, chance);
+fn lie_about_length(data: &mut [u8], chance: &mut RngStream) {
+    let at = random_index(data, chance);
     let left = data.len().saturating_sub(at) as u64;
     let near = left.wrapping_add(chance.below(9)).wrapping_sub(4);
     let number = [near, 0, 1, u64::MAX, near << 8, 1 << 24][chance.below(6) as usize];
@@ -128,7 +128,7 @@ fn lie_about_length(data: &mut [u8], chance: &mut Stream) {
 }
 
 /// Drops, repeats or swaps steps of a script, or borrows steps from `other`.
-fn mutate_steps(data: &[u8], other: &[u8], chance: &mut Stream) -> Vec<u8> {
+fn mutate_steps(data: &[u8], other: &[u8], chance: &mut RngStream) -> Vec<u8> {
     let mut list: Vec<&[u8]> = steps(data).map(|range| &data[range]).collect();
     let lent: Vec<&[u8]> = steps(other).map(|range| &other[range]).collect();
     let at = chance.between(0, list.len() as u64) as usize;

@@ -14,7 +14,7 @@
 use super::{Features, shape_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_netbios::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
 use winstorm_netbios::wins::{
     LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState,
@@ -100,7 +100,7 @@ pub fn push_step(op: Op, payload: &[u8], script: &mut Vec<u8>) {
 }
 
 /// The rig's view of a stream: the peer, and what the server has sent on it.
-struct Line {
+struct PeerStream {
     connected: bool,
     frames: FrameReader,
     /// The server's association handle, which the peer must use.
@@ -123,9 +123,9 @@ struct Rig {
     durable: Durable,
     handed: u64,
     /// Record counts by name and state, according to the server's events.
-    told: BTreeMap<(NetbiosName, RecordState), i64>,
+    reported: BTreeMap<(NetbiosName, RecordState), i64>,
     last_version: VersionId,
-    lines: BTreeMap<StreamId, Line>,
+    lines: BTreeMap<StreamId, PeerStream>,
     opened: u32,
     challenge: Option<(SocketAddrV4, Vec<u8>)>,
     /// Upper bound on the number of records that the input so far can have created.
@@ -157,10 +157,10 @@ fn script_on(version: WinsVersion, script: &[u8], features: &mut Features) {
         let op = OPS[usize::from(step[0] % OPERATIONS)];
         rig.step(op, step.get(3..).unwrap_or_default(), features);
         if i % 32 == 31 {
-            rig.check_whole();
+            rig.check_consistency();
         }
     }
-    rig.check_whole();
+    rig.check_consistency();
     features.size(64, rig.server.core().names.len());
     features.size(65, rig.server.replication().associations());
 }
@@ -177,7 +177,7 @@ fn config(version: WinsVersion) -> WinsConfig {
 impl Rig {
     fn new(version: WinsVersion) -> Rig {
         let now = Now { time: SimTime(1_000), wall: WallTime(1_000_000_000) };
-        let server = WinsServer::new(config(version), Streams::new(1).stream("wins/1"));
+        let server = WinsServer::new(config(version), RngFactory::new(1).stream("wins/1"));
         let mut rig = Rig {
             server,
             version,
@@ -188,7 +188,7 @@ impl Rig {
             reserve: VersionId::ZERO,
             durable: Default::default(),
             handed: 0,
-            told: BTreeMap::new(),
+            reported: BTreeMap::new(),
             last_version: VersionId::ZERO,
             lines: BTreeMap::new(),
             opened: 0,
@@ -225,7 +225,7 @@ impl Rig {
                 let stream = StreamId(self.opened);
                 let peer = [PARTNERS[0], PARTNERS[1], Ipv4Addr::new(10, 9, 9, 9)];
                 let peer = peer[usize::from(byte(0)) % 3];
-                self.lines.insert(stream, Line::new(true));
+                self.lines.insert(stream, PeerStream::new(true));
                 self.input(WinsInput::StreamOpened { stream, peer }, features);
             }
             Op::Connected => {
@@ -243,12 +243,12 @@ impl Rig {
                 }
             }
             Op::Data => {
-                if let Some(stream) = self.line(byte(0)) {
+                if let Some(stream) = self.choose_stream(byte(0)) {
                     self.input(WinsInput::StreamData { stream, bytes: rest }, features);
                 }
             }
             Op::Closed => {
-                if let Some(stream) = self.line(byte(0)) {
+                if let Some(stream) = self.choose_stream(byte(0)) {
                     self.lines.remove(&stream);
                     self.input(WinsInput::StreamClosed { stream }, features);
                 }
@@ -297,15 +297,15 @@ impl Rig {
     /// Restarts the server from the contents of the store.
     fn start(&mut self, features: &mut Features) {
         self.starts += 1;
-        let chance = Streams::new(1).stream(&format!("wins/{}", self.starts));
+        let chance = RngFactory::new(1).stream(&format!("wins/{}", self.starts));
         self.server = WinsServer::new(config(self.version), chance);
         let decode = |(key, body): (&Vec<u8>, &Vec<u8>)| {
             NameRecord::decode(&[&key[..], body].concat()).expect("what was stored decodes")
         };
         let records: Vec<NameRecord> = self.store.iter().map(decode).collect();
-        self.told.clear();
+        self.reported.clear();
         for record in &records {
-            *self.told.entry((record.name, record.state)).or_default() += 1;
+            *self.reported.entry((record.name, record.state)).or_default() += 1;
         }
         self.server.load(LoadedStore {
             records,
@@ -321,7 +321,7 @@ impl Rig {
     }
 
     /// Returns the connected stream selected by `choice`.
-    fn line(&self, choice: u8) -> Option<StreamId> {
+    fn choose_stream(&self, choice: u8) -> Option<StreamId> {
         let open: Vec<StreamId> =
             self.lines.iter().filter(|(_, line)| line.connected).map(|(&s, _)| s).collect();
         open.get(usize::from(choice) % open.len().max(1)).copied()
@@ -375,14 +375,14 @@ impl Rig {
                 WinsOutput::Multicast { bytes, .. } => sent += out.bytes(bytes).len(),
                 WinsOutput::Connect { stream, .. } => {
                     assert!(self.lines.len() < 2 * ASSOCIATIONS_MAX, "streams without end");
-                    let fresh = self.lines.insert(stream, Line::new(false)).is_none();
+                    let fresh = self.lines.insert(stream, PeerStream::new(false)).is_none();
                     assert!(fresh && stream.is_outgoing(), "{stream:?} is in use");
                 }
                 WinsOutput::StreamSend { stream, bytes } => {
                     let bytes = out.bytes(bytes);
                     streamed += bytes.len();
                     if let Some(line) = self.lines.get_mut(&stream) {
-                        line.hear(bytes, features);
+                        line.receive(bytes, features);
                     }
                 }
                 WinsOutput::StreamClose { stream } => drop(self.lines.remove(&stream)),
@@ -405,7 +405,7 @@ impl Rig {
         let requests = 2 + fed / 16;
         let most = requests * (1_000 + 24 * owners + 512 * names) + ASSOCIATIONS_MAX * 100;
         assert!(streamed <= most, "{streamed} bytes streamed after {fed} bytes");
-        assert!(self.server.challenges_under_way() <= core.profile.challenges_max);
+        assert!(self.server.challenges_in_progress() <= core.profile.challenges_max);
         let replication = self.server.replication();
         assert!(replication.associations() <= ASSOCIATIONS_MAX);
         assert!(replication.pulls_waiting() <= JOBS_MAX + 1);
@@ -450,7 +450,7 @@ impl Rig {
                 features.shape(54, &(kind, before, after));
                 let changes = [(before, -1), (after, 1)];
                 for (state, change) in changes.into_iter().filter_map(|(s, c)| Some((s?, c))) {
-                    let count = self.told.entry((name, state)).or_default();
+                    let count = self.reported.entry((name, state)).or_default();
                     *count += change;
                     assert!(*count >= 0, "{name} left a state it was not in: {state:?}");
                 }
@@ -460,7 +460,7 @@ impl Rig {
     }
 
     /// Checks all consistency invariants.
-    fn check_whole(&self) {
+    fn check_consistency(&self) {
         let names = &self.server.core().names;
         let all = Vec::from_iter(names.iter());
         assert_eq!(all.len(), names.len());
@@ -495,7 +495,7 @@ impl Rig {
             let stored = NameRecord::decode(&[&key[..], body].concat());
             assert_eq!(stored.as_ref(), Ok(&**record), "the store holds what the table holds");
         }
-        let events = self.told.iter().filter(|&(_, &count)| count != 0);
+        let events = self.reported.iter().filter(|&(_, &count)| count != 0);
         assert!(events.eq(told.iter()), "events tell of every record that came, changed or went");
     }
 
@@ -534,7 +534,7 @@ impl Rig {
 
     /// Sends the peer's next expected message on a stream, built from `payload`.
     fn reply(&mut self, choice: u8, payload: &[u8], features: &mut Features) {
-        let Some(stream) = self.line(choice) else { return };
+        let Some(stream) = self.choose_stream(choice) else { return };
         let line = &self.lines[&stream];
         let byte = |i: usize| payload.get(i).copied().unwrap_or(0);
         let body = line.last.as_ref().map(|message| &message.body);
@@ -575,14 +575,14 @@ impl Rig {
     }
 }
 
-impl Line {
-    fn new(connected: bool) -> Line {
+impl PeerStream {
+    fn new(connected: bool) -> PeerStream {
         let frames = FrameReader::default();
-        Line { connected, frames, handle: 0, last: None }
+        PeerStream { connected, frames, handle: 0, last: None }
     }
 
     /// Processes bytes that the server sent.
-    fn hear(&mut self, bytes: &[u8], features: &mut Features) {
+    fn receive(&mut self, bytes: &[u8], features: &mut Features) {
         self.frames.feed(bytes);
         while let Some(frame) = self.frames.next_frame().expect("the server's frames are good") {
             let message = Message::decode(frame).expect("the server's messages can be read");

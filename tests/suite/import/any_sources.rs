@@ -3,7 +3,7 @@
 //!
 //! Names and addresses come from small sets of edge cases, so that they collide in every way.
 
-use super::{databases, flowing, scenario};
+use super::{databases, scenario, unwrap_comments};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -77,7 +77,7 @@ fn record() -> impl Strategy<Value = RecordFact> {
                 state: if sort == 0 { RecordState::Tombstone } else { RecordState::Active },
                 is_static: sort == 1,
                 owner: Some(if sort == 2 { Ipv4Addr::new(10, 0, 1, 2) } else { SERVER }),
-                ..RecordFact::new(Cite::default(), name)
+                ..RecordFact::new(Citation::default(), name)
             }
         },
     )
@@ -118,7 +118,13 @@ fn dhcp() -> impl Strategy<Value = DhcpServerFact> {
     let scope = (subnet(), option::of(word()), options(), vec((address(), address()), 0..2))
         .prop_map(|(subnet, name, options, excluded)| {
             let ranges = vec![(subnet.network(), subnet.broadcast())];
-            ScopeFact { name, options, ranges, excluded, ..ScopeFact::new(Cite::default(), subnet) }
+            ScopeFact {
+                name,
+                options,
+                ranges,
+                excluded,
+                ..ScopeFact::new(Citation::default(), subnet)
+            }
         });
     let server =
         prop_oneof![address().prop_map(MachineRef::Address), word().prop_map(MachineRef::Name)];
@@ -156,7 +162,7 @@ fn export() -> impl Strategy<Value = Export> {
             client,
             name,
             every: SimDuration::from_hours(1),
-            at: Cite::default(),
+            at: Citation::default(),
             asks_wins: skips_dns,
             needs_wins: true,
             is_unanswered: true,
@@ -184,8 +190,8 @@ fn holds_its_records(export: &Export) -> Result<(), String> {
     let text = scenario(std::slice::from_ref(export));
     load(&winstorm::plugins(), "imported", &text, &[], &|_| Err(String::new()))
         .map_err(|it| format!("{it}\n{text}"))?;
-    let marked = flowing(text.split_once("---- Records that differ").map_or("", |it| it.1));
-    let is_marked = |name: &str| marked.contains(&format!(" {} ", flowing(name)));
+    let marked = unwrap_comments(text.split_once("---- Records that differ").map_or("", |it| it.1));
+    let is_marked = |name: &str| marked.contains(&format!(" {} ", unwrap_comments(name)));
     let mut held = databases(&text).remove(&SERVER).ok_or(format!("no server\n{text}"))?;
     for live in &export.records {
         let name = format!("{}.{}", live.name, live.scope.text());

@@ -1,11 +1,11 @@
 //! Tests the `import` command against a winstorm server on the loopback interface.
 
-use super::{databases, says};
+use super::{assert_contains_all, databases};
 use crate::loopback_support::{Client, Folder, Server, address, expect_exit};
 use std::fs;
 
 #[test]
-fn a_partner_gets_the_records_and_a_stranger_is_told_what_to_allow() {
+fn a_partner_gets_the_records_and_a_non_partner_gets_advice() {
     let (folder, [own, partner, stranger, desk]) =
         (Folder::new(), [241, 242, 243, 244].map(address));
     let server = Server::start(own, &folder, &["--partner", &partner.to_string()]);
@@ -22,21 +22,21 @@ fn a_partner_gets_the_records_and_a_stranger_is_told_what_to_allow() {
     };
     let written = || fs::read_to_string(&out).expect("a scenario");
     let windows = format!("netsh wins server {own} add partner server={stranger} type=2");
-    says(
+    assert_contains_all(
         &import(4, stranger, ""),
         &[&windows, &format!("objectClass: wreplPartner address: {stranger}")],
     );
     assert!(!out.exists());
-    says(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
+    assert_contains_all(&import(0, partner, ""), &["winstorm sweep", "--seeds 1..20"]);
     assert_eq!(databases(&written())[&own]["LEDGER<20>"], (false, [desk].into()));
-    says(&import(2, partner, ""), &["exists already"]);
+    assert_contains_all(&import(2, partner, ""), &["exists already"]);
     let shown = import(0, partner, "--force --anonymous") + &written();
     assert!(!shown.to_uppercase().contains("LEDGER"), "{shown}");
 }
 
 #[test]
 fn a_folder_stands_for_its_files() {
-    says(
+    assert_contains_all(
         &expect_exit(0, &["import", "docs/retire"].map(String::from)),
         &["press-1: nt40", "_ldap._tcp.dc._msdcs", "by = \"locator\""],
     );

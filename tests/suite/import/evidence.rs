@@ -1,8 +1,8 @@
 //! Checks that guesses and configurations do not override captured traffic.
 
-use super::{captured, file, office, says, scenario, with_plan};
+use super::{assert_contains_all, captured, file, office, scenario, with_plan};
 use crate::loopback_support::{Folder, expect_exit};
-use crate::made_up::{MadeUp, WINS};
+use crate::made_up::{SyntheticCapture, WINS};
 use winstorm_import::facts::Export;
 
 fn cut_off(text: &str, plan: &str) -> u64 {
@@ -31,11 +31,14 @@ fn the_capture_of_a_scenario_gives_its_answer_again() {
 fn a_question_without_its_answer_counts_whatever_dhcp_says() {
     let dhcp = "option netbios-node-type 1;\nsubnet 10.0.0.0 netmask 255.255.255.0 { range 10.0.0.9 10.0.0.99; }";
     let mut exports = captured(
-        &MadeUp::default().register(20, "JSMITH#03").query((20, 137), WINS, "ERP#20").pcap(),
+        &SyntheticCapture::default()
+            .register(20, "JSMITH#03")
+            .query((20, 137), WINS, "ERP#20")
+            .pcap(),
     );
     exports.insert(0, file("dhcpd.conf", dhcp));
     let text = scenario(&exports);
-    says(
+    assert_contains_all(
         &text,
         &[
             "asks WINS by c.pcap (taken), but is told not to by dhcpd.conf:2",
@@ -47,13 +50,17 @@ fn a_question_without_its_answer_counts_whatever_dhcp_says() {
 
 #[test]
 fn the_answer_says_what_it_rests_on() {
-    let near = captured(&MadeUp::default().wins(20, "ERP#20", &[30]).pcap());
-    says(
+    let near = captured(&SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap());
+    assert_contains_all(
         &scenario(&near),
         &["only WINS was seen to answer for ERP<20>, but here a broadcast may find it"],
     );
-    let without_wins = captured(&MadeUp::default().dns(20, "www.corp.example", &[30]).pcap());
-    says(&scenario(&[office(), without_wins].concat()), &["who asks for what is guessed"]);
+    let without_wins =
+        captured(&SyntheticCapture::default().dns(20, "www.corp.example", &[30]).pcap());
+    assert_contains_all(
+        &scenario(&[office(), without_wins].concat()),
+        &["who asks for what is guessed"],
+    );
 }
 
 /// Returns the exports of the documentation's example factory, except the files named in `but`.
@@ -67,25 +74,28 @@ fn of_factory(name: &str) -> String {
 }
 
 #[test]
-fn machines_that_a_capture_does_not_show_are_not_called_well() {
-    let one = captured(&MadeUp::default().wins(20, "ERP#20", &[30]).pcap());
+fn hosts_missing_from_a_capture_are_not_reported_as_unaffected() {
+    let one = captured(&SyntheticCapture::default().wins(20, "ERP#20", &[30]).pcap());
     let text = scenario(&[factory(""), one].concat());
-    says(&text, &["who asks for what is guessed for 21 machines that no capture shows"]);
+    assert_contains_all(
+        &text,
+        &["who asks for what is guessed for 21 machines that no capture shows"],
+    );
     assert!(cut_off(&text, "switch-off") >= 21, "{text}");
 }
 
 #[test]
-fn names_that_are_not_judged_are_named() {
+fn unevaluated_names_are_listed() {
     let statics = (1..=9).map(|n| {
         format!("10.20.1.2,\"SCADA{n:<10}\",32,17,0,0,0,{n},1,2147483647,1,10.20.1.{}\n", 40 + n)
     });
     let records = of_factory("records.txt") + &String::from_iter(statics);
     let text = scenario(&[factory("records.txt"), vec![file("r.txt", &records)]].concat());
-    says(&text, &["not judged since nobody asks for them here: SCADA"]);
+    assert_contains_all(&text, &["not judged since nobody asks for them here: SCADA"]);
 }
 
 #[test]
-fn a_second_domain_takes_nobody_out_of_the_first() {
+fn a_second_domain_removes_no_host_from_the_first() {
     let lab = "10.20.1.2,\"LAB            \",28,17,2,0,0,7,0,1800028756,1,10.20.1.77\n";
     let records = file("r.txt", &(of_factory("records.txt") + lab));
     let text = scenario(&[factory("records.txt"), vec![records]].concat());
@@ -93,7 +103,7 @@ fn a_second_domain_takes_nobody_out_of_the_first() {
 }
 
 #[test]
-fn who_is_shown_not_to_use_dns_is_not_helped_by_it() {
+fn a_host_seen_not_to_use_dns_is_not_helped_by_it() {
     let with = |export| cut_off(&scenario(&[vec![export], factory("")].concat()), "dns-first");
     let nas = "[global]\nnetbios name = nas\ninterfaces = 10.20.3.9/24\nwins server = 10.20.1.2\n\
                  name resolve order = wins host bcast";
@@ -105,12 +115,12 @@ fn who_is_shown_not_to_use_dns_is_not_helped_by_it() {
 }
 
 #[test]
-fn settings_and_zones_that_contradict_each_other_are_told() {
+fn contradictory_settings_and_zones_are_reported() {
     let press = of_factory("ipconfig.txt").replace("Hybrid", "Peer-Peer").replace("1.5", "1.6");
     let zone = of_factory("zone.txt").replace("( 10.20.1.2 )", "( 10.20.3.2 )");
     let stale = file("stale.txt", &of_factory("zone.txt").replace("1.10", "1.88"));
     let others = vec![stale, file("i.txt", &press), file("z.txt", &zone)];
-    says(
+    assert_contains_all(
         &scenario(&[factory("zone.txt"), others].concat()),
         &[
             "node type of 10.20.3.21: H by ipconfig.txt:2 (taken), but P by i.txt:2",
@@ -124,7 +134,7 @@ fn settings_and_zones_that_contradict_each_other_are_told() {
 }
 
 #[test]
-fn without_a_database_a_zone_tells_of_machines() {
+fn without_a_database_hosts_come_from_a_zone() {
     let text = scenario(&factory("records.txt"));
-    says(&text, &["[host.wins-a.wins]", "desk-{1..12}"]);
+    assert_contains_all(&text, &["[host.wins-a.wins]", "desk-{1..12}"]);
 }

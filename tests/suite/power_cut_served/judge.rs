@@ -7,21 +7,25 @@ const START_OPERATIONS: u64 = 30;
 
 /// Cuts the power after `stop` operations and again during the following startup, then checks what
 /// remains.
-pub(super) fn judge(setup: Setup, stop: u64, seed: u64) -> Result<(), String> {
+pub(super) fn check_power_cut(setup: Setup, stop: u64, seed: u64) -> Result<(), String> {
     let disk = Disk::new(DiskParams::default());
     disk.stop_after(stop);
     let left = run(setup, &disk);
     let now = left.as_ref().map_or(SimTime::ZERO + SimDuration::from_secs(1), |(left, _)| left.now);
-    let mut chance = Streams::new(seed).stream(&format!("cut/{stop}"));
-    disk.lose(DiskLoss::PowerCut, now, &mut chance);
+    let mut chance = RngFactory::new(seed).stream(&format!("cut/{stop}"));
+    disk.apply_loss(DiskLoss::PowerCut, now, &mut chance);
     disk.stop_after(chance.below(START_OPERATIONS));
     drop(open(&disk, setup));
-    disk.lose(DiskLoss::PowerCut, now, &mut chance);
-    judge_left(setup, &disk, left.map(|(left, _)| left))
+    disk.apply_loss(DiskLoss::PowerCut, now, &mut chance);
+    check_recovery(setup, &disk, left.map(|(left, _)| left))
 }
 
 /// Checks what a day left on the disk, which is working again.
-pub(super) fn judge_left(setup: Setup, disk: &Disk, left: Option<Left>) -> Result<(), String> {
+pub(super) fn check_recovery(
+    setup: Setup,
+    disk: &Disk,
+    left: Option<RunState>,
+) -> Result<(), String> {
     let store = open(disk, setup).map_err(|error| format!("does not open: {error}"))?;
     let loaded = store.load().map_err(|error| format!("cannot be read: {error}"))?;
     let Some(left) = left else { return Ok(()) };
@@ -30,7 +34,7 @@ pub(super) fn judge_left(setup: Setup, disk: &Disk, left: Option<Left>) -> Resul
     restarted(setup, disk, store, left)
 }
 
-fn nothing_promised_is_missing(left: &Left, loaded: &LoadedStore) -> Result<(), String> {
+fn nothing_promised_is_missing(left: &RunState, loaded: &LoadedStore) -> Result<(), String> {
     let held: BTreeMap<_, _> = loaded.records.iter().map(|record| (record.name, record)).collect();
     for (name, history) in &left.histories {
         let found = held.get(name).map(|&record| record.clone());
@@ -45,7 +49,7 @@ fn nothing_promised_is_missing(left: &Left, loaded: &LoadedStore) -> Result<(), 
     }
 }
 
-fn backup_is_absent_or_complete(disk: &Disk, left: &Left) -> Result<(), String> {
+fn backup_is_absent_or_complete(disk: &Disk, left: &RunState) -> Result<(), String> {
     if !disk.exists("backup") {
         return match left.backups {
             0 => Ok(()),
@@ -61,9 +65,9 @@ fn backup_is_absent_or_complete(disk: &Disk, left: &Left) -> Result<(), String> 
 }
 
 /// Restarts the server, lets both servers replicate, and compares them.
-fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: Left) -> Result<(), String> {
-    let setup = Setup { planted: Planted::Nothing, ..setup };
-    let blank = WinsServer::new(config(SUBJECT, setup.commit), chance(SUBJECT));
+fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: RunState) -> Result<(), String> {
+    let setup = Setup { injected_bug: InjectedBug::Nothing, ..setup };
+    let blank = WinsServer::new(config(SUBJECT, setup.commit), rng(SUBJECT));
     let mut world = World {
         setup,
         disk: disk.clone(),
@@ -71,22 +75,22 @@ fn restarted(setup: Setup, disk: &Disk, store: WinsStore, left: Left) -> Result<
         servers: [blank, left.partner],
         now: left.now + SimDuration::from_secs(60),
         partner_tickets: left.partner_tickets,
-        carried: VecDeque::new(),
+        in_flight: VecDeque::new(),
         ends: BTreeMap::new(),
         accepted: 1000,
         histories: BTreeMap::new(),
         held: Vec::new(),
-        given_out: VersionId::ZERO,
+        highest_version: VersionId::ZERO,
         backups: 0,
         commits: 0,
-        moving: None,
+        running_checkpoint: None,
     };
     world.break_streams();
     world.start_subject().ok_or("the disk works again")?;
     world.register(0, 99);
     let table = &world.servers[0].core().names;
     let fresh = table.get(&name("PC-0-99"), &ScopeId::none()).ok_or("nothing is registered")?;
-    if fresh.version <= left.given_out {
+    if fresh.version <= left.highest_version {
         return Err(format!("version {} is used again", fresh.version));
     }
     world.register(1, 99);

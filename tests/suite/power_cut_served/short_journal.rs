@@ -53,7 +53,7 @@ fn a_full_disk_loses_nothing_that_was_answered() {
             disk.program_stopped();
             disk.set_full(false);
             let setup = Setup { full_after: None, ..setup };
-            let verdict = judge_left(setup, &disk, Some(left));
+            let verdict = check_recovery(setup, &disk, Some(left));
             assert_eq!(verdict, Ok(()), "{setup:?}, full after commit {full_after}");
         }
     }

@@ -12,9 +12,9 @@ use winstorm_browser::wire::browse::{
 use winstorm_browser::wire::datagram;
 use winstorm_browser::wire::datagram::peek_destination;
 use winstorm_browser::wire::mailslot::MailslotWrite;
-use winstorm_import::traffic::Duplicates;
+use winstorm_import::traffic::DuplicateFilter;
 use winstorm_wire::name_service::{NamePacket, Opcode};
-use winstorm_wire::{Captured, NetbiosName, Suffix, name_service};
+use winstorm_wire::{NetbiosName, SniffedPacket, Suffix, name_service};
 
 pub const REGISTRATION: &str = "broadcasts of a registration";
 pub const RELEASE: &str = "broadcasts of a release";
@@ -28,12 +28,12 @@ const GRAIN_MS: u64 = 250;
 pub type Habits = BTreeMap<(&'static str, &'static str), BTreeMap<String, usize>>;
 
 /// The behaviors of one sender, with one entry per occurrence.
-type Seen = Vec<(&'static str, String)>;
+type Occurrences = Vec<(&'static str, String)>;
 
 /// Adds the behaviors in a capture to `habits`.
-pub fn count(packets: &[Captured], habits: &mut Habits) {
-    let mut by_sender: BTreeMap<_, Vec<&Captured>> = BTreeMap::new();
-    let mut duplicates = Duplicates::default();
+pub fn count(packets: &[SniffedPacket], habits: &mut Habits) {
+    let mut by_sender: BTreeMap<_, Vec<&SniffedPacket>> = BTreeMap::new();
+    let mut duplicates = DuplicateFilter::default();
     for packet in packets.iter().filter(|it| it.tcp.is_none() && !duplicates.is_repeated(it)) {
         by_sender.entry(*packet.from.ip()).or_default().push(packet);
     }
@@ -64,8 +64,8 @@ fn system_of(said: ServerAnnouncement<'_>) -> Option<&'static str> {
 }
 
 fn frames<'a>(
-    sent: &[&'a Captured<'a>],
-) -> impl Iterator<Item = (&'a Captured<'a>, NetbiosName, BrowseFrame<'a>)> {
+    sent: &[&'a SniffedPacket<'a>],
+) -> impl Iterator<Item = (&'a SniffedPacket<'a>, NetbiosName, BrowseFrame<'a>)> {
     let datagrams = sent.iter().filter(|packet| packet.has_port(datagram::PORT));
     datagrams
         .filter_map(|&packet| peek_frame(&packet.payload).map(|(to, frame)| (packet, to, frame)))
@@ -92,7 +92,7 @@ fn rhythm<T>(run: &[(WallTime, T)]) -> String {
     }
 }
 
-fn of_names(sent: &[&Captured]) -> Seen {
+fn of_names(sent: &[&SniffedPacket]) -> Occurrences {
     let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for captured in sent.iter().filter(|packet| packet.has_port(name_service::PORT)) {
         let Ok(packet) = NamePacket::decode(&captured.payload) else { continue };
@@ -108,7 +108,7 @@ fn of_names(sent: &[&Captured]) -> Seen {
             by_name.entry((habit, question.name)).or_default().push((captured.time, said));
         }
     }
-    let mut seen = Seen::new();
+    let mut seen = Occurrences::new();
     for ((habit, _), all) in by_name {
         for run in series(&all, 3) {
             let (flags, ttl) = run[run.len() - 1].1;
@@ -118,8 +118,8 @@ fn of_names(sent: &[&Captured]) -> Seen {
     seen
 }
 
-fn of_announcements(sent: &[&Captured]) -> Seen {
-    let (mut seen, mut periods) = (Seen::new(), Vec::new());
+fn of_announcements(sent: &[&SniffedPacket]) -> Occurrences {
+    let (mut seen, mut periods) = (Occurrences::new(), Vec::new());
     for (packet, _, frame) in frames(sent) {
         let BrowseFrame::HostAnnouncement(said) = frame else { continue };
         let (_, data) = peek_destination(&packet.payload).expect("a frame was read");
@@ -139,7 +139,7 @@ fn of_announcements(sent: &[&Captured]) -> Seen {
     seen
 }
 
-fn of_elections(sent: &[&Captured]) -> Seen {
+fn of_elections(sent: &[&SniffedPacket]) -> Occurrences {
     let (mut searches, mut stands) = (Vec::new(), Vec::new());
     for (packet, to, frame) in frames(sent) {
         match frame {

@@ -17,11 +17,11 @@ use winstorm_wire::name_service::{NamePacket, TYPE_NB, TYPE_NBSTAT};
 
 /// The decoded contents of a packet.
 #[derive(Default)]
-pub struct Meaning {
+pub struct Dissection {
     /// The values by tshark field name. Numbers are decimal.
     pub fields: BTreeMap<&'static str, Vec<String>>,
     /// The packet's kind and any peculiarities.
-    pub remarks: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 pub type Read = Result<(), Box<dyn Error>>;
@@ -40,7 +40,7 @@ fn shown(name: &NetbiosName) -> String {
     format!("{}<{:02x}>", base.trim_end(), name.suffix().0)
 }
 
-impl Meaning {
+impl Dissection {
     fn has(&mut self, field: &'static str, value: impl ToString) {
         self.fields.entry(field).or_default().push(value.to_string());
     }
@@ -49,8 +49,8 @@ impl Meaning {
         self.has(field, String::from_utf8_lossy(bytes));
     }
 
-    pub fn remark(&mut self, is_so: bool, words: &str) {
-        self.remarks.extend(is_so.then(|| words.to_string()));
+    pub fn note_if(&mut self, is_so: bool, words: &str) {
+        self.notes.extend(is_so.then(|| words.to_string()));
     }
 
     pub fn name_service(&mut self, bytes: &[u8]) -> Read {
@@ -76,10 +76,10 @@ impl Meaning {
             }
         }
         let uncounted = packet.answer.is_some() && !packet.answer_is_counted;
-        self.remark(uncounted, "kept: a record that the header does not count");
+        self.note_if(uncounted, "kept: a record that the header does not count");
         let twice = packet.additional.as_ref().is_some_and(|record| record.name.is_some());
-        self.remark(twice, "kept: the name written out twice");
-        self.remark(!packet.trailing.is_empty(), "kept: bytes behind the last record");
+        self.note_if(twice, "kept: the name written out twice");
+        self.note_if(!packet.trailing.is_empty(), "kept: bytes behind the last record");
         same(bytes, |out| packet.encode(out))
     }
 
@@ -90,12 +90,12 @@ impl Meaning {
         self.has("nbdgm.node_type", packet.flags.node_type().bits());
         self.has("nbdgm.src.ip", packet.source.ip());
         self.has("nbdgm.src.port", packet.source.port());
-        self.remark(packet.source.port() == 0, "kept: source port 0");
+        self.note_if(packet.source.port() == 0, "kept: source port 0");
         let DatagramBody::Whole { kind, length_counts_header, section } = packet.body else {
-            self.remark(true, "fragments, errors and queries");
+            self.note_if(true, "fragments, errors and queries");
             return Ok(());
         };
-        self.remark(length_counts_header, "kept: a length that counts the header");
+        self.note_if(length_counts_header, "kept: a length that counts the header");
         self.has("nbdgm.type", kind as u8);
         self.has("nbdgm.source_name", shown(&section.from.0));
         self.has("nbdgm.destination_name", shown(&section.to.0));
@@ -111,15 +111,15 @@ impl Meaning {
         self.has("smb.dc", write.data.len());
         let ours = [Plain, NtBrowser, NtServer, NtProgram];
         let ours = ours.map(|style| MailslotWrite::new(style, write.name, write.data));
-        self.remark(!ours.contains(&write), "kept: an envelope that no profile of ours writes");
+        self.note_if(!ours.contains(&write), "kept: an envelope that no profile of ours writes");
         let read = BrowseFrame::decode_with_trailing(write.name, write.data);
         if read == Err(BrowseFrameError::OtherMailslot) {
-            self.remark(true, "messages to other mailslots, read as far as the mailslot");
+            self.note_if(true, "messages to other mailslots, read as far as the mailslot");
             return Ok(());
         }
         let (frame, trailing) = read?;
-        self.remark(true, &format!("frames: {:?}", frame.kind()));
-        self.remark(!trailing.is_empty(), "kept: bytes behind the frame");
+        self.note_if(true, &format!("frames: {:?}", frame.kind()));
+        self.note_if(!trailing.is_empty(), "kept: bytes behind the frame");
         self.frame(frame);
         same(&write.data[..write.data.len() - trailing.len()], |out| frame.encode(out))
     }
@@ -168,11 +168,11 @@ impl Meaning {
         self.has("browser.os_minor", said.os_version[1]);
         self.has("browser.server_type", said.server_type.0);
         self.text(last_field, said.comment);
-        self.remark(
+        self.note_if(
             PaddedName::new(said.name.text()) != said.name,
             "kept: old memory behind a name",
         );
-        self.remark(said.name.text().len() == 16, "kept: a name of 16 bytes without NUL");
+        self.note_if(said.name.text().len() == 16, "kept: a name of 16 bytes without NUL");
     }
 
     pub fn replication(&mut self, bytes: &[u8]) -> Read {
@@ -194,14 +194,17 @@ impl Meaning {
             RecordsResponse(records) => {
                 let ours = Message::records_response(0, records.clone());
                 let differs = ours.padding.len() != message.padding.len();
-                self.remark(differs, "kept: an answer of another length than ours");
-                self.remark(records.is_empty(), "answers without records");
+                self.note_if(differs, "kept: an answer of another length than ours");
+                self.note_if(records.is_empty(), "answers without records");
                 records.iter().for_each(|record| self.record(record));
             }
         }
-        self.remark(true, "messages");
-        self.remark(message.reserved != HEADER_RESERVED, "kept: old memory in the second word");
-        self.remark(message.padding.iter().any(|&b| b != 0), "kept: old memory behind the message");
+        self.note_if(true, "messages");
+        self.note_if(message.reserved != HEADER_RESERVED, "kept: old memory in the second word");
+        self.note_if(
+            message.padding.iter().any(|&b| b != 0),
+            "kept: old memory behind the message",
+        );
         same(bytes, |out| message.encode(out))
     }
 
@@ -215,14 +218,14 @@ impl Meaning {
 
     fn record(&mut self, record: &ReplicaRecord) {
         use ReplicaAddresses::*;
-        self.remark(true, "records");
+        self.note_if(true, "records");
         self.has("winsrepl.name_len", record.name_len());
         self.has("winsrepl.name_flags", record.flags());
         self.has("winsrepl.name_version_id", record.version);
         match &record.addresses {
             Unique(address) | NormalGroup(address) => self.has("winsrepl.ip_address", address),
             SpecialGroup(members) | Multihomed(members) => {
-                self.remark(members.is_empty(), "records without addresses");
+                self.note_if(members.is_empty(), "records without addresses");
                 members.iter().for_each(|member| self.has("winsrepl.ip_address", member.address));
             }
         }

@@ -1,8 +1,8 @@
 //! Reads captures of simulated runs in the same way as captures of real networks.
 
 use super::habits::{ELECTION, Habits, PERIODS, REGISTRATION, RELEASE};
-use super::{Remarks, captures, check, habits, packets_of, say_skipped};
-use crate::captures_of_scenarios::{by_interface, dissect, tshark_is_there};
+use super::{NoteCounts, captures, check, habits, packets_of, print_skipped};
+use crate::captures_of_scenarios::{by_interface, dissect, tshark_is_installed};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use winstorm_browser::wire::browse::FrameKind;
@@ -28,10 +28,11 @@ fn our_habits() -> Habits {
 
 #[test]
 fn tshark_decodes_every_kind_of_frame_and_the_sessions_of_a_run() {
-    if !tshark_is_there() {
-        return say_skipped("tshark is not installed, no frame of a run was read");
+    if !tshark_is_installed() {
+        return print_skipped("tshark is not installed, no frame of a run was read");
     }
-    let (folder, mut remarks) = (tempfile::tempdir().expect("a temporary folder"), Remarks::new());
+    let (folder, mut remarks) =
+        (tempfile::tempdir().expect("a temporary folder"), NoteCounts::new());
     let capture = capture_of("every-frame", &[], folder.path());
     assert_eq!(check(&capture, &mut remarks), [""; 0]);
     for kind in FrameKind::ALL {

@@ -3,8 +3,8 @@
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{
-    By, ExpectationResult, Expected, FaultSpan, Histogram, Measure, NotableEvent, PacketsHit,
-    RunResult, Series, Verdict,
+    EventOrigin, ExpectationKind, ExpectationResult, FaultSpan, Histogram, Metric, NotableEvent,
+    PacketsHit, RunResult, Series, Verdict,
 };
 
 const DAY: f64 = 86_400.0;
@@ -12,9 +12,9 @@ const NINE: f64 = 32_400.0;
 const HALF_PAST: f64 = 34_200.0;
 
 /// A small generator of numbers from 0 to 1. It is defined here so that the sample never changes.
-struct Dice(u64);
+struct SampleRng(u64);
 
-impl Dice {
+impl SampleRng {
     fn next(&mut self) -> f64 {
         self.0 =
             self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -24,7 +24,7 @@ impl Dice {
 
 /// Returns the synthetic result.
 pub fn failover() -> RunResult {
-    let mut dice = Dice(7);
+    let mut dice = SampleRng(7);
     RunResult {
         labels: Default::default(),
         scenario: "scenarios/wins/primary-failover.toml".into(),
@@ -38,7 +38,7 @@ pub fn failover() -> RunResult {
         epoch_unix_s: 0,
         sim_time: SimDuration::from_hours(24),
         expectations: expectations(),
-        measures: measures(),
+        metrics: metrics(),
         series: series(&mut dice),
         histograms: histograms(&mut dice),
         faults: vec![FaultSpan {
@@ -46,12 +46,12 @@ pub fn failover() -> RunResult {
             from: NINE,
             until: HALF_PAST,
             hit: "wins-a".into(),
-            is_in_vain: false,
+            had_no_effect: false,
             packets: Some(PacketsHit { how: "stopped", count: 1234 }),
         }],
         notable: notable(),
         notable_left_out: 0,
-        remarks: Vec::new(),
+        warnings: Vec::new(),
         notes: Vec::new(),
         host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
         ..RunResult::default()
@@ -60,9 +60,9 @@ pub fn failover() -> RunResult {
 
 fn expectations() -> Vec<ExpectationResult> {
     let one = |name: &str, verdict, detail: &str| ExpectationResult {
-        breach: None,
+        violation: None,
         name: name.into(),
-        kind: Expected::Always,
+        kind: ExpectationKind::Always,
         verdict,
         detail: detail.into(),
     };
@@ -78,8 +78,8 @@ fn expectations() -> Vec<ExpectationResult> {
     ]
 }
 
-fn measures() -> Vec<Measure> {
-    let one = |name: &str, unit: &str, v: f64| Measure {
+fn metrics() -> Vec<Metric> {
+    let one = |name: &str, unit: &str, v: f64| Metric {
         name: name.into(),
         unit: unit.into(),
         n: 1,
@@ -90,7 +90,7 @@ fn measures() -> Vec<Measure> {
         max: v,
         dispersion: None,
     };
-    let many = |name: &str, unit: &str, n, [min, p50, p90, p99, max]: [f64; 5]| Measure {
+    let many = |name: &str, unit: &str, n, [min, p50, p90, p99, max]: [f64; 5]| Metric {
         name: name.into(),
         unit: unit.into(),
         n,
@@ -119,7 +119,7 @@ fn line(chart: &str, line: &str, unit: &str, steps: bool, points: Vec<(f64, f64)
     Series { chart: chart.into(), line: line.into(), unit: unit.into(), steps, points }
 }
 
-fn series(dice: &mut Dice) -> Vec<Series> {
+fn series(dice: &mut SampleRng) -> Vec<Series> {
     let window = 60.0;
     let windows = || (1..=1440).map(|i| f64::from(i) * window);
     let north: Vec<(f64, f64)> = windows()
@@ -169,7 +169,7 @@ fn series(dice: &mut Dice) -> Vec<Series> {
     ]
 }
 
-fn histograms(dice: &mut Dice) -> Vec<Histogram> {
+fn histograms(dice: &mut SampleRng) -> Vec<Histogram> {
     let mut lags = |low: f64, high: f64, n: usize| {
         let mut values: Vec<f64> = (0..n).map(|_| low + (high - low) * dice.next()).collect();
         values.sort_by(f64::total_cmp);
@@ -193,7 +193,7 @@ fn notable() -> Vec<NotableEvent> {
         at: SimTime((secs * 1e9) as u64),
         who: who.into(),
         what: what.into(),
-        by: By::Host,
+        by: EventOrigin::Host,
     };
     vec![
         at(30.0, "desk-1", "first name registered"),

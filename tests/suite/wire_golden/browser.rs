@@ -96,7 +96,7 @@ fn of_nmbd() -> [Sample; 11] {
 #[rustfmt::skip]
 fn of_windows() -> [Sample; 8] {
     use MailslotStyle::*;
-    let [b, h] = [NodeType::B, NodeType::H].map(DatagramFlags::of);
+    let [b, h] = [NodeType::B, NodeType::H].map(DatagramFlags::for_node_type);
     [
         ("nt4_host_announcement", DatagramFlags::NT4, NtServer, "CORP#1D",
             HostAnnouncement(announcement(b"DESK7", 0x0001_1003, 720))),
@@ -208,7 +208,7 @@ fn a_frame_of_any_kind_that_is_cut_short_is_an_error_in_each_layer() {
 }
 
 #[test]
-fn damage_is_told_in_words() {
+fn damage_is_described() {
     fn read(bytes: &[u8]) -> Result<(), Box<dyn std::error::Error>> {
         DatagramPacket::decode(bytes)?;
         let write = MailslotWrite::decode(&bytes[WRITE_AT..])?;

@@ -1,6 +1,6 @@
 //! Hand-written golden bytes of every kind of message between cluster nodes.
 
-use super::samples::spelled;
+use super::samples::parse_hex;
 use std::collections::BTreeSet;
 use winstorm_base::SimTime;
 use winstorm_cluster::wire::*;
@@ -25,13 +25,13 @@ pub fn golden(code: u8, body: &[u8]) -> Vec<u8> {
 const NODE: NodeId = NodeId(3);
 const ORIGIN: UpdateOrigin = UpdateOrigin { node: NodeId(2), start: 7, number: 9 };
 const PAUSED: Update = Update::NodePaused { node: NODE, paused: true };
-const NUMBERED: Numbered = Numbered { sequence: 5, origin: ORIGIN, update: PAUSED };
+const NUMBERED: SequencedUpdate = SequencedUpdate { sequence: 5, origin: ORIGIN, update: PAUSED };
 
 /// Golden bytes, and a function that decodes and re-encodes bytes of their type.
 #[derive(Clone, Debug)]
 pub struct Sample {
     pub bytes: Vec<u8>,
-    pub again: fn(&[u8]) -> Decoded<Vec<u8>>,
+    pub again: fn(&[u8]) -> DecodeResult<Vec<u8>>,
 }
 
 /// Checks values against their bytes in both directions. With `every`, also checks that each
@@ -44,7 +44,7 @@ macro_rules! samples {
     }};
     ($type:ident: $($value:expr => $digits:expr,)*) => {
         vec![$({
-            let (value, bytes): ($type, _) = ($value, spelled(&$digits));
+            let (value, bytes): ($type, _) = ($value, parse_hex(&$digits));
             assert_eq!(value.to_bytes(), bytes, "{value:?}");
             assert_eq!($type::decode(&bytes), Ok(value));
             Sample { bytes, again: |bytes| $type::decode(bytes).map(|value| value.to_bytes()) }
@@ -77,7 +77,8 @@ fn datagrams() -> Vec<Sample> {
         row_nodes: 5,
         rows: vec![1, 6],
     };
-    let segment = Segment { sequence: 4, ack: 3, also: 2, kind: 1, flags: 1, bytes: b"abc" };
+    let segment =
+        Segment { sequence: 4, ack: 3, selective_ack: 2, kind: 1, flags: 1, bytes: b"abc" };
     assert!(segment.is_last());
     let samples = samples! { Packet:
         packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })

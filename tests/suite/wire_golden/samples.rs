@@ -27,11 +27,11 @@ pub fn folder() -> PathBuf {
 pub fn golden(file: &str) -> Vec<u8> {
     let path = folder().join(file).with_extension("hex");
     let text = std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()));
-    spelled(&text)
+    parse_hex(&text)
 }
 
 /// Parses text in the format of the golden files.
-pub fn spelled(text: &str) -> Vec<u8> {
+pub fn parse_hex(text: &str) -> Vec<u8> {
     let digits: Vec<u8> = text
         .lines()
         .flat_map(|line| line.split('#').next().unwrap_or("").chars())

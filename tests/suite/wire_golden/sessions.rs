@@ -5,11 +5,11 @@ use super::samples;
 use crate::fuzzing::corpus::bytes_of;
 use winstorm_base::{Outbox, SimDuration, SimTime};
 use winstorm_browser::fetch::*;
-use winstorm_browser::wire::browse::{ServerType, name_of};
+use winstorm_browser::wire::browse::{ServerType, to_netbios_name};
 use winstorm_wire::Suffix;
 
 /// The lists that winstorm held when smbclient's session was recorded.
-struct Recorded;
+struct RecordedLists;
 
 fn entry<'a>(name: &'a str, os_version: [u8; 2], bits: u32, comment: &'a str) -> ServerEntry<'a> {
     ServerEntry {
@@ -20,7 +20,7 @@ fn entry<'a>(name: &'a str, os_version: [u8; 2], bits: u32, comment: &'a str) ->
     }
 }
 
-impl ListSource for Recorded {
+impl ListSource for RecordedLists {
     fn list(
         &self,
         _: u8,
@@ -48,7 +48,7 @@ fn replay(
     let text = std::fs::read_to_string(samples::folder().join("sessions").join(file)).expect(file);
     let messages = Vec::from_iter(text.split("\n\n").map(bytes_of));
     let side = |is_server: bool| messages.iter().skip(is_server.into()).step_by(2);
-    let name = |text: &str| name_of(text.as_bytes(), Suffix::WORKSTATION);
+    let name = |text: &str| to_netbios_name(text.as_bytes(), Suffix::WORKSTATION);
     let (now, timeout) = (SimTime::ZERO, SimDuration::from_secs(9));
     let profile = SessionProfile {
         smb1: true,
@@ -62,7 +62,7 @@ fn replay(
         let question = |types| ListQuestion { types, domain: Some(name("BENCH")) };
         let questions = [ServerType::ALL, ServerType::DOMAIN_ENUM].map(question).into();
         let order =
-            FetchOrder { request: 1, adapter: 0, server, address: [10; 4].into(), questions };
+            FetchRequest { request: 1, adapter: 0, server, address: [10; 4].into(), questions };
         sessions.fetch(order, now, &mut out);
     }
     let (stream, first) = match out.items.pop() {
@@ -72,7 +72,7 @@ fn replay(
     let theirs =
         side(server.is_some()).flat_map(|message| message.chunks(1)).map(SessionEvent::Data);
     for event in [first].into_iter().chain(theirs) {
-        sessions.stream(stream, event, &Recorded, now, &mut out);
+        sessions.stream(stream, event, &RecordedLists, now, &mut out);
     }
     let (mut ours, mut fetched) = (side(server.is_none()), None);
     for output in std::mem::take(&mut out.items) {

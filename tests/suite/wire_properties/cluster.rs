@@ -48,7 +48,14 @@ fn with_body(choice: u8, words: [u64; 3], regroup: Regroup, bytes: &[u8]) -> Clu
         7 => ClusterBody::Refusal { error: ClusterError(a as u32) },
         8 => {
             let (kind, flags) = (a as u8, b as u8);
-            ClusterBody::Segment(Segment { sequence: a, ack: b, also: c, kind, flags, bytes })
+            ClusterBody::Segment(Segment {
+                sequence: a,
+                ack: b,
+                selective_ack: c,
+                kind,
+                flags,
+                bytes,
+            })
         }
         9 => ClusterBody::ShutsDown { epoch: a },
         _ => ClusterBody::Unknown { code: 11 + choice % 200, bytes },
@@ -164,7 +171,7 @@ proptest! {
     }
 }
 
-fn somebody() -> impl Strategy<Value = Option<NodeId>> {
+fn optional_node() -> impl Strategy<Value = Option<NodeId>> {
     any::<u8>().prop_map(|number| (number != 0).then_some(NodeId(number)))
 }
 
@@ -185,10 +192,10 @@ proptest! {
     #[test]
     fn messages_of_global_updates_survive(
         (node, start, number, sequence, epoch) in any::<(u8, u32, u32, u64, u64)>(),
-        (update, result, locker, count) in (update(), result(), somebody(), 0..3usize),
+        (update, result, locker, count) in (update(), result(), optional_node(), 0..3usize),
     ) {
         let origin = UpdateOrigin { node: NodeId(node), start, number };
-        let what = Numbered { sequence, origin, update: update.clone() };
+        let what = SequencedUpdate { sequence, origin, update: update.clone() };
         survive! { UpdateMessage:
             UpdateMessage::Ask { origin, update },
             UpdateMessage::Answer { start, number, result },
@@ -206,7 +213,7 @@ proptest! {
     #[test]
     fn messages_about_groups_survive(
         (request, id, key, sets, vacant) in any::<(u32, u16, Vec<u8>, [u64; 3], bool)>(),
-        (task, to, result) in (select(OwnerTask::CODES), somebody(), result()),
+        (task, to, result) in (select(OwnerTask::CODES), optional_node(), result()),
         failovers in vec(any::<u64>().prop_map(SimTime), 0..4),
     ) {
         let what = OwnerRequest { task: OwnerTask::decode(&[task])?, id, to, key };
@@ -234,7 +241,7 @@ proptest! {
     fn messages_of_a_join_survive_and_a_cut_snapshot_does_not(
         (epoch, sequence, [hive, updates, failover]) in any::<(u64, u64, [Vec<u8>; 3])>(),
         members in vec((any::<u8>().prop_map(NodeId), any::<u64>()), 1..=64),
-        (quorum_owner, result) in (somebody(), result()),
+        (quorum_owner, result) in (optional_node(), result()),
     ) {
         let snapshot = Snapshot { hive, updates, failover, quorum_owner };
         let (bytes, (joiner, incarnation)) = (&snapshot.to_bytes(), members[0]);

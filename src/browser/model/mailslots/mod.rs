@@ -12,39 +12,41 @@ mod words;
 pub(super) use service::addressees;
 
 use service::MailslotProgram;
-use watch::DatagramWatch;
+use watch::DatagramCollector;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Plan, Protocol, RawWorld, Setup, Watching};
+use winstorm_scenario::{Instrumentation, Plan, Plugin, Setup, WorldBuilder};
 use winstorm_wire::NameError;
-use witness::DatagramWitness;
+use witness::DatagramOracle;
 use words::PlannedDatagram;
 
 /// The plugin for mailslot datagrams.
-pub static MAILSLOTS: Protocol = Protocol {
+pub static MAILSLOTS: Plugin = Plugin {
     steps: words::STEPS,
     conditions: words::CONDITIONS,
-    other_words: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
+    aliases: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
     setup: Some(&MailslotSetup),
     checks: &[words::check],
-    watching: Watching {
-        witness: |plan| MailslotSetup.is_in(plan).then(|| Box::new(DatagramWitness) as _),
-        watcher: |plan| MailslotSetup.is_in(plan).then(|| Box::<DatagramWatch>::default() as _),
-        measures: &[(Heading::Clients, watch::MEASURES)],
+    instrumentation: Instrumentation {
+        oracle: |plan| MailslotSetup.is_used_by(plan).then(|| Box::new(DatagramOracle) as _),
+        collector: |plan| {
+            MailslotSetup.is_used_by(plan).then(|| Box::<DatagramCollector>::default() as _)
+        },
+        metrics: &[(Heading::Clients, watch::MEASURES)],
         ranks: &[("datagrams.", Rank::First(25))],
-        ..Watching::NOTHING
+        ..Instrumentation::EMPTY
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };
 
 struct MailslotSetup;
 
 impl Setup for MailslotSetup {
-    fn is_in(&self, plan: &Plan) -> bool {
+    fn is_used_by(&self, plan: &Plan) -> bool {
         !plan.parts.of::<PlannedDatagram>().is_empty()
     }
 
-    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         if raw.plan.parts.of::<PlannedDatagram>().is_empty() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
 //! service per adapter.
 
-use super::watch::DatagramNews;
+use super::watch::DatagramProtocolEvent;
 use crate::datagram::{
     DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
 };
@@ -12,7 +12,9 @@ use winstorm_base::{Machine, Outbox, SimTime};
 use winstorm_netbios::nbt::NbtProfile;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
-use winstorm_sim::{Adapter, Addressees, Death, Desk, Ear, Heard, HostNotice, Service, Topic};
+use winstorm_sim::{
+    Adapter, Addressees, HostContext, HostNotice, Received, Service, StopKind, Subscription, Topic,
+};
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -34,7 +36,7 @@ pub(super) struct MailslotProgram {
     settings: Option<(ScopeId, NodeType)>,
     endpoints: Vec<(Adapter, DatagramService)>,
     /// The message just received, held while NetBT checks that this host owns the destination name.
-    arrived: Option<DatagramNews>,
+    arrived: Option<DatagramProtocolEvent>,
 }
 
 /// Returns the receivers of a packet on port 138, or `None` if it is not for this program.
@@ -57,7 +59,7 @@ impl MailslotProgram {
     }
 
     /// Sends a message to the holders of the name `to`.
-    pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], desk: &mut Desk<'_>) {
+    pub(super) fn send(&mut self, to: NetbiosName, message: &[u8], desk: &mut HostContext<'_>) {
         let write = MailslotWrite::new(MailslotStyle::NtProgram, MAILSLOT, message);
         let (from, route) = (self.computer, DatagramRoute::Resolve);
         for at in 0..self.endpoints.len() {
@@ -65,32 +67,38 @@ impl MailslotProgram {
         }
     }
 
-    fn open(&mut self, settings: (ScopeId, NodeType), desk: &mut Desk<'_>) {
+    fn open(&mut self, settings: (ScopeId, NodeType), desk: &mut HostContext<'_>) {
         self.close(desk);
-        let profile = DatagramProfile { flags: DatagramFlags::of(settings.1), ..self.profile };
+        let profile =
+            DatagramProfile { flags: DatagramFlags::for_node_type(settings.1), ..self.profile };
         for adapter @ (_, on, address) in Vec::from_iter(desk.adapters()) {
-            desk.listen(on, PORT, TOPIC, Ear::Member);
+            desk.listen(on, PORT, TOPIC, Subscription::Member);
             let service = DatagramService::new(profile, address, settings.0.clone(), 1);
             self.endpoints.push((adapter, service));
         }
         self.settings = Some(settings);
     }
 
-    fn close(&mut self, desk: &mut Desk<'_>) {
+    fn close(&mut self, desk: &mut HostContext<'_>) {
         self.settings = None;
         for ((_, on, _), _) in self.endpoints.drain(..) {
-            desk.listen(on, PORT, TOPIC, Ear::Deaf);
+            desk.listen(on, PORT, TOPIC, Subscription::Unsubscribed);
         }
     }
 
-    fn feed(&mut self, at: usize, input: DatagramInput<'_>, desk: &mut Desk<'_>) {
+    fn feed(&mut self, at: usize, input: DatagramInput<'_>, desk: &mut HostContext<'_>) {
         let Some((_, service)) = self.endpoints.get_mut(at) else { return };
         let mut out = Outbox::default();
         service.handle(input, desk.now(), &mut out);
-        self.act(at, &out, desk);
+        self.apply_outputs(at, &out, desk);
     }
 
-    fn act(&mut self, at: usize, out: &Outbox<DatagramOutput>, desk: &mut Desk<'_>) {
+    fn apply_outputs(
+        &mut self,
+        at: usize,
+        out: &Outbox<DatagramOutput>,
+        desk: &mut HostContext<'_>,
+    ) {
         let ((interface, on, address), adapter) = (self.endpoints[at].0, at as u8);
         let header = |to| PacketHeader::udp(SocketAddrV4::new(address, PORT), to);
         for output in &out.items {
@@ -99,11 +107,13 @@ impl MailslotProgram {
                     let to = SocketAddrV4::new(desk.broadcast_of(on), PORT);
                     desk.send(interface, &header(to), out.bytes(bytes));
                 }
-                DatagramOutput::Send { to, bytes } if desk.way_to(*to.ip()).0 == interface => {
+                DatagramOutput::Send { to, bytes }
+                    if desk.adapter_toward(*to.ip()).0 == interface =>
+                {
                     desk.send(interface, &header(to), out.bytes(bytes));
                 }
                 DatagramOutput::NotSent { to, why } if at == 0 => {
-                    desk.tell_news(DatagramNews::NotSent(to, why));
+                    desk.emit_event(DatagramProtocolEvent::NotSent(to, why));
                 }
                 // Every adapter broadcasts, but unicasts and failure reports happen once per host.
                 DatagramOutput::Send { .. } | DatagramOutput::NotSent { .. } => {}
@@ -114,26 +124,29 @@ impl MailslotProgram {
                 DatagramOutput::Delivered(message) => {
                     let (from, to, bytes) =
                         (message.from, message.to, out.bytes(message.data).len());
-                    self.arrived = Some(DatagramNews::Received { from, to, bytes });
+                    self.arrived = Some(DatagramProtocolEvent::Received { from, to, bytes });
                     desk.notify(HostNotice::NameCall(NameCall::Holds { name: to, adapter }));
                 }
-                DatagramOutput::Discarded(why) => desk.tell_news(DatagramNews::Discarded(why)),
+                DatagramOutput::Discarded(why) => {
+                    desk.emit_event(DatagramProtocolEvent::Discarded(why))
+                }
             }
         }
     }
 }
 
 impl Service for MailslotProgram {
-    fn hears(&self, port: u16) -> bool {
+    fn listens_on(&self, port: u16) -> bool {
         port == PORT
     }
 
-    fn takes(&self, port: u16, payload: &[u8]) -> bool {
-        self.hears(port) && addressees(payload).is_some()
+    fn accepts_datagram(&self, port: u16, payload: &[u8]) -> bool {
+        self.listens_on(port) && addressees(payload).is_some()
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
-        let address = if heard.broadcast { desk.heard_at(heard)?.2 } else { *heard.to.ip() };
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
+        let address =
+            if heard.broadcast { desk.receiving_adapter(heard)?.2 } else { *heard.to.ip() };
         let at = self.endpoints.iter().position(|(adapter, _)| adapter.2 == address)?;
         self.feed(at, DatagramInput::Packet { bytes: heard.bytes, holds: &|_| true }, desk);
         None
@@ -143,29 +156,29 @@ impl Service for MailslotProgram {
         self.endpoints.iter().filter_map(|(_, service)| service.next_deadline()).min()
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         for at in 0..self.endpoints.len() {
             let mut out = Outbox::default();
             self.endpoints[at].1.on_deadline(desk.now(), &mut out);
-            self.act(at, &out, desk);
+            self.apply_outputs(at, &out, desk);
         }
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
         desk.notify(HostNotice::NameCall(NameCall::Settings));
     }
 
-    fn gone(&mut self, _: Death, desk: &mut Desk<'_>) {
+    fn on_host_down(&mut self, _: StopKind, desk: &mut HostContext<'_>) {
         self.close(desk);
     }
 
-    fn moved(&mut self, _: SubnetId, desk: &mut Desk<'_>) {
+    fn moved(&mut self, _: SubnetId, desk: &mut HostContext<'_>) {
         if let Some(settings) = self.settings.take() {
             self.open(settings, desk);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         let reply = match notice {
             HostNotice::NameReply(reply) => reply,
             HostNotice::Netbios(true) => return self.boot(desk),
@@ -187,7 +200,7 @@ impl Service for MailslotProgram {
             NameReply::Holds { name, held } => {
                 if let Some(news) = self.arrived.take().filter(|_| held || name == NetbiosName::ANY)
                 {
-                    desk.tell_news(news);
+                    desk.emit_event(news);
                 }
             }
             _ => {}

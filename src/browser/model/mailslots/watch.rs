@@ -4,8 +4,8 @@ use crate::datagram::{DatagramDiscarded, DatagramNotSent};
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::definition::measures;
-use winstorm_scenario::metrics::{Heading, Readings, Watcher};
-use winstorm_sim::{Happening, HostId, News};
+use winstorm_scenario::metrics::{Collector, Heading, Readings};
+use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 measures! {
@@ -19,31 +19,37 @@ measures! {
 
 /// A datagram event on a host.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum DatagramNews {
+pub(super) enum DatagramProtocolEvent {
     Received { from: NetbiosName, to: NetbiosName, bytes: usize },
     NotSent(NetbiosName, DatagramNotSent),
     Discarded(DatagramDiscarded),
 }
 
-impl DatagramNews {
+impl DatagramProtocolEvent {
     /// Describes the event as a phrase whose subject is the host.
-    pub(super) fn says(self) -> String {
+    pub(super) fn description(self) -> String {
         match self {
-            DatagramNews::Received { from, to, bytes } => {
-                format!("receives {bytes} bytes that {} sent to {}", from.text(), in_words(to))
+            DatagramProtocolEvent::Received { from, to, bytes } => {
+                format!(
+                    "receives {bytes} bytes that {} sent to {}",
+                    from.text(),
+                    describe_destination(to)
+                )
             }
-            DatagramNews::NotSent(to, why) => {
-                format!("cannot send its datagram to {}: {why}", in_words(to))
+            DatagramProtocolEvent::NotSent(to, why) => {
+                format!("cannot send its datagram to {}: {why}", describe_destination(to))
             }
-            DatagramNews::Discarded(why) => format!("throws away what it has received: {why}"),
+            DatagramProtocolEvent::Discarded(why) => {
+                format!("throws away what it has received: {why}")
+            }
         }
     }
 }
 
-impl News for DatagramNews {}
+impl ProtocolEvent for DatagramProtocolEvent {}
 
 #[derive(Default)]
-pub(super) struct DatagramWatch {
+pub(super) struct DatagramCollector {
     /// The sender and destination name of each message, keyed by receiving host.
     received: BTreeMap<HostId, Vec<(NetbiosName, NetbiosName)>>,
     not_sent: usize,
@@ -51,28 +57,28 @@ pub(super) struct DatagramWatch {
 }
 
 /// Formats a destination name, with `*` for the wildcard.
-pub(super) fn in_words(to: NetbiosName) -> String {
+pub(super) fn describe_destination(to: NetbiosName) -> String {
     if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
 }
 
-impl DatagramWatch {
+impl DatagramCollector {
     /// Returns the sender and destination name of every message that `host` has received.
     pub(super) fn received_by(&self, host: HostId) -> &[(NetbiosName, NetbiosName)] {
         self.received.get(&host).map_or(&[], Vec::as_slice)
     }
 }
 
-impl Watcher for DatagramWatch {
-    fn happened(&mut self, happening: &Happening<'_>) -> Option<String> {
-        let news: &DatagramNews = happening.what.news()?;
+impl Collector for DatagramCollector {
+    fn on_event(&mut self, happening: &HostEvent<'_>) -> Option<String> {
+        let news: &DatagramProtocolEvent = happening.kind.protocol_event()?;
         match *news {
-            DatagramNews::Received { from, to, .. } => {
+            DatagramProtocolEvent::Received { from, to, .. } => {
                 self.received.entry(happening.host).or_default().push((from, to))
             }
-            DatagramNews::NotSent(..) => self.not_sent += 1,
-            DatagramNews::Discarded(_) => self.discarded += 1,
+            DatagramProtocolEvent::NotSent(..) => self.not_sent += 1,
+            DatagramProtocolEvent::Discarded(_) => self.discarded += 1,
         }
-        Some(news.says())
+        Some(news.description())
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {

@@ -1,21 +1,24 @@
 //! An oracle that names the datagram that caused a verdict.
 
-use super::watch::DatagramNews;
+use super::watch::DatagramProtocolEvent;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{Audience, Witness};
-use winstorm_sim::{Happening, World};
+use winstorm_scenario::{Oracle, OracleSink};
+use winstorm_sim::{HostEvent, World};
 
-pub(super) struct DatagramWitness;
+pub(super) struct DatagramOracle;
 
-impl Witness for DatagramWitness {
-    fn happened(&mut self, _: &Happening<'_>, _: &World, _: &mut dyn Audience) {}
+impl Oracle for DatagramOracle {
+    fn on_event(&mut self, _: &HostEvent<'_>, _: &World, _: &mut dyn OracleSink) {}
 
-    fn end(&mut self, _: SimTime, _: &World, _: &mut dyn Audience) -> Vec<ExpectationResult> {
+    fn end(&mut self, _: SimTime, _: &World, _: &mut dyn OracleSink) -> Vec<ExpectationResult> {
         Vec::new()
     }
 
-    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
-        happening.what.news().map(|news: &DatagramNews| format!("{host} {}", news.says()))
+    fn cause(&self, happening: &HostEvent<'_>, host: &str) -> Option<String> {
+        happening
+            .kind
+            .protocol_event()
+            .map(|news: &DatagramProtocolEvent| format!("{host} {}", news.description()))
     }
 }

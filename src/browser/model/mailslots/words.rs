@@ -1,31 +1,32 @@
 //! The `send_datagram` step and the `received_datagrams` condition.
 
 use super::service::MailslotProgram;
-use super::watch::{DatagramNews, DatagramWatch, in_words};
+use super::watch::{DatagramCollector, DatagramProtocolEvent, describe_destination};
 use winstorm_base::Odds;
-use winstorm_netbios::nbt::model::mute;
+use winstorm_netbios::nbt::model::netbios_unavailable;
 use winstorm_netbios::nbt::model::plan::NbtPlanExt;
 use winstorm_netbios::nbt::model::reading::netbt_hosts;
 use winstorm_netbios::nbt::model::targets::lookup_target;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, key, must, spec};
+use winstorm_scenario::grammar::{Spec, key, required_key, spec};
 use winstorm_scenario::{
-    Build, Condition, Each, HostRef, How, Step, View, Word, odd_one, table_word,
+    Condition, ConditionEvaluation, HostRef, Keyword, PerHostCondition, PlanBuilder, Step, View,
+    first_mismatch, table_keyword,
 };
 use winstorm_wire::NetbiosName;
 
 /// The default message length in bytes, roughly that of a logon request.
 const BYTES_DEFAULT: u64 = 64;
 
-pub(super) static STEPS: &[Word<Step>] = &[table_word(
+pub(super) static STEPS: &[Keyword<Step>] = &[table_keyword(
     key("send_datagram", Table(&SEND), "A program writes to a mailslot of those who hold a name."),
     "A workstation looks for a domain controller, or somebody types `net send /domain`: one message on UDP port \
      138, to a name and not to an address, and nobody says whether it arrived.",
     send,
 )];
 
-pub(super) static CONDITIONS: &[Word<Condition>] = &[table_word(
+pub(super) static CONDITIONS: &[Keyword<Condition>] = &[table_keyword(
     key(
         "received_datagrams",
         Table(&RECEIVED),
@@ -38,15 +39,19 @@ pub(super) static CONDITIONS: &[Word<Condition>] = &[table_word(
 static SEND: Spec = spec(
     "a datagram",
     &[
-        must("host", Hosts, "Who sends it."),
-        must("to", Text, "A host, a NetBIOS name with its suffix, or * for all on the subnet."),
+        required_key("host", Hosts, "Who sends it."),
+        required_key(
+            "to",
+            Text,
+            "A host, a NetBIOS name with its suffix, or * for all on the subnet.",
+        ),
         key("bytes", Number(1, 424), "Its length. Over 378 it goes in fragments. Default 64."),
     ],
 );
 static RECEIVED: Spec = spec(
     "received datagrams",
     &[
-        must("hosts", Hosts, "Who receives them."),
+        required_key("hosts", Hosts, "Who receives them."),
         key("to", Text, "Only those sent to this host or name, or to *."),
         key("sender", Ref("host"), "Only those of this host."),
         key("at_least", Number(0, 1 << 32), "Since the run began. Default 1, without `at_most`."),
@@ -73,7 +78,7 @@ impl CountedDatagrams {
 }
 
 /// Rejects conditions on datagrams that no step sends, because they would be vacuous.
-pub(super) fn check(build: &mut Build<'_>) {
+pub(super) fn check(build: &mut PlanBuilder<'_>) {
     for counted in std::mem::take(build.plan.parts.of_mut::<CountedDatagrams>()) {
         let mut planned = build.plan.parts.of().iter();
         if !planned.any(|&PlannedDatagram(from, to)| counted.include(from, to)) {
@@ -83,7 +88,7 @@ pub(super) fn check(build: &mut Build<'_>) {
     }
 }
 
-fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn send(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let hosts = netbt_hosts(build, table.get("host")?);
     let to = destination(build, table.get("to")?)?;
     let message = vec![b'.'; table.count("bytes").unwrap_or(BYTES_DEFAULT) as usize];
@@ -92,10 +97,14 @@ fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         build.plan.parts.of_mut().push(PlannedDatagram(from, to));
     }
     let (who, sends) =
-        (build.words().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
-    let says = format!("{who} {sends} a datagram of {} bytes to {}", message.len(), in_words(to));
-    Some(Step::at_each(&hosts, says, mute, move |host, stage| {
-        if mute(host, stage.world).is_none() {
+        (build.describer().hosts(&hosts), if hosts.len() == 1 { "sends" } else { "send" });
+    let says = format!(
+        "{who} {sends} a datagram of {} bytes to {}",
+        message.len(),
+        describe_destination(to)
+    );
+    Some(Step::at_each(&hosts, says, netbios_unavailable, move |host, stage| {
+        if netbios_unavailable(host, stage.world).is_none() {
             stage.world.with(host.id(), stage.sched, |program: &mut MailslotProgram, desk| {
                 program.send(to, &message, desk);
             });
@@ -103,7 +112,7 @@ fn send(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     }))
 }
 
-fn received(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn received(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let hosts = netbt_hosts(build, table.get("hosts")?);
     let to = table.optional("to", |node| destination(build, node))?;
     let sender = table.optional("sender", |node| build.host(node))?;
@@ -114,35 +123,36 @@ fn received(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     if within.is_open() {
         within.at_least = Some(1);
     }
-    let words = build.words();
+    let words = build.describer();
     let says = format!(
         "datagrams{}{} received by {}: {}{}",
         sender.map_or(String::new(), |host| format!(" from {}", words.host(host))),
-        to.map_or(String::new(), |to| format!(" to {}", in_words(to))),
+        to.map_or(String::new(), |to| format!(" to {}", describe_destination(to))),
         words.hosts(&hosts),
-        within.in_words(", ", |n| n.to_string()),
+        within.describe(", ", |n| n.to_string()),
         if hosts.len() > 1 { " each" } else { "" },
     );
     let count = move |host: HostRef, view: &View<'_>| {
-        let all = view.seen::<DatagramWatch>().map_or(&[][..], |seen| seen.received_by(host.id()));
+        let all =
+            view.seen::<DatagramCollector>().map_or(&[][..], |seen| seen.received_by(host.id()));
         all.iter().filter(|(from, to)| counted.include(*from, *to)).count() as u64
     };
     let all = hosts.clone();
     let found = move |view: &View<'_>| {
-        let host = odd_one(&all, |host| within.holds(count(host, view)))?;
+        let host = first_mismatch(&all, |host| within.holds(count(host, view)))?;
         Some(format!("{} has received {}", view.plan.name_of(host), count(host, view)))
     };
-    let each = Each {
+    let each = PerHostCondition {
         hosts: hosts.clone(),
         at_least: Odds { numerator: 1, denominator: 1 },
-        concerns: |what| what.news::<DatagramNews>().is_some(),
+        concerns: |what| what.protocol_event::<DatagramProtocolEvent>().is_some(),
         holds: Box::new(move |host, view| within.holds(count(host, view))),
         found: Box::new(found),
     };
-    Some(Condition::new(says, hosts, How::Each(each)))
+    Some(Condition::new(says, hosts, ConditionEvaluation::Each(each)))
 }
 
-fn destination(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
+fn destination(build: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
     if node.text()? == "*" {
         return Some(NetbiosName::ANY);
     }

@@ -5,7 +5,7 @@
 //! must stay for two periods and be gone after four. Entries fetched from other browsers are not
 //! checked.
 
-use super::breach::{BrowserBreach, BrowserRule};
+use super::breach::{BrowserInvariant, BrowserViolation};
 use crate::model::news::BrowserId;
 use crate::model::service::list_as_master;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ const PERIOD_MIN: SimDuration = SimDuration::from_mins(1);
 #[derive(Default)]
 pub(super) struct ListAges {
     /// The time and period of the last announcement, keyed by master and server.
-    heard: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
+    last_announced: BTreeMap<BrowserId, BTreeMap<NetbiosName, (SimTime, SimDuration)>>,
     /// A lower bound on the time at which an entry becomes overdue.
     due: Option<SimTime>,
 }
@@ -40,7 +40,7 @@ impl ListAges {
         name: NetbiosName,
         period: SimDuration,
     ) {
-        let servers = self.heard.entry(id).or_default();
+        let servers = self.last_announced.entry(id).or_default();
         if period < PERIOD_MIN {
             servers.remove(&name);
         } else {
@@ -52,7 +52,7 @@ impl ListAges {
     /// Stops checking the announcements that `host` has received so far, because its role changed
     /// or it was paused.
     pub(super) fn forget(&mut self, host: HostId) {
-        self.heard.extract_if((host, 0)..=(host, u8::MAX), |_, _| true).for_each(drop);
+        self.last_announced.extract_if((host, 0)..=(host, u8::MAX), |_, _| true).for_each(drop);
     }
 
     pub(super) fn dropped(
@@ -61,8 +61,8 @@ impl ListAges {
         id: BrowserId,
         name: NetbiosName,
         world: &World,
-    ) -> Option<BrowserBreach> {
-        let (heard, period) = self.heard.get_mut(&id)?.remove(&name)?;
+    ) -> Option<BrowserViolation> {
+        let (heard, period) = self.last_announced.get_mut(&id)?.remove(&name)?;
         // A master that is reset clears its list before it reports its new role.
         (at < heard + period * PERIODS_MIN && list_as_master(id, world).is_some()).then(|| {
             let deed = format!(
@@ -70,27 +70,32 @@ impl ListAges {
                 name.text(),
                 at.since(heard)
             );
-            BrowserBreach::new(BrowserRule::AnnouncedServersStay, at, HostRef(id.0.0), deed)
+            BrowserViolation::new(BrowserInvariant::AnnouncedServersStay, at, HostRef(id.0.0), deed)
         })
     }
 
-    pub(super) fn judge(&mut self, now: SimTime, world: &World, found: &mut Vec<BrowserBreach>) {
+    pub(super) fn evaluate(
+        &mut self,
+        now: SimTime,
+        world: &World,
+        found: &mut Vec<BrowserViolation>,
+    ) {
         if self.due.is_none_or(|due| now < due) {
             return;
         }
-        for (&id, servers) in &mut self.heard {
+        for (&id, servers) in &mut self.last_announced {
             for (name, last) in servers.extract_if(.., |_, last| gone_by(last) <= now) {
                 let entry = list_as_master(id, world).and_then(|list| list.get(name));
                 if entry.is_some_and(|entry| entry.is_local()) {
-                    let (rule, (heard, period)) = (BrowserRule::SilentServersGo, last);
+                    let (rule, (heard, period)) = (BrowserInvariant::SilentServersGo, last);
                     let deed = format!(
                         "still lists {}, which last announced itself at {heard} with a period of {period}",
                         name.text()
                     );
-                    found.push(BrowserBreach::new(rule, gone_by(&last), HostRef(id.0.0), deed));
+                    found.push(BrowserViolation::new(rule, gone_by(&last), HostRef(id.0.0), deed));
                 }
             }
         }
-        self.due = self.heard.values().flat_map(BTreeMap::values).map(gone_by).min();
+        self.due = self.last_announced.values().flat_map(BTreeMap::values).map(gone_by).min();
     }
 }

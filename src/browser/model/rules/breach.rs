@@ -4,7 +4,7 @@ use winstorm_base::SimTime;
 use winstorm_scenario::HostRef;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum BrowserRule {
+pub(super) enum BrowserInvariant {
     OneMaster,
     ElectionsEnd,
     NameGoesWithRole,
@@ -12,7 +12,7 @@ pub(super) enum BrowserRule {
     AnnouncedServersStay,
 }
 
-/// The short names of the invariants, in the order of the `BrowserRule` variants.
+/// The short names of the invariants, in the order of the `BrowserInvariant` variants.
 pub const NAMES: [&str; 5] = [
     "one-master",
     "elections-end",
@@ -21,10 +21,10 @@ pub const NAMES: [&str; 5] = [
     "announced-servers-stay",
 ];
 
-impl BrowserRule {
+impl BrowserInvariant {
     /// Returns the invariant's short name and its title in a verdict.
-    pub(super) fn words(self) -> (&'static str, &'static str) {
-        use BrowserRule::*;
+    pub(super) fn name_and_title(self) -> (&'static str, &'static str) {
+        use BrowserInvariant::*;
         let title = match self {
             OneMaster => "one master browser a subnet",
             ElectionsEnd => "a browser election comes to an end",
@@ -37,23 +37,23 @@ impl BrowserRule {
 }
 
 #[derive(Debug)]
-pub(super) struct BrowserBreach {
-    pub rule: BrowserRule,
+pub(super) struct BrowserViolation {
+    pub rule: BrowserInvariant,
     pub at: SimTime,
     pub host: HostRef,
     /// A description of the host's behaviour, without the host's name.
-    pub deed: String,
+    pub description: String,
     /// Whether the scenario expects the violation, which is then counted but does not fail the run.
-    pub is_staged: bool,
+    pub is_expected: bool,
 }
 
-impl BrowserBreach {
+impl BrowserViolation {
     pub(super) fn new(
-        rule: BrowserRule,
+        rule: BrowserInvariant,
         at: SimTime,
         host: HostRef,
         deed: String,
-    ) -> BrowserBreach {
-        BrowserBreach { rule, at, host, deed, is_staged: false }
+    ) -> BrowserViolation {
+        BrowserViolation { rule, at, host, description: deed, is_expected: false }
     }
 }

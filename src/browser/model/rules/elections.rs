@@ -4,11 +4,11 @@
 //! weaker candidates rejoin repeatedly. The invariant is violated when an election has had no
 //! winner for minutes and two candidates then each rank themselves above the other.
 
-use super::breach::{BrowserBreach, BrowserRule};
-use crate::ElectionTurn;
+use super::breach::{BrowserInvariant, BrowserViolation};
+use crate::ElectionStep;
 use crate::model::news::Electorate;
 use crate::model::plan::BrowserPlanExt;
-use crate::model::telling::electorate_in_words;
+use crate::model::telling::describe_electorate;
 use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::{HostRef, Plan};
@@ -36,21 +36,21 @@ struct OpenElection {
     /// The hosts that ranked themselves above a rival in this round, keyed by their own name and
     /// the rival's. Recorded only once the election is overdue.
     outranks: BTreeMap<[NetbiosName; 2], HostRef>,
-    is_told: bool,
+    is_reported: bool,
 }
 
 impl OpenElections {
-    pub(super) fn turn(
+    pub(super) fn on_election_step(
         &mut self,
         at: SimTime,
         (host, there): (HostRef, &Electorate),
-        turn: ElectionTurn,
+        turn: ElectionStep,
         plan: &Plan,
-    ) -> Option<BrowserBreach> {
-        if turn == ElectionTurn::Won {
+    ) -> Option<BrowserViolation> {
+        if turn == ElectionStep::Won {
             self.0.remove(there);
         }
-        let ElectionTurn::Outranks(rival, _) = turn else { return None };
+        let ElectionStep::Outranks(rival, _) = turn else { return None };
         let open = self.0.entry(there.clone()).or_default();
         let silence = open.latest.map_or(RESUMED_WITHIN, |latest| at.since(latest));
         if silence >= RESUMED_WITHIN {
@@ -59,7 +59,7 @@ impl OpenElections {
             open.outranks.clear();
         }
         open.latest = Some(at);
-        if open.is_told || at < open.began + OVERDUE_AFTER {
+        if open.is_reported || at < open.began + OVERDUE_AFTER {
             return None;
         }
         let own = plan.listed_as(host);
@@ -67,12 +67,12 @@ impl OpenElections {
             open.outranks.insert([own, rival], host);
         }
         let other = plan.name_of(*open.outranks.get(&[rival, own])?);
-        open.is_told = true;
+        open.is_reported = true;
         let deed = format!(
             "still stands against {other} after {OVERDUE_AFTER} of the election of {}: each takes itself \
              for the better",
-            electorate_in_words(plan, there)
+            describe_electorate(plan, there)
         );
-        Some(BrowserBreach::new(BrowserRule::ElectionsEnd, at, host, deed))
+        Some(BrowserViolation::new(BrowserInvariant::ElectionsEnd, at, host, deed))
     }
 }

@@ -3,10 +3,10 @@
 //! A winner may be refused the name by a master that missed the election (Q143153). The refusal is
 //! a violation only if it comes from a host that had stepped down before the winner registered.
 
-use super::breach::{BrowserBreach, BrowserRule};
-use crate::model::news::{BrowserId, BrowserPost};
+use super::breach::{BrowserInvariant, BrowserViolation};
+use crate::model::news::{BrowserId, BrowserStatus};
 use crate::model::plan::BrowserPlanExt;
-use crate::{BrowserRole, ElectionTurn};
+use crate::{BrowserRole, ElectionStep};
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
 use winstorm_scenario::{HostRef, Plan};
@@ -27,7 +27,7 @@ enum Tenure {
 }
 
 impl PastWinners {
-    pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserPost>) {
+    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, post: Option<&BrowserStatus>) {
         match (post.filter(|post| post.role != BrowserRole::NonBrowser), self.0.get_mut(&id)) {
             // nmbd releases no names when it stops (measured).
             (None, _) => _ = self.0.remove(&id),
@@ -39,25 +39,26 @@ impl PastWinners {
         }
     }
 
-    pub(super) fn turn(
+    pub(super) fn on_election_step(
         &mut self,
         at: SimTime,
         id: BrowserId,
-        turn: ElectionTurn,
+        turn: ElectionStep,
         plan: &Plan,
         world: &World,
-    ) -> Option<BrowserBreach> {
+    ) -> Option<BrowserViolation> {
         match (turn, self.0.get(&id)) {
-            (ElectionTurn::Won, Some(Tenure::Master)) => {}
-            (ElectionTurn::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
-            (ElectionTurn::Refused(by), Some(&Tenure::Won(won))) => {
+            (ElectionStep::Won, Some(Tenure::Master)) => {}
+            (ElectionStep::Won, _) => _ = self.0.insert(id, Tenure::Won(at)),
+            (ElectionStep::Refused(by), Some(&Tenure::Won(won))) => {
                 let (loser, since) = self.stepped_down(world.net.interface_at(by)?)?;
                 let deed = format!(
                     "refuses {} to {}, the winner of the election, though it is no master since {since}",
                     plan.workgroup_of(loser).with_suffix(Suffix::LOCAL_MASTER),
                     plan.name_of(HostRef(id.0.0)),
                 );
-                let breach = BrowserBreach::new(BrowserRule::NameGoesWithRole, at, loser, deed);
+                let breach =
+                    BrowserViolation::new(BrowserInvariant::NameGoesWithRole, at, loser, deed);
                 return (since < won).then_some(breach);
             }
             _ => {}

@@ -10,32 +10,34 @@ pub(super) use breach::NAMES;
 pub(super) use one_master::SeveralMasters;
 
 use super::frames::SentFrames;
-use super::news::{AtBrowser, BrowseNews, BrowserId, BrowserNews, BrowserRuleBroken};
-use super::service::post_at;
-use super::telling::{outcome_in_words, role_in_words};
+use super::news::{
+    BrowseRequestEvent, BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent,
+};
+use super::service::browser_status;
+use super::telling::{describe_browse_outcome, describe_role};
 use crate::ListKind;
 use crate::model::plan::BrowserPlanExt;
-use breach::{BrowserBreach, BrowserRule};
+use breach::{BrowserInvariant, BrowserViolation};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{Audience, HostRef, Plan, Witness};
-use winstorm_sim::{Happening, What, World};
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, World};
 
 pub(super) const TITLE: &str = "browsers keep their rules";
 
-pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     plan.browsers().next()?;
-    Some(Box::new(BrowserWitness {
+    Some(Box::new(BrowserOracle {
         plan: plan.clone(),
         sent: SentFrames::new(plan),
-        ..BrowserWitness::default()
+        ..BrowserOracle::default()
     }))
 }
 
 #[derive(Default)]
-pub(super) struct BrowserWitness {
+pub(super) struct BrowserOracle {
     pub sent: SentFrames,
     plan: Arc<Plan>,
     masters: one_master::RivalMasters,
@@ -43,71 +45,81 @@ pub(super) struct BrowserWitness {
     winners: master_name::PastWinners,
     ages: ageing::ListAges,
     /// Violations that have not been reported yet.
-    found: Vec<BrowserBreach>,
+    found: Vec<BrowserViolation>,
     /// The first violation of each invariant that the scenario does not expect.
-    broken: BTreeMap<BrowserRule, ExpectationResult>,
+    broken: BTreeMap<BrowserInvariant, ExpectationResult>,
 }
 
-impl Witness for BrowserWitness {
-    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
-        let &Happening { at, host, what } = happening;
-        self.judge(at, world);
-        if let Some(BrowserNews(adapter, news)) = what.news() {
-            self.at_browser(at, (host, *adapter), news, world);
-        } else if let What::Paused(true) = what {
+impl Oracle for BrowserOracle {
+    fn on_event(&mut self, happening: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
+        let &HostEvent { at, host, kind: what } = happening;
+        self.evaluate(at, world);
+        if let Some(BrowserProtocolEvent(adapter, news)) = what.protocol_event() {
+            self.on_browser_event(at, (host, *adapter), news, world);
+        } else if let HostEventKind::Paused(true) = what {
             self.masters.paused(host);
             self.ages.forget(host);
-        } else if let Some(BrowseNews::Ends(request, outcome)) = what.news() {
+        } else if let Some(BrowseRequestEvent::Finished(request, outcome)) = what.protocol_event() {
             let who = self.plan.name_of(HostRef(host.0));
-            out.came_of(*request, &|| Some(format!("{who} {}", outcome_in_words(outcome))));
+            out.request_completed(*request, &|| {
+                Some(format!("{who} {}", describe_browse_outcome(outcome)))
+            });
         }
-        self.tell(out);
+        self.report_violations(out);
     }
 
     fn end(
         &mut self,
         at: SimTime,
         world: &World,
-        out: &mut dyn Audience,
+        out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
-        self.judge(at, world);
-        self.tell(out);
+        self.evaluate(at, world);
+        self.report_violations(out);
         std::mem::take(&mut self.broken).into_values().collect()
     }
 
-    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
-        if let Some(BrowseNews::Ends(..)) = happening.what.news() {
+    fn cause(&self, happening: &HostEvent<'_>, host: &str) -> Option<String> {
+        if let Some(BrowseRequestEvent::Finished(..)) = happening.kind.protocol_event() {
             return Some(format!("{host} has browsed"));
         }
-        match &happening.what.news::<BrowserNews>()?.1 {
-            AtBrowser::Post(Some(post)) => Some(format!("{host} is {}", role_in_words(post))),
-            AtBrowser::Post(None) => Some(format!("{host} is gone")),
-            AtBrowser::Listed(..) => Some(format!("the list of {host} changes")),
-            AtBrowser::Election(..)
-            | AtBrowser::Heard(..)
-            | AtBrowser::NoDomainMaster
-            | AtBrowser::Sent(..)
-            | AtBrowser::Announced(..)
-            | AtBrowser::Contest(..)
-            | AtBrowser::Fetched(..) => None,
+        match &happening.kind.protocol_event::<BrowserProtocolEvent>()?.1 {
+            BrowserEventKind::Status(Some(post)) => {
+                Some(format!("{host} is {}", describe_role(post)))
+            }
+            BrowserEventKind::Status(None) => Some(format!("{host} is gone")),
+            BrowserEventKind::Listed(..) => Some(format!("the list of {host} changes")),
+            BrowserEventKind::Election(..)
+            | BrowserEventKind::Received(..)
+            | BrowserEventKind::NoDomainMaster
+            | BrowserEventKind::Sent(..)
+            | BrowserEventKind::Announced(..)
+            | BrowserEventKind::Contest(..)
+            | BrowserEventKind::Fetched(..) => None,
         }
     }
 }
 
-impl BrowserWitness {
-    fn at_browser(&mut self, at: SimTime, id: BrowserId, news: &AtBrowser, world: &World) {
+impl BrowserOracle {
+    fn on_browser_event(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        news: &BrowserEventKind,
+        world: &World,
+    ) {
         let (host, plan) = (HostRef(id.0.0), &*self.plan);
-        self.masters.at_browser(at, id, news, plan, world);
+        self.masters.on_browser_event(at, id, news, plan, world);
         match *news {
-            AtBrowser::Sent(kind, _) => self.sent.add(host, kind, at),
-            AtBrowser::Post(ref post) => {
-                self.winners.posted(at, id, post.as_ref());
+            BrowserEventKind::Sent(kind, _) => self.sent.add(host, kind, at),
+            BrowserEventKind::Status(ref post) => {
+                self.winners.on_status(at, id, post.as_ref());
                 self.ages.forget(id.0);
             }
-            AtBrowser::Contest(_, turn) => {
-                self.found.extend(self.winners.turn(at, id, turn, plan, world));
-                if let Some(post) = post_at(id, world) {
-                    self.found.extend(self.elections.turn(
+            BrowserEventKind::Contest(_, turn) => {
+                self.found.extend(self.winners.on_election_step(at, id, turn, plan, world));
+                if let Some(post) = browser_status(id, world) {
+                    self.found.extend(self.elections.on_election_step(
                         at,
                         (host, &post.electorate),
                         turn,
@@ -115,8 +127,8 @@ impl BrowserWitness {
                     ));
                 }
             }
-            AtBrowser::Announced(name, period) => self.ages.announced(at, id, name, period),
-            AtBrowser::Listed(ListKind::Servers, ref changes) => {
+            BrowserEventKind::Announced(name, period) => self.ages.announced(at, id, name, period),
+            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
                 let gone = changes.iter().filter(|(_, is_new)| !is_new);
                 self.found.extend(gone.filter_map(|it| self.ages.dropped(at, id, it.0, world)));
             }
@@ -125,20 +137,24 @@ impl BrowserWitness {
     }
 
     /// Checks the invariants that can be violated by the passage of time alone.
-    fn judge(&mut self, now: SimTime, world: &World) {
-        self.masters.judge(now, &self.plan, &mut self.found);
-        self.ages.judge(now, world, &mut self.found);
+    fn evaluate(&mut self, now: SimTime, world: &World) {
+        self.masters.evaluate(now, &self.plan, &mut self.found);
+        self.ages.evaluate(now, world, &mut self.found);
     }
 
-    fn tell(&mut self, out: &mut dyn Audience) {
+    fn report_violations(&mut self, out: &mut dyn OracleSink) {
         self.found.sort_by_key(|breach| breach.at);
-        for BrowserBreach { rule, at, host, deed, is_staged } in self.found.drain(..) {
+        for BrowserViolation { rule, at, host, description: deed, is_expected: is_staged } in
+            self.found.drain(..)
+        {
             if !is_staged {
                 let ((name, title), what) =
-                    (rule.words(), format!("{} {deed}", self.plan.name_of(host)));
-                self.broken.entry(rule).or_insert(ExpectationResult::broken(title, name, at, what));
+                    (rule.name_and_title(), format!("{} {deed}", self.plan.name_of(host)));
+                self.broken
+                    .entry(rule)
+                    .or_insert(ExpectationResult::violated(title, name, at, what));
             }
-            out.tell(host, What::told(&BrowserRuleBroken));
+            out.emit(host, HostEventKind::from_protocol_event(&BrowserInvariantViolated));
             out.note(host, deed);
         }
     }

@@ -9,10 +9,10 @@
 //! frame for a minute (MS-BRWS 3.3.5.2, Q143153). Having no master is measured but is not a
 //! violation, because real subnets have none for minutes at a time.
 
-use super::breach::{BrowserBreach, BrowserRule};
-use crate::model::news::{AtBrowser, BrowserId, BrowserPost};
-use crate::model::plan::{BrowserPlanExt, Whereabouts};
-use crate::model::telling::electorate_in_words;
+use super::breach::{BrowserInvariant, BrowserViolation};
+use crate::model::news::{BrowserEventKind, BrowserId, BrowserStatus};
+use crate::model::plan::{BrowserPlanExt, ElectorateFilter};
+use crate::model::telling::describe_electorate;
 use crate::wire::browse::FrameKind;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
@@ -26,11 +26,11 @@ const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 
 /// Records that a condition expects several masters in these electorates, so that the violation is
 /// intended.
-pub(in crate::model) struct SeveralMasters(pub Whereabouts);
+pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
 
 #[derive(Default)]
 pub(super) struct RivalMasters {
-    masters: BTreeMap<BrowserId, BrowserPost>,
+    masters: BTreeMap<BrowserId, BrowserStatus>,
     /// Pairs of masters that have met, with the deadline by which one must step down.
     met: BTreeMap<[BrowserId; 2], SimTime>,
     /// Pairs of domain masters in which the first has received an election frame from the second.
@@ -44,28 +44,28 @@ impl RivalMasters {
         self.met.retain(|pair, _| pair.iter().all(|master| master.0 != host));
     }
 
-    pub(super) fn at_browser(
+    pub(super) fn on_browser_event(
         &mut self,
         at: SimTime,
         id: BrowserId,
-        news: &AtBrowser,
+        news: &BrowserEventKind,
         plan: &Plan,
         world: &World,
     ) {
         match news {
-            AtBrowser::Post(Some(post)) if post.is_master() => {
+            BrowserEventKind::Status(Some(post)) if post.is_master() => {
                 _ = self.masters.insert(id, post.clone())
             }
-            AtBrowser::Post(_) => {
+            BrowserEventKind::Status(_) => {
                 self.masters.remove(&id);
                 self.met.retain(|pair, _| !pair.contains(&id));
                 self.canvassed.retain(|pair| !pair.contains(&id));
                 self.stayed.retain(|pair| !pair.contains(&id));
             }
-            &AtBrowser::Heard(kind, from) => {
-                self.heard(at, id, kind, world.net.interface_at(from), plan)
+            &BrowserEventKind::Received(kind, from) => {
+                self.on_rival_frame(at, id, kind, world.net.interface_at(from), plan)
             }
-            AtBrowser::Sent(FrameKind::RequestElection, _) => {
+            BrowserEventKind::Sent(FrameKind::RequestElection, _) => {
                 let on = world.adapters(id.0).nth(id.1.into()).map(|adapter| adapter.1);
                 for (pair, until) in &mut self.met {
                     if Some(self.masters[&pair[0]].electorate.subnet) == on {
@@ -78,7 +78,7 @@ impl RivalMasters {
     }
 
     /// Handles a rival's frame that reached a master.
-    fn heard(
+    fn on_rival_frame(
         &mut self,
         at: SimTime,
         id: BrowserId,
@@ -87,8 +87,9 @@ impl RivalMasters {
         plan: &Plan,
     ) {
         let Some(own) = self.masters.get(&id) else { return };
-        let is_rival =
-            |post: &BrowserPost| Some(post.interface) == from && post.electorate == own.electorate;
+        let is_rival = |post: &BrowserStatus| {
+            Some(post.interface) == from && post.electorate == own.electorate
+        };
         let Some((&other, rival)) = self.masters.iter().find(|(_, post)| is_rival(post)) else {
             return;
         };
@@ -107,7 +108,12 @@ impl RivalMasters {
         }
     }
 
-    pub(super) fn judge(&mut self, now: SimTime, plan: &Plan, found: &mut Vec<BrowserBreach>) {
+    pub(super) fn evaluate(
+        &mut self,
+        now: SimTime,
+        plan: &Plan,
+        found: &mut Vec<BrowserViolation>,
+    ) {
         if self.met.is_empty() {
             return;
         }
@@ -117,19 +123,19 @@ impl RivalMasters {
                 (pair.map(|id| HostRef(id.0.0)), &self.masters[&pair[0]].electorate);
             let wanted = plan.expects.iter().filter(|it| !matches!(it.kind, ExpectKind::Never(_)));
             let mut staged = wanted.flat_map(|expect| expect.condition.facts.of());
-            let is_staged = staged.any(|SeveralMasters(place)| place.has(there));
+            let is_staged = staged.any(|SeveralMasters(place)| place.matches(there));
             let deed = format!(
                 "and {} are both master of {}, though one has announced itself to the other and no election \
                  is going on",
                 plan.name_of(hosts[1]),
-                electorate_in_words(plan, there)
+                describe_electorate(plan, there)
             );
-            found.push(BrowserBreach {
-                rule: BrowserRule::OneMaster,
+            found.push(BrowserViolation {
+                rule: BrowserInvariant::OneMaster,
                 at,
                 host: hosts[0],
-                deed,
-                is_staged,
+                description: deed,
+                is_expected: is_staged,
             });
         }
     }

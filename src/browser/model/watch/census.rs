@@ -2,7 +2,7 @@
 
 use super::lists::ListAudit;
 use super::masters::Mastership;
-use crate::model::news::{BrowserId, BrowserPost, Electorate};
+use crate::model::news::{BrowserId, BrowserStatus, Electorate};
 use crate::model::plan::BrowserPlanExt;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
@@ -13,8 +13,8 @@ use winstorm_wire::NetbiosName;
 
 /// The collector's state for one electorate.
 #[derive(Debug)]
-pub(in crate::model) struct WatchedElectorate {
-    pub is: Electorate,
+pub(in crate::model) struct ElectorateState {
+    pub electorate: Electorate,
     /// Whether the lists should also cover other subnets. Only a domain master merges them
     /// (Q117633).
     pub spans_subnets: bool,
@@ -32,24 +32,24 @@ pub(in crate::model) struct BrowserCensus {
     /// The groups that have, or can get, a domain master.
     domains: BTreeSet<NetbiosName>,
     /// The status of each browser, with the index of its electorate.
-    posts: BTreeMap<BrowserId, (BrowserPost, usize)>,
-    pub electorates: Vec<WatchedElectorate>,
+    statuses: BTreeMap<BrowserId, (BrowserStatus, usize)>,
+    pub electorates: Vec<ElectorateState>,
     /// The time at which each server last stopped announcing itself.
     left_at: Vec<Option<SimTime>>,
     stale_times: Distribution,
 }
 
-impl WatchedElectorate {
+impl ElectorateState {
     /// Records that a server starts or stops announcing itself in `there`. Returns `true` if its
     /// stale entries thereby stop being stale.
     fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
-        let in_reach = self.spans_subnets || there.subnet == self.is.subnet;
-        (there.group, &there.scope) == (self.is.group, &self.is.scope)
+        let in_reach = self.spans_subnets || there.subnet == self.electorate.subnet;
+        (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope)
             && self.lists.announced(server, in_reach, begins)
     }
 
-    fn read(&mut self, at: SimTime) {
-        self.lists.read(at, self.mastership.members > 0);
+    fn sample(&mut self, at: SimTime) {
+        self.lists.sample(at, self.mastership.members > 0);
     }
 }
 
@@ -62,7 +62,7 @@ impl BrowserCensus {
             run: plan.duration,
             server_of: plan.browsers().map(|host| (host.id(), number(host))).collect(),
             domains: domain_masters.map(|host| plan.workgroup_of(host)).collect(),
-            posts: BTreeMap::new(),
+            statuses: BTreeMap::new(),
             electorates: Vec::new(),
             left_at: vec![None; names.len()],
             stale_times: Distribution::default(),
@@ -70,29 +70,29 @@ impl BrowserCensus {
         }
     }
 
-    pub(super) fn post_of(&self, id: BrowserId) -> Option<&BrowserPost> {
-        self.posts.get(&id).map(|(post, _)| post)
+    pub(super) fn status_of(&self, id: BrowserId) -> Option<&BrowserStatus> {
+        self.statuses.get(&id).map(|(post, _)| post)
     }
 
-    pub(super) fn watched(&mut self, is: &Electorate) -> &mut WatchedElectorate {
-        let place = self.place_of(is);
+    pub(super) fn electorate_mut(&mut self, is: &Electorate) -> &mut ElectorateState {
+        let place = self.electorate_index(is);
         &mut self.electorates[place]
     }
 
     /// Records a browser's new status, or its departure. A browser leaves one electorate before it
     /// joins another.
-    pub(super) fn posted(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserPost>) {
-        let Some(there) = new.or(self.post_of(id)).map(|post| post.electorate.clone()) else {
+    pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
+        let Some(there) = new.or(self.status_of(id)).map(|post| post.electorate.clone()) else {
             return;
         };
-        let place = self.place_of(&there);
-        let old = self.posts.remove(&id).map(|(post, _)| post);
-        self.posts.extend(new.map(|post| (id, (post.clone(), place))));
-        let WatchedElectorate { mastership, lists, .. } = &mut self.electorates[place];
+        let place = self.electorate_index(&there);
+        let old = self.statuses.remove(&id).map(|(post, _)| post);
+        self.statuses.extend(new.map(|post| (id, (post.clone(), place))));
+        let ElectorateState { mastership, lists, .. } = &mut self.electorates[place];
         mastership.members =
             mastership.members + u32::from(new.is_some()) - u32::from(old.is_some());
-        mastership.set(at, id, new.is_some_and(BrowserPost::is_master));
-        if new.is_some_and(BrowserPost::keeps_list) {
+        mastership.set(at, id, new.is_some_and(BrowserStatus::is_master));
+        if new.is_some_and(BrowserStatus::keeps_list) {
             lists.open(id);
         } else {
             let gone = lists.close(id);
@@ -102,22 +102,22 @@ impl BrowserCensus {
         if is_visible != old.is_some_and(|post| post.is_visible) {
             self.announced(at, self.server_of[&id.0], &there, is_visible);
         }
-        self.electorates[place].read(at);
+        self.electorates[place].sample(at);
     }
 
     /// Records that a host is paused or resumed. A paused host does not count as a master.
     pub(super) fn paused(&mut self, at: SimTime, host: HostId, stands_still: bool) {
-        for (&id, (post, place)) in self.posts.range((host, 0)..=(host, u8::MAX)) {
+        for (&id, (post, place)) in self.statuses.range((host, 0)..=(host, u8::MAX)) {
             self.electorates[*place].mastership.set(at, id, post.is_master() && !stands_still);
         }
     }
 
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
-        let Some(&(_, place)) = self.posts.get(&id) else { return };
+        let Some(&(_, place)) = self.statuses.get(&id) else { return };
         let known = |(name, is_in): &_| Some((self.names.binary_search(name).ok()?, *is_in));
         let gone = self.electorates[place].lists.listed(id, changes.iter().filter_map(known));
-        self.electorates[place].read(at);
+        self.electorates[place].sample(at);
         self.lingered(at, gone);
     }
 
@@ -135,7 +135,7 @@ impl BrowserCensus {
             if electorate.announced(server, there, begins) {
                 self.stale_times.record_since(self.left_at[server], at);
             }
-            electorate.read(at);
+            electorate.sample(at);
         }
         self.left_at[server] = (!begins).then_some(at);
     }
@@ -146,15 +146,15 @@ impl BrowserCensus {
 
     /// Returns the index of an electorate, creating it if necessary. A new one is initialized with
     /// the servers already running.
-    fn place_of(&mut self, is: &Electorate) -> usize {
-        self.electorates.iter().position(|known| known.is == *is).unwrap_or_else(|| {
-            let mut new = WatchedElectorate {
-                is: is.clone(),
+    fn electorate_index(&mut self, is: &Electorate) -> usize {
+        self.electorates.iter().position(|known| known.electorate == *is).unwrap_or_else(|| {
+            let mut new = ElectorateState {
+                electorate: is.clone(),
                 spans_subnets: self.domains.contains(&is.group),
                 mastership: Mastership::default(),
                 lists: ListAudit::new(self.names.len(), self.run),
             };
-            for (id, (post, _)) in self.posts.iter().filter(|(_, (post, _))| post.is_visible) {
+            for (id, (post, _)) in self.statuses.iter().filter(|(_, (post, _))| post.is_visible) {
                 new.announced(self.server_of[&id.0], &post.electorate, true);
             }
             self.electorates.push(new);

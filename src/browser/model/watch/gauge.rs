@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_mean_knows_every_change_and_the_line_only_some() {
+    fn the_mean_reflects_every_change_and_the_series_only_some() {
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
         let mut gauge = ShareGauge::new(SimDuration::from_secs(20_000));
         assert_eq!(ShareGauge::mean([&gauge].into_iter(), at(10)), None);

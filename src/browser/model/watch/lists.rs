@@ -139,7 +139,7 @@ impl ListAudit {
     }
 
     /// Samples both gauges. Completeness is undefined while the electorate has no running host.
-    pub(super) fn read(&mut self, at: SimTime, has_members: bool) {
+    pub(super) fn sample(&mut self, at: SimTime, has_members: bool) {
         self.completeness.set(at, self.right, if has_members { self.whole() } else { 0 });
         self.staleness.set(at, self.stale, self.entries);
     }
@@ -154,7 +154,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_counts_are_those_of_a_look_at_every_list(
+        fn the_counts_match_a_full_scan_of_every_list(
             steps in prop::collection::vec((0..4u8, 0..3u32, 0..5usize, any::<bool>()), 0..60),
         ) {
             let mut audit = ListAudit::new(5, SimDuration::from_secs(1));

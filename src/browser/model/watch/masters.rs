@@ -16,19 +16,19 @@ pub(in crate::model) struct Mastership {
     /// The masters that are not paused.
     pub masters: BTreeSet<BrowserId>,
     /// The intervals in which the electorate had members but no master.
-    pub(super) vacant: Spells,
+    pub(super) vacant: Intervals,
     /// The intervals in which the electorate had several masters.
-    pub(super) contested: Spells,
+    pub(super) contested: Intervals,
     /// The intervals in which each host was master, ordered by the host's first term.
-    pub(super) terms: Vec<(HostId, Spells)>,
+    pub(super) terms: Vec<(HostId, Intervals)>,
     electing_until: SimTime,
 }
 
 /// A sequence of time intervals, the last of which may still be open.
 #[derive(Default, Debug)]
-pub(super) struct Spells(Vec<(SimTime, Option<SimTime>)>);
+pub(super) struct Intervals(Vec<(SimTime, Option<SimTime>)>);
 
-impl Spells {
+impl Intervals {
     fn set(&mut self, at: SimTime, is_so: bool) {
         match self.0.last_mut() {
             Some((from, None)) if !is_so && *from == at => _ = self.0.pop(),
@@ -56,7 +56,7 @@ impl Mastership {
         if is_news {
             let place =
                 self.terms.iter().position(|(host, _)| *host == id.0).unwrap_or_else(|| {
-                    self.terms.push((id.0, Spells::default()));
+                    self.terms.push((id.0, Intervals::default()));
                     self.terms.len() - 1
                 });
             self.terms[place].1.set(at, self.masters.iter().any(|master| master.0 == id.0));
@@ -70,7 +70,7 @@ impl Mastership {
     }
 
     /// Records election activity. Returns `true` if it starts a new election.
-    pub(super) fn elects(&mut self, at: SimTime) -> bool {
+    pub(super) fn record_election_activity(&mut self, at: SimTime) -> bool {
         std::mem::replace(&mut self.electing_until, at + ELECTION_GAP) <= at
     }
 }

@@ -7,25 +7,28 @@ mod lists;
 mod masters;
 pub(super) mod requests;
 
-use super::news::{AtBrowser, BrowserId, BrowserNews, BrowserRuleBroken, Electorate, SessionBytes};
-use super::plan::Browses;
-use super::telling::{change_in_words, electorate_in_words};
+use super::news::{
+    BrowserEventKind, BrowserId, BrowserInvariantViolated, BrowserProtocolEvent, Electorate,
+    SessionBytes,
+};
+use super::plan::BrowsingHosts;
+use super::telling::{describe_electorate, describe_status_change};
 use crate::ListKind;
-use crate::describe::cause_in_words;
+use crate::describe::describe_election_cause;
 use crate::model::plan::BrowserPlanExt;
 use crate::wire::browse::FrameKind;
-use census::{BrowserCensus, WatchedElectorate};
+use census::{BrowserCensus, ElectorateState};
 use gauge::ShareGauge;
 use requests::BrowseRequests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use winstorm_base::{SimTime, word_of};
-use winstorm_scenario::metrics::catalogue::{NOBODY, YES_OR_NO};
-use winstorm_scenario::metrics::definition::{Definition, measures};
+use winstorm_base::{SimTime, keyword_of};
+use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::definition::{MetricDefinition, measures};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Caption, Heading, Measure, Readings, Watcher};
+use winstorm_scenario::metrics::{Caption, Collector, Heading, Metric, Readings};
 use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{Happening, What};
+use winstorm_sim::{HostEvent, HostEventKind};
 use winstorm_wire::NetbiosName;
 
 measures! {
@@ -70,9 +73,9 @@ pub(super) const CHARTS: [Caption; 3] = [
 ];
 
 /// Creates the browser collector, or returns `None` if the plan has no browsers.
-pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     plan.browsers().next()?;
-    Some(Box::new(BrowserWatch {
+    Some(Box::new(BrowserCollector {
         plan: plan.clone(),
         census: BrowserCensus::new(plan),
         requests: BrowseRequests::new(plan),
@@ -81,11 +84,11 @@ pub(super) fn begin(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
         fetch_bytes: 0,
         failed_fetches: 0,
         failing: BTreeSet::new(),
-        breaches: 0,
+        violations: 0,
     }))
 }
 
-pub(super) struct BrowserWatch {
+pub(super) struct BrowserCollector {
     plan: Arc<Plan>,
     pub census: BrowserCensus,
     pub requests: BrowseRequests,
@@ -96,20 +99,23 @@ pub(super) struct BrowserWatch {
     failed_fetches: u64,
     /// Pairs of browser and source whose last fetch failed and has been reported in the timeline.
     failing: BTreeSet<(BrowserId, NetbiosName)>,
-    breaches: u64,
+    violations: u64,
 }
 
-impl Watcher for BrowserWatch {
-    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
-        if let Some(BrowserNews(adapter, news)) = what.news() {
-            return self.at_browser(at, (host, *adapter), news);
-        } else if let Some(news) = what.news() {
-            self.requests.told(at, host, news);
-        } else if let Some(SessionBytes(bytes)) = what.news() {
+impl Collector for BrowserCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
+        if let Some(BrowserProtocolEvent(adapter, news)) = what.protocol_event() {
+            return self.on_browser_event(at, (host, *adapter), news);
+        } else if let Some(news) = what.protocol_event() {
+            self.requests.on_event(at, host, news);
+        } else if let Some(SessionBytes(bytes)) = what.protocol_event() {
             self.fetch_bytes += *bytes as u64;
-        } else if let Some(BrowserRuleBroken) = what.news() {
-            self.breaches += 1;
-        } else if let What::Paused(stands_still) = *what {
+        } else if let Some(BrowserInvariantViolated) = what.protocol_event() {
+            self.violations += 1;
+        } else if let HostEventKind::Paused(stands_still) = *what {
             self.census.paused(at, host, stands_still);
         }
         None
@@ -119,7 +125,7 @@ impl Watcher for BrowserWatch {
         let mut all = Vec::from_iter(&self.census.electorates);
         // A client may have called an election on a subnet where the domain has no hosts.
         all.retain(|electorate| electorate.mastership.has_had_members());
-        all.sort_by_key(|electorate| &electorate.is);
+        all.sort_by_key(|electorate| &electorate.electorate);
         self.draw(&all, out);
         self.overall(&all, end, out.under(Heading::Names));
         for cause in self.elections.keys() {
@@ -127,112 +133,132 @@ impl Watcher for BrowserWatch {
             out.labels.insert(BY_CAUSE.named(&[cause]), label);
         }
         self.traffic(out.under(Heading::Network));
-        for there in all.chunk_by(|a, b| a.is.subnet == b.is.subnet) {
-            let name = &self.plan.subnets[there[0].is.subnet.index()].name;
+        for there in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
+            let name = &self.plan.subnets[there[0].electorate.subnet.index()].name;
             let measures = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
-            of_electorates(measures, &[name], there, end, out.under(Heading::Network));
+            electorate_metrics(measures, &[name], there, end, out.under(Heading::Network));
         }
     }
 }
 
-impl BrowserWatch {
-    fn at_browser(&mut self, at: SimTime, id: BrowserId, news: &AtBrowser) -> Option<String> {
+impl BrowserCollector {
+    fn on_browser_event(
+        &mut self,
+        at: SimTime,
+        id: BrowserId,
+        news: &BrowserEventKind,
+    ) -> Option<String> {
         match *news {
-            AtBrowser::Post(ref new) => {
-                let text = change_in_words(&self.plan, self.census.post_of(id), new.as_ref());
-                self.census.posted(at, id, new.as_ref());
+            BrowserEventKind::Status(ref new) => {
+                let text =
+                    describe_status_change(&self.plan, self.census.status_of(id), new.as_ref());
+                self.census.on_status(at, id, new.as_ref());
                 return text;
             }
-            AtBrowser::Election(group, cause) => {
-                let own = self.census.post_of(id)?.electorate.clone();
-                let electorate = self.census.watched(&Electorate { group, ..own });
-                if electorate.mastership.elects(at) {
-                    *self.elections.entry(word_of(cause)).or_default() += 1;
-                    let of = electorate_in_words(&self.plan, &electorate.is);
-                    return Some(format!("forces an election of {of}: {}", cause_in_words(cause)));
+            BrowserEventKind::Election(group, cause) => {
+                let own = self.census.status_of(id)?.electorate.clone();
+                let electorate = self.census.electorate_mut(&Electorate { group, ..own });
+                if electorate.mastership.record_election_activity(at) {
+                    *self.elections.entry(keyword_of(cause)).or_default() += 1;
+                    let of = describe_electorate(&self.plan, &electorate.electorate);
+                    return Some(format!(
+                        "forces an election of {of}: {}",
+                        describe_election_cause(cause)
+                    ));
                 }
             }
-            AtBrowser::Sent(kind, bytes) => {
+            BrowserEventKind::Sent(kind, bytes) => {
                 let sent = self.sent.entry(kind).or_default();
                 *sent = (sent.0 + 1, sent.1 + bytes as u64);
                 if kind == FrameKind::RequestElection {
-                    let own = self.census.post_of(id)?.electorate.clone();
-                    self.census.watched(&own).mastership.elects(at);
+                    let own = self.census.status_of(id)?.electorate.clone();
+                    self.census.electorate_mut(&own).mastership.record_election_activity(at);
                 }
             }
-            AtBrowser::NoDomainMaster => {
-                let own = self.census.post_of(id)?.electorate.clone();
-                let is_news =
-                    self.census.watched(&own).spans_subnets && self.failing.insert((id, own.group));
+            BrowserEventKind::NoDomainMaster => {
+                let own = self.census.status_of(id)?.electorate.clone();
+                let is_news = self.census.electorate_mut(&own).spans_subnets
+                    && self.failing.insert((id, own.group));
                 return is_news.then(|| {
                     format!("finds no domain master of {}: its list stays local", own.group.text())
                 });
             }
-            AtBrowser::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
-            AtBrowser::Fetched(from, Err(why)) => {
+            BrowserEventKind::Fetched(from, Ok(())) => _ = self.failing.remove(&(id, from)),
+            BrowserEventKind::Fetched(from, Err(why)) => {
                 self.failed_fetches += 1;
                 let is_news = self.failing.insert((id, from));
                 return is_news.then(|| format!("cannot fetch the list of {}: {why}", from.text()));
             }
-            AtBrowser::Listed(ListKind::Domains, _)
-            | AtBrowser::Contest(..)
-            | AtBrowser::Announced(..)
-            | AtBrowser::Heard(..) => {}
-            AtBrowser::Listed(ListKind::Servers, ref changes) => {
+            BrowserEventKind::Listed(ListKind::Domains, _)
+            | BrowserEventKind::Contest(..)
+            | BrowserEventKind::Announced(..)
+            | BrowserEventKind::Received(..) => {}
+            BrowserEventKind::Listed(ListKind::Servers, ref changes) => {
                 self.census.listed(at, id, changes)
             }
         }
         None
     }
 
-    fn overall(&self, all: &[&WatchedElectorate], end: SimTime, out: &mut Vec<Measure>) {
-        if self.plan.facts::<Browses>().next().is_some() {
-            self.requests.measures(out);
+    fn overall(&self, all: &[&ElectorateState], end: SimTime, out: &mut Vec<Metric>) {
+        if self.plan.facts::<BrowsingHosts>().next().is_some() {
+            self.requests.metrics(out);
         }
-        of_electorates([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
+        electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
         let contested = all.iter().flat_map(|it| it.mastership.contested.lengths(end));
-        out.extend(CONTESTED.of(&[], &contested.collect()));
-        out.extend(STALE_TIME.of(&[], &self.census.stale_times(end)));
+        out.extend(CONTESTED.summarize(&[], &contested.collect()));
+        out.extend(STALE_TIME.summarize(&[], &self.census.stale_times(end)));
         out.push(ELECTIONS.count(&[], self.elections.values().sum::<u64>() as f64));
         out.extend(self.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
         out.push(FAILED_FETCHES.count(&[], self.failed_fetches as f64));
-        out.push(BREACHES.count(&[], self.breaches as f64));
+        out.push(BREACHES.count(&[], self.violations as f64));
     }
 
-    fn traffic(&self, out: &mut Vec<Measure>) {
-        let sent = || self.sent.iter().map(|(kind, counts)| (word_of(*kind), counts));
+    fn traffic(&self, out: &mut Vec<Metric>) {
+        let sent = || self.sent.iter().map(|(kind, counts)| (keyword_of(*kind), counts));
         out.push(FETCH_BYTES.count(&[], self.fetch_bytes as f64));
         out.extend(sent().map(|(kind, (frames, _))| FRAMES.count(&[kind], *frames as f64)));
         out.extend(sent().map(|(kind, (_, bytes))| BYTES.count(&[kind], *bytes as f64)));
     }
 
-    fn draw(&self, all: &[&WatchedElectorate], out: &mut Readings) {
+    fn draw(&self, all: &[&ElectorateState], out: &mut Readings) {
         let [completeness, staleness, masters] = CHARTS.map(|caption| caption.0);
-        let is_shared = all.windows(2).any(|two| two[0].is.subnet == two[1].is.subnet);
+        let is_shared =
+            all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
         let name = |is: &Electorate| match is_shared {
-            true => electorate_in_words(&self.plan, is),
+            true => describe_electorate(&self.plan, is),
             false => self.plan.subnets[is.subnet.index()].name.clone(),
         };
         for it in all {
-            out.steps(completeness, &name(&it.is), "%", it.lists.completeness.points.clone());
-            out.steps(staleness, &name(&it.is), "%", it.lists.staleness.points.clone());
+            out.steps(
+                completeness,
+                &name(&it.electorate),
+                "%",
+                it.lists.completeness.points.clone(),
+            );
+            out.steps(staleness, &name(&it.electorate), "%", it.lists.staleness.points.clone());
         }
         for it in all {
             let terms = it.mastership.terms.iter();
             let terms = terms.map(|(host, terms)| (self.plan.name_of(HostRef(host.0)), terms));
-            for (who, spells) in terms.chain([(NOBODY, &it.mastership.vacant)]) {
-                out.steps(masters, &format!("{}: {who}", name(&it.is)), YES_OR_NO, spells.points());
+            for (who, spells) in terms.chain([(NONE_SERIES_SUFFIX, &it.mastership.vacant)]) {
+                out.steps(
+                    masters,
+                    &format!("{}: {who}", name(&it.electorate)),
+                    YES_OR_NO,
+                    spells.points(),
+                );
             }
         }
     }
 }
 
-fn of_electorates(
-    [completeness, staleness, vacant]: [&Definition; 3],
+fn electorate_metrics(
+    [completeness, staleness, vacant]: [&MetricDefinition; 3],
     parts: &[&str],
-    all: &[&WatchedElectorate],
+    all: &[&ElectorateState],
     end: SimTime,
-    out: &mut Vec<Measure>,
+    out: &mut Vec<Metric>,
 ) {
     let complete = ShareGauge::mean(all.iter().map(|it| &it.lists.completeness), end);
     out.extend(complete.map(|share| completeness.count(parts, share)));
@@ -240,5 +266,5 @@ fn of_electorates(
     out.extend(stale.map(|share| staleness.count(parts, share)));
     let times =
         Distribution::from_iter(all.iter().flat_map(|it| it.mastership.vacant.lengths(end)));
-    out.extend(vacant.of(parts, &times));
+    out.extend(vacant.summarize(parts, &times));
 }

@@ -1,10 +1,10 @@
 //! Metrics for the outcomes of users' browse requests.
 
 use crate::BrowseFailure;
-use crate::model::news::BrowseNews;
+use crate::model::news::BrowseRequestEvent;
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::Measure;
+use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::measures;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::{HostRef, Plan};
@@ -21,7 +21,7 @@ measures! {
 }
 
 /// The servers whose presence in browse results a condition checks.
-pub(in crate::model) struct LookedFor(pub Vec<NetbiosName>);
+pub(in crate::model) struct ExpectedServers(pub Vec<NetbiosName>);
 
 #[derive(Default)]
 pub(in crate::model) struct BrowseRequests {
@@ -39,14 +39,14 @@ pub(in crate::model) struct BrowseRequests {
 impl BrowseRequests {
     pub(super) fn new(plan: &Plan) -> BrowseRequests {
         let facts = plan.expects.iter().flat_map(|expect| expect.condition.facts.of());
-        let looked_for = facts.flat_map(|LookedFor(names)| names).copied().collect();
+        let looked_for = facts.flat_map(|ExpectedServers(names)| names).copied().collect();
         BrowseRequests { looked_for, ..BrowseRequests::default() }
     }
 
-    pub(super) fn told(&mut self, at: SimTime, host: HostId, news: &BrowseNews) {
+    pub(super) fn on_event(&mut self, at: SimTime, host: HostId, news: &BrowseRequestEvent) {
         match news {
-            BrowseNews::Asks(request) => _ = self.open.insert((host, *request), at),
-            BrowseNews::Ends(request, outcome) => {
+            BrowseRequestEvent::Started(request) => _ = self.open.insert((host, *request), at),
+            BrowseRequestEvent::Finished(request, outcome) => {
                 self.times.record_since(self.open.remove(&(host, *request)), at);
                 self.ended += 1;
                 self.succeeded += u64::from(outcome.is_ok());
@@ -58,10 +58,10 @@ impl BrowseRequests {
         }
     }
 
-    pub(super) fn measures(&self, out: &mut Vec<Measure>) {
+    pub(super) fn metrics(&self, out: &mut Vec<Metric>) {
         let share = (self.ended > 0).then(|| self.succeeded as f64 * 100.0 / self.ended as f64);
         out.extend(share.map(|share| SUCCESS.count(&[], share)));
-        out.extend(TIME.of(&[], &self.times));
+        out.extend(TIME.summarize(&[], &self.times));
         out.push(REQUESTS.count(&[], self.ended as f64));
     }
 }

@@ -7,11 +7,11 @@ use super::{
 };
 use crate::wire::datagram;
 use crate::wire::mailslot::{BROWSE, LANMAN, MailslotWrite};
-use winstorm_base::{ByteReader, Misread};
+use winstorm_base::{BinaryFormatError, ByteReader};
 use winstorm_wire::NetbiosName;
 
 /// The offset of the signature field in an announcement.
-const SIGNATURE_AT: usize = 30;
+const SIGNATURE_OFFSET: usize = 30;
 
 /// Returns the destination name (ignoring the scope) and the browser frame in a port 138 UDP
 /// payload, or `None` if it holds no complete frame.
@@ -121,7 +121,8 @@ fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError>
         if !mailslot.eq_ignore_ascii_case(LANMAN) {
             return Err(BrowseFrameError::OtherMailslot);
         }
-        let is_signed = bytes.get(SIGNATURE_AT..SIGNATURE_AT + 2) == Some(&SIGNATURE.to_le_bytes());
+        let is_signed =
+            bytes.get(SIGNATURE_OFFSET..SIGNATURE_OFFSET + 2) == Some(&SIGNATURE.to_le_bytes());
         if bytes.starts_with(&[FrameKind::LanManAnnouncement.opcode(), 0]) && !is_signed {
             return Ok(FrameKind::LanManAnnouncement);
         }
@@ -131,8 +132,8 @@ fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError>
     kind.ok_or(BrowseFrameError::UnknownOpcode(opcode))
 }
 
-impl Misread for BrowseFrameError {
-    const HIGHEST_FIRST: bool = false;
+impl BinaryFormatError for BrowseFrameError {
+    const BIG_ENDIAN: bool = false;
     fn truncated(len: usize) -> BrowseFrameError {
         BrowseFrameError::Truncated(len)
     }
@@ -201,7 +202,7 @@ fn announcement_request<'a>(
     reader: &mut ByteReader<'a, BrowseFrameError>,
 ) -> Result<BrowseFrame<'a>, BrowseFrameError> {
     let (unused, name) = (reader.u8()?, read_text(reader)?);
-    let behind_nul = before_nul(reader.ahead());
+    let behind_nul = before_nul(reader.peek_rest());
     let nul_first = name.is_empty() && !behind_nul.is_empty();
     let name = if nul_first { reader.take(behind_nul.len())? } else { name };
     Ok(BrowseFrame::AnnouncementRequest { unused, name, nul_first })
@@ -210,17 +211,17 @@ fn announcement_request<'a>(
 fn backup_list<'a>(
     reader: &mut ByteReader<'a, BrowseFrameError>,
 ) -> Result<BrowseFrame<'a>, BrowseFrameError> {
-    let (count, token, all) = (reader.u8()?, reader.u32()?, reader.ahead());
+    let (count, token, all) = (reader.u8()?, reader.u32()?, reader.peek_rest());
     for _ in 0..count {
         read_text(reader)?;
     }
-    let names = BackupNames(&all[..all.len() - reader.left()]);
+    let names = BackupNames(&all[..all.len() - reader.remaining()]);
     Ok(BrowseFrame::GetBackupListResponse { token, names })
 }
 
 fn read_text<'a>(
     reader: &mut ByteReader<'a, BrowseFrameError>,
 ) -> Result<&'a [u8], BrowseFrameError> {
-    let text = before_nul(reader.ahead());
+    let text = before_nul(reader.peek_rest());
     reader.take(text.len() + 1).map(|_| text)
 }

@@ -17,7 +17,7 @@ pub struct BackupNames<'a>(pub(super) &'a [u8]);
 /// Converts a name from a frame to a NetBIOS name by taking its first 15 bytes and upper-casing
 /// ASCII letters.
 #[inline]
-pub fn name_of(text: &[u8], suffix: Suffix) -> NetbiosName {
+pub fn to_netbios_name(text: &[u8], suffix: Suffix) -> NetbiosName {
     let mut bytes = [b' '; 16];
     let len = text.len().min(15);
     bytes[..len].copy_from_slice(&text[..len]);
@@ -50,9 +50,9 @@ impl PaddedName {
         before_nul(&self.0)
     }
 
-    /// Converts the field to a NetBIOS name with [`name_of`].
+    /// Converts the field to a NetBIOS name with [`to_netbios_name`].
     pub fn name(&self, suffix: Suffix) -> NetbiosName {
-        name_of(self.text(), suffix)
+        to_netbios_name(self.text(), suffix)
     }
 }
 

@@ -77,7 +77,7 @@ impl ServerType {
     }
 
     /// Returns a description of each known bit that is set, lowest bit first.
-    pub fn words(self) -> impl Iterator<Item = &'static str> {
+    pub fn descriptions(self) -> impl Iterator<Item = &'static str> {
         WORDS.iter().filter(move |(bit, _)| self.contains(*bit)).map(|(_, words)| *words)
     }
 }

@@ -5,22 +5,22 @@ use super::{HEADER_LEN, NO_DIALECT, SmbHeader, TREE_CONNECT, push_words};
 
 pub(super) const DIALECT: &[u8] = b"\x02NT LM 0.12\0";
 /// The AndX command value which indicates that no chained command follows.
-const NO_MORE: u16 = 0x00FF;
+const NO_ANDX_COMMAND: u16 = 0x00FF;
 /// The maximum message size in bytes that the server accepts, as in NT.
 const SERVER_BUFFER: u16 = 4356;
 /// The smallest message size in bytes that every client accepts (MS-CIFS 2.2.4.52.2).
 const CLIENT_BUFFER_MIN: u16 = 1024;
 const PIPE: &[u8] = b"\\PIPE\\LANMAN\0";
 /// The NativeOS and NativeLanMan strings.
-const MAKE: &[u8] = b"winstorm\0winstorm\0";
+const NATIVE_NAMES: &[u8] = b"winstorm\0winstorm\0";
 
 /// Returns the offset of the data bytes in a first block that has `words` parameter words.
-const fn bytes_at(words: usize) -> usize {
+const fn data_offset(words: usize) -> usize {
     HEADER_LEN + 1 + 2 * words + 2
 }
 
 /// Appends a message without words or bytes, such as an error response or a tree disconnect.
-pub fn bare(header: SmbHeader, out: &mut Vec<u8>) {
+pub fn empty_message(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[(&[], &[])], out);
 }
 
@@ -31,7 +31,7 @@ pub fn negotiate(header: SmbHeader, out: &mut Vec<u8>) {
 
 /// Appends a negotiate response that accepts the dialect at this index, or rejects all dialects if
 /// `None`.
-pub fn negotiated(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
+pub fn negotiate_response(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
     let Some(dialect) = dialect else { return header.encode(&[(&[NO_DIALECT], &[])], out) };
     // Passwords are never checked, so clients should send none: use share-level security without a
     // challenge.
@@ -50,40 +50,45 @@ pub fn negotiated(header: SmbHeader, dialect: Option<u16>, out: &mut Vec<u8>) {
 /// Appends an anonymous session setup request.
 pub fn session_setup(header: SmbHeader, out: &mut Vec<u8>) {
     // Use virtual circuit 1, because 0 would make Windows drop this host's other sessions.
-    header
-        .encode(&[(&[NO_MORE, 0, u16::MAX, 2, 1, 0, 0, 0, 0, 0, 0, 0, 0], &[b"\0\0", MAKE])], out);
+    header.encode(
+        &[(
+            &[NO_ANDX_COMMAND, 0, u16::MAX, 2, 1, 0, 0, 0, 0, 0, 0, 0, 0],
+            &[b"\0\0", NATIVE_NAMES],
+        )],
+        out,
+    );
 }
 
-const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_MORE, 0, 0], &[b"IPC\0\0"]);
+const IPC_CONNECTED: (&[u16], &[&[u8]]) = (&[NO_ANDX_COMMAND, 0, 0], &[b"IPC\0\0"]);
 
 /// Appends a session setup response that admits a guest. If `with_tree` is set, also answers a
 /// chained tree connect.
-pub fn session_stands(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
-    let (bytes, next) = ([MAKE, b"\0"], (bytes_at(3) + MAKE.len() + 1) as u16);
+pub fn session_setup_response(header: SmbHeader, with_tree: bool, out: &mut Vec<u8>) {
+    let (bytes, next) = ([NATIVE_NAMES, b"\0"], (data_offset(3) + NATIVE_NAMES.len() + 1) as u16);
     match with_tree {
         true => header.encode(&[(&[TREE_CONNECT.into(), next, 1], &bytes), IPC_CONNECTED], out),
-        false => header.encode(&[(&[NO_MORE, 0, 1], &bytes)], out),
+        false => header.encode(&[(&[NO_ANDX_COMMAND, 0, 1], &bytes)], out),
     }
 }
 
 /// Appends a tree connect request for the `IPC$` share of `server`.
 pub fn tree_connect(header: SmbHeader, server: &[u8], out: &mut Vec<u8>) {
-    header.encode(&[(&[NO_MORE, 0, 0, 1], &[b"\0\\\\", server, b"\\IPC$\0IPC\0"])], out);
+    header.encode(&[(&[NO_ANDX_COMMAND, 0, 0, 1], &[b"\0\\\\", server, b"\\IPC$\0IPC\0"])], out);
 }
 
 /// Appends a successful tree connect response.
-pub fn tree_connected(header: SmbHeader, out: &mut Vec<u8>) {
+pub fn tree_connect_response(header: SmbHeader, out: &mut Vec<u8>) {
     header.encode(&[IPC_CONNECTED], out);
 }
 
 /// Appends a logoff response.
-pub fn logged_off(header: SmbHeader, out: &mut Vec<u8>) {
-    header.encode(&[(&[NO_MORE, 0], &[])], out);
+pub fn logoff_response(header: SmbHeader, out: &mut Vec<u8>) {
+    header.encode(&[(&[NO_ANDX_COMMAND, 0], &[])], out);
 }
 
 /// Appends a transaction request that carries a Remote Administration Protocol call.
 pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
-    let (count, at) = (parameters.len() as u16, (bytes_at(14) + PIPE.len()) as u16);
+    let (count, at) = (parameters.len() as u16, (data_offset(14) + PIPE.len()) as u16);
     header.encode(
         &[(
             &[count, 0, 8, u16::MAX, 0, 0, 0, 0, 0, count, at, 0, at + count, 0],
@@ -95,14 +100,14 @@ pub fn transaction(header: SmbHeader, parameters: &[u8], out: &mut Vec<u8>) {
 
 /// Appends a transaction response, split into messages that fit the client's `buffer` size in
 /// bytes.
-pub fn transaction_answer(
+pub fn transaction_response(
     header: SmbHeader,
     parameters: &[u8; 8],
     data: &[u8],
     buffer: u16,
     out: &mut Vec<u8>,
 ) {
-    let at = bytes_at(10) as u16 + 1;
+    let at = data_offset(10) as u16 + 1;
     let room = usize::from(buffer.max(CLIENT_BUFFER_MIN) - at - 8);
     for done in (0..data.len().max(1)).step_by(room) {
         let share = &data[done..data.len().min(done + room)];

@@ -1,7 +1,7 @@
 //! NetServerEnum2 and NetServerEnum3 (MS-RAP 2.5.5), which enumerate servers or domains up to 64 KB
 //! at a time.
 
-use super::{DamagedSmb, SmbReader, push_words};
+use super::{MalformedSmb, SmbReader, push_words};
 use crate::wire::browse::{ServerType, before_nul};
 
 /// ERROR_INVALID_FUNCTION: the request asked for both domains and servers.
@@ -51,12 +51,12 @@ pub struct ServerEnum<'a> {
     pub first: Option<&'a [u8]>,
 }
 
-fn text<'a>(reader: &mut SmbReader<'a>) -> Result<&'a [u8], DamagedSmb> {
-    reader.take(before_nul(reader.ahead()).len() + 1).map(before_nul)
+fn text<'a>(reader: &mut SmbReader<'a>) -> Result<&'a [u8], MalformedSmb> {
+    reader.take(before_nul(reader.peek_rest()).len() + 1).map(before_nul)
 }
 
 /// Encodes the parameter block of a response.
-pub fn outcome(status: u16, returned: u16, available: u16) -> [u8; 8] {
+pub fn response_parameters(status: u16, returned: u16, available: u16) -> [u8; 8] {
     let [[a, b], [c, d], [e, f]] = [status, returned, available].map(u16::to_le_bytes);
     [a, b, 0, 0, c, d, e, f]
 }
@@ -66,8 +66,8 @@ impl<'a> ServerEnum<'a> {
     ///
     /// # Errors
     ///
-    /// Returns [`DamagedSmb`] if the call or level is unsupported or the parameters are truncated.
-    pub fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, DamagedSmb> {
+    /// Returns [`MalformedSmb`] if the call or level is unsupported or the parameters are truncated.
+    pub fn decode(parameters: &'a [u8]) -> Result<ServerEnum<'a>, MalformedSmb> {
         let reader = &mut SmbReader::new(parameters);
         let (call, shape, _) = (reader.u16()?, text(reader)?, text(reader)?);
         let (level, buffer, types) = (reader.u16()?, reader.u16()?, ServerType(reader.u32()?));
@@ -75,7 +75,7 @@ impl<'a> ServerEnum<'a> {
             (ENUM2, b"WrLehDO", 0 | 1) => (&[][..], None),
             (ENUM2, b"WrLehDz", 0 | 1) => (text(reader)?, None),
             (ENUM3, b"WrLehDzz", 0 | 1) => (text(reader)?, Some(text(reader)?)),
-            _ => return Err(DamagedSmb),
+            _ => return Err(MalformedSmb),
         };
         Ok(ServerEnum { has_details: level == 1, buffer, types, domain, first })
     }
@@ -127,7 +127,14 @@ impl<'a> ServerEnum<'a> {
         }
         data.append(&mut comments);
         let available = u16::try_from(fitting.len() + left).unwrap_or(u16::MAX);
-        (outcome(if left > 0 { MORE_DATA } else { 0 }, fitting.len() as u16, available), data)
+        (
+            response_parameters(
+                if left > 0 { MORE_DATA } else { 0 },
+                fitting.len() as u16,
+                available,
+            ),
+            data,
+        )
     }
 }
 
@@ -136,17 +143,17 @@ impl<'a> ServerEnum<'a> {
 ///
 /// # Errors
 ///
-/// Returns [`DamagedSmb`] if the parameters are truncated or `data` holds fewer entries than they
+/// Returns [`MalformedSmb`] if the parameters are truncated or `data` holds fewer entries than they
 /// specify.
-pub fn read_answer<'a>(
+pub fn decode_response<'a>(
     parameters: &[u8],
     data: &'a [u8],
-) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + use<'a>), DamagedSmb> {
+) -> Result<(u16, impl Iterator<Item = ServerEntry<'a>> + use<'a>), MalformedSmb> {
     let mut reader = SmbReader::new(parameters);
     let status = reader.u16()?;
     let (converter, count) =
         if matches!(status, 0 | MORE_DATA) { (reader.u16()?, reader.u16()?) } else { (0, 0) };
-    let fixed = data.as_chunks::<ENTRY_LEN>().0.get(..count.into()).ok_or(DamagedSmb)?;
+    let fixed = data.as_chunks::<ENTRY_LEN>().0.get(..count.into()).ok_or(MalformedSmb)?;
     let entries = fixed.iter().map(move |entry| {
         let [ref name @ .., major, minor, a, b, c, d, low, high, _, _] = *entry;
         let pointer = Some(u16::from_le_bytes([low, high])).filter(|&pointer| pointer != 0);

@@ -4,29 +4,29 @@
 //! requests. Invariants are checked after every step.
 
 use crate::failover::Failover;
-use crate::step::{Asker, Notice, Turn};
-use crate::unit_tests::lab::{Around, Lab};
+use crate::step::{ClusterContext, Notice, Proposer};
+use crate::unit_tests::lab::{Harness, Lab};
 use crate::{
-    ClusterConfig, ClusterError, ClusterOutput, Control, Database, DiskId, GroupId, NodeId,
-    NodeSet, ResourceCall, ResourceEvent, ResourceId, ResourceState, Sighting, Update,
+    ClusterConfig, ClusterError, ClusterObservation, ClusterOutput, Control, Database, DiskId,
+    GroupId, NodeId, NodeSet, ResourceCall, ResourceEvent, ResourceId, ResourceState, Update,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The actual state of a resource on a node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Real {
+pub enum ActualState {
     Starting,
     Running,
     Stopping,
 }
 
 #[derive(Debug)]
-pub enum Happening {
+pub enum HarnessEvent {
     Deadline,
-    Commit { node: NodeId, life: u32, asker: Asker, update: Update },
+    Commit { node: NodeId, life: u32, asker: Proposer, update: Update },
     Deliver { at: usize },
-    Proposed { asker: Asker, result: Result<(), ClusterError> },
+    Proposed { asker: Proposer, result: Result<(), ClusterError> },
     MembersChanged { left: NodeSet },
     Detected { dead: NodeId, life: u32 },
     Join,
@@ -43,24 +43,24 @@ pub struct Node {
     pub failover: Failover,
     pub database: Database,
     /// The incarnation of the service. Events for an older incarnation are stale.
-    pub life: u32,
+    pub incarnation: u32,
     /// The incarnation in which the node became a member.
     joined: u32,
     pub up: bool,
     /// The number of entries of the global update order applied so far.
     pub applied: usize,
-    pub real: BTreeMap<ResourceId, Real>,
+    pub real: BTreeMap<ResourceId, ActualState>,
     pub owns: Vec<GroupId>,
     pub stopped: bool,
 }
 
-pub type FailoverLab = Lab<AroundFailover>;
+pub type FailoverLab = Lab<FailoverEnvironment>;
 
 #[derive(Default)]
-pub struct AroundFailover {
+pub struct FailoverEnvironment {
     pub nodes: BTreeMap<NodeId, Node>,
     pub members: NodeSet,
-    order: Vec<(NodeId, u32, Asker, Update)>,
+    order: Vec<(NodeId, u32, Proposer, Update)>,
     /// The entries of the update order whose proposer has been notified.
     answered: BTreeSet<usize>,
     /// The upper bound of each delay in milliseconds, or zero for no delays.
@@ -85,18 +85,18 @@ pub struct AroundFailover {
     pub quorum_owner: Option<NodeId>,
 }
 
-impl Around for AroundFailover {
-    type Later = (NodeId, u32, Happening);
+impl Harness for FailoverEnvironment {
+    type Event = (NodeId, u32, HarnessEvent);
 
-    fn happen(lab: &mut FailoverLab, (id, life, what): Self::Later) {
+    fn handle_event(lab: &mut FailoverLab, (id, life, what): Self::Event) {
         lab.happen(id, life, what);
     }
 
-    fn deadline(&self) -> Option<(SimTime, Self::Later)> {
+    fn deadline(&self) -> Option<(SimTime, Self::Event)> {
         let up = self.nodes.iter().filter(|(_, node)| node.up);
         let (at, id) =
             up.filter_map(|(&id, node)| Some((node.failover.next_deadline()?, id))).min()?;
-        Some((at, (id, self.nodes[&id].life, Happening::Deadline)))
+        Some((at, (id, self.nodes[&id].incarnation, HarnessEvent::Deadline)))
     }
 }
 
@@ -111,8 +111,11 @@ impl FailoverLab {
         let database = Database::initial(&config);
         let node = |id| (id, Node { database: database.clone(), ..Node::default() });
         let nodes = config.node_ids().map(node).collect();
-        let mut lab =
-            Lab::of(AroundFailover { nodes, delay_ms, ..AroundFailover::default() }, config, seed);
+        let mut lab = Lab::with_harness(
+            FailoverEnvironment { nodes, delay_ms, ..FailoverEnvironment::default() },
+            config,
+            seed,
+        );
         lab.run(SimDuration::from_secs(1));
         let ids: Vec<NodeId> = lab.nodes.keys().copied().collect();
         for id in ids {
@@ -124,19 +127,19 @@ impl FailoverLab {
 
     /// Starts a node's service, which joins the existing cluster or forms a new one.
     pub fn start(&mut self, id: NodeId) {
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         assert!(!node.up, "{id:?} is up");
         node.up = true;
         node.stopped = false;
-        node.life += 1;
+        node.incarnation += 1;
         node.failover = Failover::default();
         node.real.clear();
         if self.members.is_empty()
-            && !self.nodes.values().any(|n| n.up && n.life > 0 && n.applied > 0)
+            && !self.nodes.values().any(|n| n.up && n.incarnation > 0 && n.applied > 0)
         {
             self.form(id);
         } else {
-            self.later(id, Happening::Join);
+            self.later(id, HarnessEvent::Join);
         }
     }
 
@@ -144,10 +147,10 @@ impl FailoverLab {
         // The quorum holds the newest database.
         let newest = self.nodes.values().max_by_key(|node| node.applied).unwrap();
         let (database, applied) = (newest.database.clone(), self.order.len());
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         node.database = database;
         node.applied = applied;
-        node.joined = node.life;
+        node.joined = node.incarnation;
         self.members = NodeSet::only(id);
         self.disks.insert(DiskId(0), id);
         self.act(id, |failover, database, step| {
@@ -158,34 +161,33 @@ impl FailoverLab {
 
     fn join(&mut self, id: NodeId) {
         // A join waits for any regroup in progress.
-        let unsettled = self
-            .members
-            .iter()
-            .any(|m| self.is_member(m) && !self.members.covers(self.nodes[&m].failover.members));
+        let unsettled = self.members.iter().any(|m| {
+            self.is_member(m) && !self.members.is_superset(self.nodes[&m].failover.members)
+        });
         if self.members.is_empty() {
             return self.form(id);
         }
         let sponsor = self.members.iter().find(|&m| m != id && self.is_member(m));
         let Some(sponsor) = sponsor.filter(|_| !self.members.contains(id) && !unsettled) else {
-            return self.later_by(id, SimDuration::from_secs(1), Happening::Join);
+            return self.later_by(id, SimDuration::from_secs(1), HarnessEvent::Join);
         };
         while self.nodes[&sponsor].applied < self.order.len() {
             self.deliver(sponsor, self.nodes[&sponsor].applied);
         }
         if !self.is_member(sponsor) {
             // This was the last event that the node waited for before it stopped.
-            return self.later_by(id, SimDuration::from_secs(1), Happening::Join);
+            return self.later_by(id, SimDuration::from_secs(1), HarnessEvent::Join);
         }
         let snapshot = self.nodes[&sponsor].failover.snapshot();
         let database = self.nodes[&sponsor].database.clone();
         let applied = self.order.len();
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         node.database = database;
         node.applied = applied + 1;
-        node.joined = node.life;
+        node.joined = node.incarnation;
         self.members.insert(id);
         let update = Update::NodeUp { node: id, after: applied as u64 };
-        self.commit(sponsor, self.nodes[&sponsor].life, Asker::Node(0), update);
+        self.commit(sponsor, self.nodes[&sponsor].incarnation, Proposer::Node(0), update);
         self.act(id, |failover, database, step| {
             failover.load(database, step);
             failover.joined(&snapshot, step);
@@ -195,21 +197,21 @@ impl FailoverLab {
     /// Returns `true` if the node is up and has joined in its current incarnation.
     pub fn is_member(&self, id: NodeId) -> bool {
         let node = &self.nodes[&id];
-        self.members.contains(id) && node.up && node.joined == node.life
+        self.members.contains(id) && node.up && node.joined == node.incarnation
     }
 
     /// Cuts the node's power.
     pub fn crash(&mut self, id: NodeId) {
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         assert!(node.up);
         node.up = false;
-        node.life += 1;
+        node.incarnation += 1;
         node.real.clear();
         node.owns.clear();
         node.failover = Failover::default();
-        let life = node.life;
+        let life = node.incarnation;
         self.disks.retain(|_, holder| *holder != id);
-        self.later_by(id, SimDuration::from_secs(5), Happening::Detected { dead: id, life });
+        self.later_by(id, SimDuration::from_secs(5), HarnessEvent::Detected { dead: id, life });
     }
 
     /// Asks the node's service to stop gracefully.
@@ -220,7 +222,7 @@ impl FailoverLab {
     /// Halts the node's service immediately. The disk driver gives up the disks.
     pub fn halt(&mut self, id: NodeId) {
         let resources = &self.config.resources;
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         node.real.retain(|r, _| resources.get(usize::from(r.0)).is_some_and(|r| r.name != "disk"));
         self.act(id, |failover, _, step| failover.halt(step));
         assert!(self.nodes[&id].real.is_empty());
@@ -235,12 +237,12 @@ impl FailoverLab {
         if self.quorum_owner.is_none_or(|owner| !self.members.contains(owner)) {
             self.quorum_owner = self.members.lowest();
         }
-        self.tell_proposers();
+        self.notify_proposers();
         for id in self.members.iter().collect::<Vec<_>>() {
             if !self.is_member(id) {
                 continue;
             }
-            self.later(id, Happening::MembersChanged { left: NodeSet::only(dead) });
+            self.later(id, HarnessEvent::MembersChanged { left: NodeSet::only(dead) });
         }
     }
 
@@ -263,8 +265,8 @@ impl FailoverLab {
     }
 
     pub fn propose(&mut self, at: NodeId, update: Update) {
-        let life = self.nodes[&at].life;
-        self.commit(at, life, Asker::Node(0), update);
+        let life = self.nodes[&at].incarnation;
+        self.commit(at, life, Proposer::Node(0), update);
     }
 
     pub fn owner(&self, group: GroupId) -> Option<NodeId> {
@@ -289,74 +291,74 @@ impl FailoverLab {
         self.log.iter().filter(|(.., event)| event.id() == id).count()
     }
 
-    fn later(&mut self, id: NodeId, what: Happening) {
+    fn later(&mut self, id: NodeId, what: HarnessEvent) {
         let millis = if self.delay_ms == 0 { 1 } else { self.chance.between(1, self.delay_ms) };
         self.later_by(id, SimDuration::from_millis(millis), what);
     }
 
-    fn later_by(&mut self, id: NodeId, wait: SimDuration, what: Happening) {
-        self.after(wait, (id, self.nodes[&id].life, what));
+    fn later_by(&mut self, id: NodeId, wait: SimDuration, what: HarnessEvent) {
+        self.after(wait, (id, self.nodes[&id].incarnation, what));
     }
 
-    fn happen(&mut self, id: NodeId, life: u32, what: Happening) {
-        if let Happening::Detected { dead, life } = what {
+    fn happen(&mut self, id: NodeId, life: u32, what: HarnessEvent) {
+        if let HarnessEvent::Detected { dead, life } = what {
             return self.detected(dead, life);
         }
-        if self.nodes[&id].life != life || !self.nodes[&id].up {
+        if self.nodes[&id].incarnation != life || !self.nodes[&id].up {
             return;
         }
         match what {
-            Happening::Deadline => self.act(id, |failover, _, step| failover.on_deadline(step)),
-            Happening::Commit { node, life, asker, update } => {
+            HarnessEvent::Deadline => self.act(id, |failover, _, step| failover.on_deadline(step)),
+            HarnessEvent::Commit { node, life, asker, update } => {
                 self.commit(node, life, asker, update)
             }
-            Happening::Deliver { at } => self.deliver(id, at),
-            Happening::Proposed { asker, result } => {
-                if let Asker::Failover(number) = asker {
+            HarnessEvent::Deliver { at } => self.deliver(id, at),
+            HarnessEvent::Proposed { asker, result } => {
+                if let Proposer::Failover(number) = asker {
                     self.act(id, |failover, _, step| failover.proposed(number, result, step));
                 }
             }
-            Happening::MembersChanged { left } => {
+            HarnessEvent::MembersChanged { left } => {
                 let quorum = self.quorum_owner;
                 // Nodes that have joined in the meantime are added by their own update.
-                let members = self.nodes[&id].failover.members.and(self.members);
+                let members = self.nodes[&id].failover.members.intersection(self.members);
                 self.act(id, |failover, _, step| {
                     failover.members_changed(members, left, quorum, step)
                 });
             }
-            Happening::Join => self.join(id),
-            Happening::Rpc { from, body } => {
+            HarnessEvent::Join => self.join(id),
+            HarnessEvent::Rpc { from, body } => {
                 if self.is_member(from) && self.is_member(id) {
                     self.act(id, |failover, _, step| failover.rpc(from, &body, step));
                 }
             }
-            Happening::Resource { id: resource, event } => self.resource(id, resource, event),
-            Happening::Restored(resource) => {
+            HarnessEvent::Resource { id: resource, event } => self.resource(id, resource, event),
+            HarnessEvent::Restored(resource) => {
                 self.act(id, |failover, _, step| failover.restored(resource, step));
             }
-            Happening::Saved(resource) => {
+            HarnessEvent::Saved(resource) => {
                 self.act(id, |failover, _, step| failover.saved(resource, step));
             }
-            Happening::DiskOnline(disk) => self.disk_online(id, disk),
-            Happening::DiskOffline(disk) => {
+            HarnessEvent::DiskOnline(disk) => self.disk_online(id, disk),
+            HarnessEvent::DiskOffline(disk) => {
                 if self.disks.get(&disk) == Some(&id) {
                     self.disks.remove(&disk);
                 }
                 self.set_disk(id, disk, None);
                 self.act(id, |failover, _, step| failover.disk_offline(disk, step));
             }
-            Happening::Detected { .. } => {}
+            HarnessEvent::Detected { .. } => {}
         }
     }
 
     fn resource(&mut self, id: NodeId, resource: ResourceId, event: ResourceEvent) {
-        let real = self.around.nodes.get_mut(&id).unwrap();
+        let real = self.harness.nodes.get_mut(&id).unwrap();
         match (event, real.real.get(&resource)) {
-            (ResourceEvent::Online, Some(Real::Starting)) => {
-                real.real.insert(resource, Real::Running)
+            (ResourceEvent::Online, Some(ActualState::Starting)) => {
+                real.real.insert(resource, ActualState::Running)
             }
-            (ResourceEvent::Failed, Some(Real::Starting)) => None,
-            (ResourceEvent::Offline, Some(Real::Stopping)) => real.real.remove(&resource),
+            (ResourceEvent::Failed, Some(ActualState::Starting)) => None,
+            (ResourceEvent::Offline, Some(ActualState::Stopping)) => real.real.remove(&resource),
             // The resource was terminated in the meantime.
             _ => return,
         };
@@ -369,7 +371,7 @@ impl FailoverLab {
         let ok = free && !fails;
         if ok {
             self.disks.insert(disk, id);
-            self.set_disk(id, disk, Some(Real::Running));
+            self.set_disk(id, disk, Some(ActualState::Running));
         } else {
             self.set_disk(id, disk, None);
         }
@@ -381,9 +383,9 @@ impl FailoverLab {
         resources.iter().find(|(_, r)| r.disk() == Some(disk)).map(|(&id, _)| id)
     }
 
-    fn set_disk(&mut self, id: NodeId, disk: DiskId, real: Option<Real>) {
+    fn set_disk(&mut self, id: NodeId, disk: DiskId, real: Option<ActualState>) {
         let Some(resource) = self.disk_resource(id, disk) else { return };
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         match real {
             Some(real) => node.real.insert(resource, real),
             None => node.real.remove(&resource),
@@ -398,21 +400,21 @@ impl FailoverLab {
         true
     }
 
-    fn commit(&mut self, node: NodeId, life: u32, asker: Asker, update: Update) {
-        if self.nodes[&node].life != life || !self.is_member(node) {
+    fn commit(&mut self, node: NodeId, life: u32, asker: Proposer, update: Update) {
+        if self.nodes[&node].incarnation != life || !self.is_member(node) {
             return;
         }
-        if self.refuse > 0 && asker != Asker::Node(0) {
+        if self.refuse > 0 && asker != Proposer::Node(0) {
             self.refuse -= 1;
             let result = Err(ClusterError(5900));
-            return self.later(node, Happening::Proposed { asker, result });
+            return self.later(node, HarnessEvent::Proposed { asker, result });
         }
         let at = self.order.len();
         self.updates += 1;
         self.order.push((node, life, asker, update));
         for id in self.members.iter().collect::<Vec<_>>() {
             if self.is_member(id) {
-                self.later(id, Happening::Deliver { at });
+                self.later(id, HarnessEvent::Deliver { at });
             }
         }
     }
@@ -421,10 +423,10 @@ impl FailoverLab {
         while self.nodes[&id].applied <= at {
             let next = self.nodes[&id].applied;
             let update = self.order[next].3.clone();
-            self.around.nodes.get_mut(&id).unwrap().applied += 1;
+            self.harness.nodes.get_mut(&id).unwrap().applied += 1;
             match &update {
                 Update::Database(changes) => {
-                    let result = self.around.nodes.get_mut(&id).unwrap().database.apply(changes);
+                    let result = self.harness.nodes.get_mut(&id).unwrap().database.apply(changes);
                     assert_eq!(result, Ok(()), "{changes:?}");
                     self.act(id, |failover, database, step| failover.load(database, step));
                 }
@@ -437,12 +439,12 @@ impl FailoverLab {
                 _ => {}
             }
             self.act(id, |failover, _, step| failover.apply(&update, step));
-            self.tell_proposers();
+            self.notify_proposers();
         }
     }
 
     /// Answers proposals that every member has applied.
-    fn tell_proposers(&mut self) {
+    fn notify_proposers(&mut self) {
         for at in 0..self.order.len() {
             let everywhere =
                 self.members.iter().all(|m| self.nodes[&m].applied > at || !self.is_member(m));
@@ -451,14 +453,18 @@ impl FailoverLab {
             }
             self.answered.insert(at);
             let (node, life, asker, _) = self.order[at];
-            if self.nodes[&node].life == life && self.nodes[&node].up {
-                self.later(node, Happening::Proposed { asker, result: Ok(()) });
+            if self.nodes[&node].incarnation == life && self.nodes[&node].up {
+                self.later(node, HarnessEvent::Proposed { asker, result: Ok(()) });
             }
         }
     }
 
     /// Runs `act` on a node's failover manager and simulates the outputs and notices that result.
-    pub fn act(&mut self, id: NodeId, act: impl FnOnce(&mut Failover, &Database, &mut Turn<'_>)) {
+    pub fn act(
+        &mut self,
+        id: NodeId,
+        act: impl FnOnce(&mut Failover, &Database, &mut ClusterContext<'_>),
+    ) {
         let (out, notices) = self.turn(id, |around, step| {
             let node = around.nodes.get_mut(&id).unwrap();
             act(&mut node.failover, &node.database, step);
@@ -469,7 +475,7 @@ impl FailoverLab {
         for notice in notices {
             self.notice(id, notice);
         }
-        self.judge();
+        self.check_invariants();
     }
 
     fn output(&mut self, id: NodeId, output: ClusterOutput) {
@@ -478,13 +484,13 @@ impl FailoverLab {
             ClusterOutput::Answer { request, result } => {
                 assert!(self.answers.insert(request, result).is_none(), "answered twice");
             }
-            ClusterOutput::Observe(Sighting::GroupTaken(group)) => {
-                let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
+            ClusterOutput::Observe(ClusterObservation::GroupTaken(group)) => {
+                let owns = &mut self.harness.nodes.get_mut(&id).unwrap().owns;
                 assert!(!owns.contains(&group), "{group:?} taken twice by {id:?}");
                 owns.push(group);
             }
-            ClusterOutput::Observe(Sighting::GroupGiven(group)) => {
-                let owns = &mut self.around.nodes.get_mut(&id).unwrap().owns;
+            ClusterOutput::Observe(ClusterObservation::GroupGiven(group)) => {
+                let owns = &mut self.harness.nodes.get_mut(&id).unwrap().owns;
                 assert!(owns.contains(&group), "{group:?} given by {id:?} that has it not");
                 owns.retain(|&owned| owned != group);
             }
@@ -493,74 +499,88 @@ impl FailoverLab {
     }
 
     fn call(&mut self, id: NodeId, resource: ResourceId, call: ResourceCall) {
-        self.around.calls.push((self.now, id, resource, call));
+        self.harness.calls.push((self.now, id, resource, call));
         let real = self.nodes[&id].real.get(&resource).copied();
         match call {
             ResourceCall::Online => {
-                self.judge_start(id, resource);
+                self.check_start(id, resource);
                 assert_eq!(real, None, "{resource:?} is started twice on {id:?}");
-                self.around.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Starting);
+                self.harness
+                    .nodes
+                    .get_mut(&id)
+                    .unwrap()
+                    .real
+                    .insert(resource, ActualState::Starting);
                 if !self.silent.contains(&resource) {
                     let fails = self.take_failure(resource);
                     let event = if fails { ResourceEvent::Failed } else { ResourceEvent::Online };
-                    self.later(id, Happening::Resource { id: resource, event });
+                    self.later(id, HarnessEvent::Resource { id: resource, event });
                 }
             }
             ResourceCall::Offline => {
-                self.judge_stop(id, resource);
-                assert_eq!(real, Some(Real::Running), "{resource:?} is stopped and does not run");
-                self.around.nodes.get_mut(&id).unwrap().real.insert(resource, Real::Stopping);
+                self.check_stop(id, resource);
+                assert_eq!(
+                    real,
+                    Some(ActualState::Running),
+                    "{resource:?} is stopped and does not run"
+                );
+                self.harness
+                    .nodes
+                    .get_mut(&id)
+                    .unwrap()
+                    .real
+                    .insert(resource, ActualState::Stopping);
                 let event = ResourceEvent::Offline;
                 match self.offline_takes.get(&resource).copied() {
                     _ if self.silent.contains(&resource) => {}
                     Some(time) => {
-                        self.later_by(id, time, Happening::Resource { id: resource, event })
+                        self.later_by(id, time, HarnessEvent::Resource { id: resource, event })
                     }
-                    None => self.later(id, Happening::Resource { id: resource, event }),
+                    None => self.later(id, HarnessEvent::Resource { id: resource, event }),
                 }
             }
             ResourceCall::Terminate => {
-                self.around.nodes.get_mut(&id).unwrap().real.remove(&resource);
+                self.harness.nodes.get_mut(&id).unwrap().real.remove(&resource);
             }
         }
     }
 
     fn notice(&mut self, id: NodeId, notice: Notice) {
-        let life = self.nodes[&id].life;
+        let life = self.nodes[&id].incarnation;
         match notice {
             Notice::Rpc { to, body, .. } => {
                 if self.nodes[&to].up {
-                    self.later(to, Happening::Rpc { from: id, body });
+                    self.later(to, HarnessEvent::Rpc { from: id, body });
                 }
             }
             Notice::Propose { asker, update } => {
-                self.later(id, Happening::Commit { node: id, life, asker, update });
+                self.later(id, HarnessEvent::Commit { node: id, life, asker, update });
             }
             Notice::RestoreKeys { resource } => {
                 self.note(id, format!("restore {}", resource.0));
-                self.later(id, Happening::Restored(resource));
+                self.later(id, HarnessEvent::Restored(resource));
             }
             Notice::WatchKeys { resource } => self.note(id, format!("watch {}", resource.0)),
             Notice::SaveKeys { resource, save } => {
                 self.note(id, format!("{} {}", if save { "save" } else { "drop" }, resource.0));
-                self.later(id, Happening::Saved(resource));
+                self.later(id, HarnessEvent::Saved(resource));
             }
             Notice::TakeDisk { disk, .. } => {
                 if let Some(resource) = self.disk_resource(id, disk) {
-                    self.judge_start(id, resource);
+                    self.check_start(id, resource);
                 }
-                self.set_disk(id, disk, Some(Real::Starting));
-                self.later(id, Happening::DiskOnline(disk));
+                self.set_disk(id, disk, Some(ActualState::Starting));
+                self.later(id, HarnessEvent::DiskOnline(disk));
             }
             Notice::GiveDisk { disk, orderly } => {
                 self.note(id, format!("give {} {orderly}", disk.0));
                 if let Some(resource) = self.disk_resource(id, disk).filter(|_| orderly) {
-                    self.judge_stop(id, resource);
+                    self.check_stop(id, resource);
                 }
                 if !orderly {
                     self.set_disk(id, disk, None);
                 }
-                self.later(id, Happening::DiskOffline(disk));
+                self.later(id, HarnessEvent::DiskOffline(disk));
             }
             Notice::AllOffline => self.all_offline(id),
             Notice::GroupMoved { group, to } => {
@@ -574,35 +594,35 @@ impl FailoverLab {
     }
 
     fn all_offline(&mut self, id: NodeId) {
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         assert!(node.owns.is_empty() && !node.stopped);
         node.stopped = true;
         assert!(node.real.keys().all(|r| self.config.resources[usize::from(r.0)].name == "disk"));
         self.halt(id);
-        let node = self.around.nodes.get_mut(&id).unwrap();
+        let node = self.harness.nodes.get_mut(&id).unwrap();
         node.up = false;
-        node.life += 1;
+        node.incarnation += 1;
         node.real.clear();
-        let life = node.life;
+        let life = node.incarnation;
         self.disks.retain(|_, holder| *holder != id);
-        self.later_by(id, SimDuration::from_millis(1), Happening::Detected { dead: id, life });
+        self.later_by(id, SimDuration::from_millis(1), HarnessEvent::Detected { dead: id, life });
     }
 
     fn note(&mut self, id: NodeId, text: String) {
         self.notes.push((id, text));
     }
 
-    fn judge_start(&self, id: NodeId, resource: ResourceId) {
+    fn check_start(&self, id: NodeId, resource: ResourceId) {
         for on in &self.nodes[&id].failover.resources[&resource].config.depends_on {
             assert_eq!(
                 self.nodes[&id].real.get(on),
-                Some(&Real::Running),
+                Some(&ActualState::Running),
                 "{resource:?} without {on:?}"
             );
         }
     }
 
-    fn judge_stop(&self, id: NodeId, resource: ResourceId) {
+    fn check_stop(&self, id: NodeId, resource: ResourceId) {
         for (other, known) in &self.nodes[&id].failover.resources {
             if known.config.depends_on.contains(&resource) {
                 assert_eq!(self.nodes[&id].real.get(other), None, "{other:?} needs {resource:?}");
@@ -611,7 +631,7 @@ impl FailoverLab {
     }
 
     /// Checks the invariants that must hold at every instant.
-    fn judge(&self) {
+    fn check_invariants(&self) {
         let up = || self.nodes.iter().filter(|(_, node)| node.up);
         for (group, _) in (0..).zip(&self.config.groups) {
             let owners: Vec<NodeId> =

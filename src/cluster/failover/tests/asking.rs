@@ -76,7 +76,7 @@ fn while_a_group_moves_it_is_not_available() {
 
 // cluster rule: resource/persistent-state
 #[test]
-fn wishes_take_dependencies_and_dependents_along_and_outlive_their_node() {
+fn persistent_state_covers_dependencies_and_dependents_and_outlives_the_node() {
     let mut lab = cluster(2);
     assert_eq!(lab.ask(B, Control::OfflineResource(MIDDLE)), Ok(()));
     lab.run(SECOND);

@@ -9,7 +9,7 @@ use crate::{
     RestartAction,
 };
 use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, SimTime, Streams};
+use winstorm_base::{RngFactory, SimDuration, SimTime};
 
 fn profile() -> ClusterProfile {
     ClusterProfile::w2k(2)
@@ -111,7 +111,7 @@ fn with_action(action: RestartAction) -> FailoverLab {
 
 // cluster rule: resource/restart-action, resource/retry
 #[test]
-fn what_is_not_restarted_stays_failed_and_what_never_affects_its_group_is_tried_again() {
+fn no_restart_stays_failed_and_restart_only_is_retried() {
     let mut lab = with_action(RestartAction::None);
     lab.event(A, TOP, ResourceEvent::Failed);
     lab.run(SimDuration::from_hours(5));
@@ -255,7 +255,7 @@ fn failures_are_logged_with_their_causes() {
 }
 
 #[test]
-fn cycles_and_missing_disks_do_not_start_and_hurt_nobody() {
+fn cycles_and_missing_disks_do_not_start_and_do_no_harm() {
     let mut config = config(2, profile());
     config.resources.push(resource("x", 0, &[6]));
     config.resources.push(resource("y", 0, &[5]));
@@ -279,7 +279,7 @@ fn cycles_and_missing_disks_do_not_start_and_hurt_nobody() {
 
 // cluster rule: checkpoint/before-start
 #[test]
-fn the_planted_mistake_restores_keys_after_the_start() {
+fn the_injected_bug_restores_keys_after_the_start() {
     let mut profile = profile();
     profile.planted.restore_after_online = true;
     let lab = FailoverLab::new(config(1, profile));
@@ -322,7 +322,7 @@ impl Model {
 fn thresholds_and_periods_are_those_of_the_model() {
     let mut ends = BTreeMap::new();
     for seed in 0..300 {
-        let mut chance = Streams::new(seed).stream("thresholds");
+        let mut chance = RngFactory::new(seed).stream("thresholds");
         let mut profile = profile();
         profile.retry_period = SimDuration::ZERO;
         let mut config = config(chance.between(2, 4) as u8, profile);

@@ -154,7 +154,7 @@ fn failback_waits_for_its_window_and_for_the_group_to_be_quiet() {
 
 // cluster rule: group/next-owner
 #[test]
-fn the_next_owner_stands_after_the_present_one_on_the_list() {
+fn the_next_owner_follows_the_current_one_in_the_list() {
     let mut config = config(4, ClusterProfile::w2k(2));
     config.groups[1].preferred_owners = vec![C, A];
     let mut lab = FailoverLab::new(config);

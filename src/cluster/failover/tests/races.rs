@@ -108,7 +108,7 @@ fn a_move_that_is_refused_brings_the_group_back_online_where_it_was() {
 }
 
 #[test]
-fn when_the_first_heir_cannot_act_the_second_does() {
+fn when_the_first_candidate_cannot_claim_the_second_does() {
     let mut lab = cluster(3);
     lab.crash(A);
     // B is not notified, so it claims nothing.

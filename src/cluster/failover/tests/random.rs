@@ -4,19 +4,19 @@
 //! The harness checks the invariants at every instant. Once the faults have ended, every resource
 //! that can be online must be online.
 
-use super::around::{FailoverLab, Node, Real};
+use super::around::{ActualState, FailoverLab, Node};
 use super::setup::{disk, resource};
 use crate::{
     ClusterConfig, ClusterProfile, Control, Failback, GroupConfig, GroupId, NodeId, ResourceEvent,
     ResourceId, ResourceState, RestartAction,
 };
 use std::collections::BTreeMap;
-use winstorm_base::{SimDuration, Stream, Streams, seeds};
+use winstorm_base::{RngFactory, RngStream, SimDuration, seeds};
 
 const STEPS: usize = 60;
 
 /// Generates a random cluster in which each group can run entirely on some node.
-fn a_config(chance: &mut Stream) -> ClusterConfig {
+fn random_config(chance: &mut RngStream) -> ClusterConfig {
     let nodes = chance.between(2, 4) as u8;
     let profile = match chance.below(3) {
         0 => ClusterProfile::nt40(chance.between(3, 6) as u8),
@@ -29,7 +29,7 @@ fn a_config(chance: &mut Stream) -> ClusterConfig {
     config.resources.truncate(2);
     for number in 1..=3u16 {
         let mut group = GroupConfig::new("g");
-        let any = |chance: &mut Stream| NodeId(chance.between(1, u64::from(nodes)) as u8);
+        let any = |chance: &mut RngStream| NodeId(chance.between(1, u64::from(nodes)) as u8);
         group.preferred_owners = (0..chance.below(3)).map(|_| any(chance)).collect();
         group.failback = match chance.below(3) {
             0 => Failback::Prevent,
@@ -61,21 +61,21 @@ fn a_config(chance: &mut Stream) -> ClusterConfig {
     config
 }
 
-struct Story {
+struct RandomRun {
     lab: FailoverLab,
-    chance: Stream,
+    chance: RngStream,
     /// The requests made, each with the node that received it and that node's incarnation.
     asked: BTreeMap<u32, (NodeId, u32)>,
-    told: BTreeMap<&'static str, usize>,
+    step_counts: BTreeMap<&'static str, usize>,
 }
 
-impl Story {
-    fn new(seed: u64) -> Story {
-        let mut chance = Streams::new(seed).stream("story");
-        let config = a_config(&mut chance);
+impl RandomRun {
+    fn new(seed: u64) -> RandomRun {
+        let mut chance = RngFactory::new(seed).stream("story");
+        let config = random_config(&mut chance);
         let delay = chance.below(300);
         let lab = FailoverLab::with_delays(config, delay, seed);
-        Story { lab, chance, asked: BTreeMap::new(), told: BTreeMap::new() }
+        RandomRun { lab, chance, asked: BTreeMap::new(), step_counts: BTreeMap::new() }
     }
 
     fn node(&mut self, up: bool) -> Option<NodeId> {
@@ -88,7 +88,10 @@ impl Story {
     /// Picks a running resource, with its node.
     fn running(&mut self) -> Option<(NodeId, ResourceId)> {
         let all = self.lab.nodes.iter().flat_map(|(&id, node)| {
-            node.real.iter().filter(|(_, real)| **real == Real::Running).map(move |(&r, _)| (id, r))
+            node.real
+                .iter()
+                .filter(|(_, real)| **real == ActualState::Running)
+                .map(move |(&r, _)| (id, r))
         });
         let all: Vec<_> = all.filter(|(_, r)| r.0 > 1).collect();
         let at = self.chance.below(all.len() as u64) as usize;
@@ -149,14 +152,14 @@ impl Story {
             }
             _ => self.node(true).map(|node| {
                 let control = self.control();
-                let life = self.lab.nodes[&node].life;
+                let life = self.lab.nodes[&node].incarnation;
                 let request = self.lab.control(node, control);
                 self.asked.insert(request, (node, life));
                 "ask"
             }),
         };
         if let Some(what) = what {
-            *self.told.entry(what).or_insert(0) += 1;
+            *self.step_counts.entry(what).or_insert(0) += 1;
         }
     }
 
@@ -203,7 +206,7 @@ impl Story {
         self.lab.run(SimDuration::from_hours(25));
     }
 
-    fn judge(&self) {
+    fn check(&self) {
         let lab = &self.lab;
         for (&id, node) in &lab.nodes {
             assert!(node.up && lab.members.contains(id), "{id:?} is not there");
@@ -221,30 +224,30 @@ impl Story {
             assert_eq!(lab.state(id), ResourceState::Online, "{id:?}");
         }
         for (request, (node, life)) in &self.asked {
-            let lives = lab.nodes[node].life == *life;
+            let lives = lab.nodes[node].incarnation == *life;
             assert!(!lives || lab.answers.contains_key(request), "request {request} to {node:?}");
         }
     }
 }
 
-fn tell(seed: u64, told: &mut BTreeMap<&'static str, usize>) {
-    let mut story = Story::new(seed);
+fn run_seed(seed: u64, told: &mut BTreeMap<&'static str, usize>) {
+    let mut story = RandomRun::new(seed);
     for _ in 0..STEPS {
         story.step();
     }
     story.heal();
-    story.judge();
-    for (what, count) in story.told {
+    story.check();
+    for (what, count) in story.step_counts {
         *told.entry(what).or_insert(0) += count;
     }
 }
 
-fn tell_all(seeds: std::ops::Range<u64>) {
+fn run_seeds(seeds: std::ops::Range<u64>) {
     let (mut told, stories) = (BTreeMap::new(), seeds.end as usize);
     for seed in seeds {
         let counted = std::panic::catch_unwind(|| {
             let mut told = BTreeMap::new();
-            tell(seed, &mut told);
+            run_seed(seed, &mut told);
             told
         });
         let Ok(counted) = counted else { panic!("seed {seed}") };
@@ -256,11 +259,11 @@ fn tell_all(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn whatever_happens_a_group_has_one_owner_and_comes_online_in_the_end() {
-    tell_all(seeds(640));
+    run_seeds(seeds(640));
 }
 
 #[test]
 #[ignore = "the same with thousands of seeds: minutes"]
-fn whatever_happens_in_thousands_of_stories() {
-    tell_all(0..5000);
+fn invariants_hold_in_thousands_of_random_runs() {
+    run_seeds(0..5000);
 }

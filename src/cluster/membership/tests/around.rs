@@ -5,8 +5,8 @@
 //! snapshot loads instantly.
 
 use crate::membership::Membership;
-use crate::step::{Notice, Turn};
-use crate::unit_tests::lab::{Around, Lab, address, cluster};
+use crate::step::{ClusterContext, Notice};
+use crate::unit_tests::lab::{Harness, Lab, address, cluster};
 pub use crate::unit_tests::lab::{millis, secs};
 use crate::wire::RpcKind;
 use crate::*;
@@ -16,7 +16,7 @@ use winstorm_base::{Outbox, SimDuration, SimTime};
 
 /// An event in the harness's queue.
 #[derive(Debug)]
-pub enum Thing {
+pub enum MembershipLabEvent {
     Deadlines(SimTime),
     Datagram { network: NetworkId, from: NodeId, to: NodeId, bytes: Vec<u8> },
     Arbitrated { node: NodeId, life: u32 },
@@ -36,23 +36,23 @@ pub struct LabNode {
     /// The membership changes reported to the node: time, epoch, members and quorum owner.
     pub noticed: Vec<(SimTime, u64, NodeSet, Option<NodeId>)>,
     /// The test messages received: sender, the generation in which the message arrived, and body.
-    pub got: Vec<(NodeId, u32, Vec<u8>)>,
+    pub received: Vec<(NodeId, u32, Vec<u8>)>,
     pub lost_disk: bool,
     /// The number of times the node found no cluster to join.
-    pub alone: u32,
+    pub no_sponsor_count: u32,
     /// The service account token that the node uses at its next start.
     pub account: u32,
     waiting: VecDeque<(NetworkId, NodeId, Vec<u8>)>,
-    life: u32,
+    generation: u32,
 }
 
-pub type MembershipLab = Lab<AroundMembership>;
+pub type MembershipLab = Lab<MembershipHarness>;
 
 /// The simulated environment of a test cluster.
 #[derive(Default)]
-pub struct AroundMembership {
+pub struct MembershipHarness {
     /// Nodes whose configuration differs from the common one.
-    pub others: BTreeMap<NodeId, Arc<ClusterConfig>>,
+    pub config_overrides: BTreeMap<NodeId, Arc<ClusterConfig>>,
     /// Makes joins fail with an error when they are proposed.
     pub failing: Option<(u32, u32)>,
     pub nodes: Vec<LabNode>,
@@ -72,16 +72,16 @@ pub struct AroundMembership {
     pub regroups: u32,
 }
 
-impl Around for AroundMembership {
-    type Later = Thing;
+impl Harness for MembershipHarness {
+    type Event = MembershipLabEvent;
 
-    fn happen(lab: &mut MembershipLab, thing: Thing) {
+    fn handle_event(lab: &mut MembershipLab, thing: MembershipLabEvent) {
         lab.happen(thing);
     }
 
-    fn deadline(&self) -> Option<(SimTime, Thing)> {
+    fn deadline(&self) -> Option<(SimTime, MembershipLabEvent)> {
         let next = self.nodes.iter().filter_map(LabNode::deadline).min()?;
-        Some((next, Thing::Deadlines(next)))
+        Some((next, MembershipLabEvent::Deadlines(next)))
     }
 }
 
@@ -95,22 +95,22 @@ impl LabNode {
     }
 
     /// Returns a number that changes whenever the service starts or ends.
-    pub fn life(&self) -> u32 {
-        self.life
+    pub fn generation(&self) -> u32 {
+        self.generation
     }
 }
 
 impl MembershipLab {
     /// Creates a cluster with internal networks and a quorum disk. No node is started.
     pub fn new(nodes: u8, networks: u8, profile: ClusterProfile, seed: u64) -> MembershipLab {
-        let around = AroundMembership {
+        let around = MembershipHarness {
             nodes: (0..nodes).map(|_| LabNode::default()).collect(),
             delay: (SimDuration::from_micros(200), SimDuration::from_micros(400)),
             arbitration: secs(7),
             snapshot: 200_000,
-            ..AroundMembership::default()
+            ..MembershipHarness::default()
         };
-        Lab::of(around, cluster(nodes, networks, 0, profile), seed)
+        Lab::with_harness(around, cluster(nodes, networks, 0, profile), seed)
     }
 
     pub fn node(&mut self, n: u8) -> &mut LabNode {
@@ -145,7 +145,7 @@ impl MembershipLab {
         node.lost_disk = false;
         node.halted = None;
         node.refused = None;
-        node.life += 1;
+        node.generation += 1;
         self.act(NodeId(n), |membership, step| membership.join(step));
     }
 
@@ -155,7 +155,7 @@ impl MembershipLab {
         node.up = false;
         node.paused = false;
         node.lost_disk = false;
-        node.life += 1;
+        node.generation += 1;
         node.waiting.clear();
         node.membership = Membership::default();
     }
@@ -216,16 +216,16 @@ impl MembershipLab {
         });
     }
 
-    fn happen(&mut self, thing: Thing) {
+    fn happen(&mut self, thing: MembershipLabEvent) {
         match thing {
-            Thing::Deadlines(next) => {
+            MembershipLabEvent::Deadlines(next) => {
                 for n in 1..=self.nodes.len() as u8 {
                     if self.node(n).deadline().is_some_and(|due| due <= next) {
                         self.act(NodeId(n), |membership, step| membership.on_deadline(step));
                     }
                 }
             }
-            Thing::Datagram { network, from, to, bytes } => {
+            MembershipLabEvent::Datagram { network, from, to, bytes } => {
                 let node = self.node(to.0);
                 if node.up && node.paused {
                     node.waiting.push_back((network, from, bytes));
@@ -233,13 +233,13 @@ impl MembershipLab {
                     self.deliver(network, from, to, &bytes);
                 }
             }
-            Thing::Arbitrated { node, life } => {
+            MembershipLabEvent::Arbitrated { node, life } => {
                 let there = self.node(node.0);
-                if there.life != life || !there.up {
+                if there.generation != life || !there.up {
                     return;
                 }
                 if there.paused {
-                    return self.after(millis(100), Thing::Arbitrated { node, life });
+                    return self.after(millis(100), MembershipLabEvent::Arbitrated { node, life });
                 }
                 let won = self.holder.is_none_or(|holder| holder == node || !self.defends(holder));
                 if won
@@ -251,13 +251,13 @@ impl MembershipLab {
                 if self.nodes[node.0 as usize - 1].membership.members().is_empty() {
                     match won {
                         true => self.act(node, |membership, step| membership.formed(0, step)),
-                        false => self.after(secs(2), Thing::Start(node)),
+                        false => self.after(secs(2), MembershipLabEvent::Start(node)),
                     }
                 } else {
                     self.act(node, |membership, step| membership.arbitrated(won, step));
                 }
             }
-            Thing::Start(node) => {
+            MembershipLabEvent::Start(node) => {
                 if self.node(node.0).up && self.members(node.0).is_empty() {
                     self.start(node.0);
                 }
@@ -305,26 +305,26 @@ impl MembershipLab {
     }
 
     /// Runs `act` on a node and carries out the resulting outputs.
-    pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut Turn<'_>)) {
-        let its = Arc::clone(self.others.get(&me).unwrap_or(&self.config));
+    pub fn act(&mut self, me: NodeId, act: impl FnOnce(&mut Membership, &mut ClusterContext<'_>)) {
+        let its = Arc::clone(self.config_overrides.get(&me).unwrap_or(&self.config));
         let common = std::mem::replace(&mut self.config, its);
         let (out, notices) = self
             .turn(me, |around, step| act(&mut around.nodes[me.0 as usize - 1].membership, step));
         self.config = common;
-        self.world(me, &out);
+        self.apply_outputs(me, &out);
         for notice in notices {
             self.notice(me, notice);
         }
     }
 
-    fn world(&mut self, me: NodeId, out: &Outbox<ClusterOutput>) {
+    fn apply_outputs(&mut self, me: NodeId, out: &Outbox<ClusterOutput>) {
         for item in &out.items {
             match item {
                 ClusterOutput::Send { network, to, bytes } => {
                     let to = NodeId(to.octets()[3]);
                     self.transmit(*network, me, to, out.bytes(*bytes));
                 }
-                ClusterOutput::Observe(Sighting::RegroupBegan) => self.regroups += 1,
+                ClusterOutput::Observe(ClusterObservation::RegroupBegan) => self.regroups += 1,
                 _ => {}
             }
         }
@@ -340,7 +340,7 @@ impl MembershipLab {
             if self.chance.below(1000) >= self.loss {
                 let delay = self.chance.duration(self.delay.0, self.delay.1);
                 let bytes = bytes.to_vec();
-                self.after(delay, Thing::Datagram { network, from, to, bytes });
+                self.after(delay, MembershipLabEvent::Datagram { network, from, to, bytes });
             }
         }
     }
@@ -348,9 +348,9 @@ impl MembershipLab {
     fn notice(&mut self, me: NodeId, notice: Notice) {
         match notice {
             Notice::Arbitrate | Notice::NoSponsor => {
-                self.node(me.0).alone += u32::from(notice == Notice::NoSponsor);
-                let life = self.node(me.0).life;
-                self.after(self.arbitration, Thing::Arbitrated { node: me, life });
+                self.node(me.0).no_sponsor_count += u32::from(notice == Notice::NoSponsor);
+                let life = self.node(me.0).generation;
+                self.after(self.arbitration, MembershipLabEvent::Arbitrated { node: me, life });
             }
             Notice::MembersChanged { members, quorum_owner, .. } => {
                 self.check_notice(me, members, quorum_owner);
@@ -360,7 +360,7 @@ impl MembershipLab {
             }
             Notice::JoinRefused { error } => {
                 self.node(me.0).refused = Some(error.0);
-                self.again(me);
+                self.on_service_ended(me);
             }
             Notice::SnapshotWanted { joiner } => {
                 let bytes = vec![7; self.snapshot];
@@ -368,7 +368,7 @@ impl MembershipLab {
             }
             Notice::SnapshotArrived { sequence, bytes, .. } => {
                 assert_eq!(bytes.len(), self.snapshot);
-                self.act(me, |membership, step| membership.loaded(sequence, step));
+                self.act(me, |membership, step| membership.on_snapshot_loaded(sequence, step));
             }
             Notice::Propose { update: Update::NodeUp { node, .. }, .. } => {
                 if let Some((times, error)) = self.failing.filter(|(times, _)| *times > 0) {
@@ -392,13 +392,13 @@ impl MembershipLab {
             }
             Notice::RpcArrived { from, body, .. } => {
                 let node = self.node(me.0);
-                node.got.push((from, node.life, body));
+                node.received.push((from, node.generation, body));
             }
             Notice::Halt(reason) => {
                 let node = self.node(me.0);
                 node.halted = Some(reason);
                 assert!(node.membership.members().is_empty());
-                self.again(me);
+                self.on_service_ended(me);
             }
             other => panic!("the membership does not say {other:?}"),
         }
@@ -409,14 +409,14 @@ impl MembershipLab {
         let node = self.node(n);
         node.membership = Membership::default();
         node.halted = Some(reason);
-        self.again(NodeId(n));
+        self.on_service_ended(NodeId(n));
     }
 
     /// Records that a node's service has ended, and schedules its restart if one is configured.
-    pub fn again(&mut self, me: NodeId) {
-        self.node(me.0).life += 1;
+    pub fn on_service_ended(&mut self, me: NodeId) {
+        self.node(me.0).generation += 1;
         if let Some(after) = self.restart {
-            self.after(after, Thing::Start(me));
+            self.after(after, MembershipLabEvent::Start(me));
         }
     }
 }

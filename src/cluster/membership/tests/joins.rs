@@ -10,7 +10,7 @@ fn two() -> MembershipLab {
 
 // cluster rule: join/first
 #[test]
-fn a_node_forms_when_nobody_answers_and_the_next_joins() {
+fn a_node_forms_when_no_node_answers_and_the_next_joins() {
     let mut lab = two();
     assert_eq!(lab.holder, Some(NodeId(1)));
     lab.run(secs(3600));
@@ -62,7 +62,7 @@ fn one_network_lost_is_no_node_lost() {
     // Messages take the other network.
     lab.send(1, 2, b"hello".to_vec());
     lab.run(secs(1));
-    assert_eq!(lab.node(2).got.len(), 1);
+    assert_eq!(lab.node(2).received.len(), 1);
     lab.cuts.clear();
     lab.run(millis(1210));
     let event = lab.logged(2).last().map(|(_, event)| event.clone());
@@ -75,7 +75,7 @@ fn one_network_lost_is_no_node_lost() {
 
 // cluster rule: member/leave
 #[test]
-fn a_leave_is_no_death() {
+fn a_leave_is_not_treated_as_a_failure() {
     let mut lab = two();
     lab.run(secs(10));
     lab.act(NodeId(2), |membership, step| membership.leave(step));
@@ -88,7 +88,7 @@ fn a_leave_is_no_death() {
 
 // cluster rule: member/partition
 #[test]
-fn of_two_that_cannot_talk_the_holder_lives() {
+fn quorum_holder_survives_a_two_node_partition() {
     let mut lab = two();
     lab.run(secs(10));
     lab.split(&[1], &[2]);
@@ -101,7 +101,7 @@ fn of_two_that_cannot_talk_the_holder_lives() {
 }
 
 /// Creates a cluster of `nodes` nodes and starts only the first `started`.
-fn partly(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> MembershipLab {
+fn partly_started(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> MembershipLab {
     let mut lab = MembershipLab::new(nodes, 2, profile, seed);
     for n in 1..=started {
         lab.start(n);
@@ -114,13 +114,13 @@ fn partly(nodes: u8, started: u8, seed: u64, profile: ClusterProfile) -> Members
 #[test]
 fn a_join_gets_through_a_bad_network() {
     for seed in seeds(60) {
-        let mut lab = partly(4, 3, seed, ClusterProfile::w2k(3));
+        let mut lab = partly_started(4, 3, seed, ClusterProfile::w2k(3));
         lab.loss = 100;
         lab.duplicates = 50;
         lab.start(4);
         let all = set(&[1, 2, 3, 4]);
         assert!(lab.run_until(secs(60), |lab| (1..=4).all(|n| lab.members(n) == all)), "{seed}");
-        assert_eq!((lab.node(4).alone, lab.node(4).refused), (0, None), "seed {seed}");
+        assert_eq!((lab.node(4).no_sponsor_count, lab.node(4).refused), (0, None), "seed {seed}");
     }
 }
 
@@ -128,10 +128,10 @@ fn a_join_gets_through_a_bad_network() {
 fn a_joiner_whose_sponsor_dies_finds_another() {
     let mut moments = 0;
     for delay in 0..40 {
-        let mut lab = partly(4, 3, delay, ClusterProfile::w2k(3));
+        let mut lab = partly_started(4, 3, delay, ClusterProfile::w2k(3));
         lab.holder = Some(NodeId(3));
         for n in 1..=3 {
-            lab.act(NodeId(n), |membership, _| membership.quorum_owner(Some(NodeId(3))));
+            lab.act(NodeId(n), |membership, _| membership.set_quorum_owner(Some(NodeId(3))));
         }
         lab.delay = (millis(5), millis(20));
         lab.start(4);
@@ -146,7 +146,7 @@ fn a_joiner_whose_sponsor_dies_finds_another() {
         let joined =
             |lab: &MembershipLab| lab.members(4).len() == 3 && lab.members(4) == lab.alive();
         assert!(lab.run_until(secs(120), joined), "{delay}: {:?}", lab.members(4));
-        assert_eq!(lab.node(4).alone, 0);
+        assert_eq!(lab.node(4).no_sponsor_count, 0);
     }
     assert!(moments > 10, "{moments} of the crashes came while it joined");
 }
@@ -154,7 +154,7 @@ fn a_joiner_whose_sponsor_dies_finds_another() {
 #[test]
 fn joiners_come_one_after_the_other() {
     for seed in 0..30 {
-        let mut lab = partly(4, 2, seed, ClusterProfile::w2k(3));
+        let mut lab = partly_started(4, 2, seed, ClusterProfile::w2k(3));
         lab.start(3);
         lab.start(4);
         let all = set(&[1, 2, 3, 4]);
@@ -165,7 +165,7 @@ fn joiners_come_one_after_the_other() {
 
 #[test]
 fn a_node_that_is_back_before_it_is_missed_is_let_in_again() {
-    let mut lab = partly(3, 3, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(3, 3, 1, ClusterProfile::w2k(3));
     lab.crash(3);
     lab.run(secs(1));
     lab.start(3);
@@ -173,17 +173,17 @@ fn a_node_that_is_back_before_it_is_missed_is_let_in_again() {
     // for missed heartbeats, and then the node joins.
     assert!(lab.run_until(secs(14), |lab| lab.members(1) == set(&[1, 2])));
     assert!(lab.run_until(secs(20), |lab| lab.members(3) == set(&[1, 2, 3])));
-    assert_eq!((lab.node(3).alone, lab.node(3).refused), (0, None));
+    assert_eq!((lab.node(3).no_sponsor_count, lab.node(3).refused), (0, None));
 }
 
 #[test]
 fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
-    let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k(3));
     lab.pause(1, true);
     lab.start(2);
-    assert!(lab.run_until(secs(7), |lab| lab.nodes[1].alone == 1));
+    assert!(lab.run_until(secs(7), |lab| lab.nodes[1].no_sponsor_count == 1));
     // Nor does a cluster that always answers but never admits the node.
-    let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k(3));
     let now = lab.now;
     lab.act(NodeId(1), |membership, step| membership.start_regroup(5, step));
     lab.node(1).membership.regroup.as_mut().expect("it runs").next_tick = now + secs(10_000);
@@ -193,36 +193,36 @@ fn a_paused_or_unreachable_cluster_does_not_hold_up_a_node_for_ever() {
 
 // cluster rule: join/version
 #[test]
-fn who_is_refused_for_good_is_told_why() {
+fn permanent_refusal_reports_its_reason() {
     let refused = |lab: &mut MembershipLab| {
         lab.start(2);
         lab.run(secs(20));
         lab.node(2).refused
     };
     // Evicted (Q171451).
-    let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k(3));
     lab.node(1).membership.evict(NodeId(2));
     assert_eq!(refused(&mut lab), Some(5042));
     // A different version, and a different cluster.
-    let mut lab = partly(2, 1, 1, ClusterProfile::nt40(6));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::nt40(6));
     let mut other = (*lab.config).clone();
     other.profile = ClusterProfile::w2k3(0);
-    lab.others.insert(NodeId(2), other.clone().into());
+    lab.config_overrides.insert(NodeId(2), other.clone().into());
     assert_eq!(refused(&mut lab), Some(5075));
     other.profile = ClusterProfile::w2k(4);
-    lab.others.insert(NodeId(2), other.clone().into());
+    lab.config_overrides.insert(NodeId(2), other.clone().into());
     assert_eq!(refused(&mut lab), None);
     assert_eq!(lab.members(2), set(&[1, 2]), "a rolling upgrade");
-    let mut lab = partly(2, 1, 1, ClusterProfile::nt40(6));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::nt40(6));
     other.name = "other".into();
-    lab.others.insert(NodeId(2), other.into());
+    lab.config_overrides.insert(NodeId(2), other.into());
     assert_eq!(refused(&mut lab), Some(5893));
 }
 
 // cluster rule: join/password
 #[test]
 fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
-    let mut lab = partly(2, 1, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k(3));
     lab.node(2).account = 1;
     lab.start(2);
     lab.run(secs(20));
@@ -237,7 +237,7 @@ fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
     lab.start(2);
     assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
     // Under Windows Server 2003 the token is not compared.
-    let mut lab = partly(2, 1, 1, ClusterProfile::w2k3(0));
+    let mut lab = partly_started(2, 1, 1, ClusterProfile::w2k3(0));
     lab.node(2).account = 1;
     lab.start(2);
     assert!(lab.run_until(secs(20), |lab| lab.members(2) == set(&[1, 2])));
@@ -245,13 +245,13 @@ fn a_changed_password_shuts_nodes_out_until_the_sponsor_restarts() {
 
 #[test]
 fn a_join_that_fails_is_tried_some_times() {
-    let mut lab = partly(3, 2, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));
     lab.failing = Some((2, 5083));
     lab.start(3);
     assert!(lab.run_until(secs(60), |lab| lab.members(3) == set(&[1, 2, 3])));
     lab.run(secs(10));
     assert_eq!(lab.members(1), set(&[1, 2, 3]));
-    let mut lab = partly(3, 2, 1, ClusterProfile::w2k(3));
+    let mut lab = partly_started(3, 2, 1, ClusterProfile::w2k(3));
     lab.failing = Some((100, 5083));
     lab.start(3);
     assert!(lab.run_until(secs(120), |lab| lab.nodes[2].refused == Some(5083)));
@@ -261,7 +261,7 @@ fn a_join_that_fails_is_tried_some_times() {
 #[test]
 fn under_nt_one_failed_join_spoils_the_sponsor() {
     let fail_once = |service_pack| {
-        let mut lab = partly(2, 1, 1, ClusterProfile::nt40(service_pack));
+        let mut lab = partly_started(2, 1, 1, ClusterProfile::nt40(service_pack));
         lab.failing = Some((1, 5083));
         lab.start(2);
         lab.run(secs(60));
@@ -269,7 +269,7 @@ fn under_nt_one_failed_join_spoils_the_sponsor() {
     };
     let mut lab = fail_once(5);
     assert_eq!(lab.node(2).refused, Some(1726), "no join gets through any more (Q238009)");
-    assert_eq!((lab.node(2).alone, lab.members(1)), (0, set(&[1])));
+    assert_eq!((lab.node(2).no_sponsor_count, lab.members(1)), (0, set(&[1])));
     lab.end_service(1, HaltReason::Inconsistent);
     lab.start(1);
     lab.run(secs(30));
@@ -282,7 +282,7 @@ fn under_nt_one_failed_join_spoils_the_sponsor() {
 #[test]
 fn a_joiner_that_dies_and_comes_back_is_taken_at_once() {
     for delay in [1, 3, 5, 8, 12, 20, 30, 45] {
-        let mut lab = partly(3, 2, delay, ClusterProfile::w2k(3));
+        let mut lab = partly_started(3, 2, delay, ClusterProfile::w2k(3));
         lab.delay = (millis(1), millis(4));
         lab.start(3);
         lab.run(millis(delay));
@@ -293,6 +293,6 @@ fn a_joiner_that_dies_and_comes_back_is_taken_at_once() {
         let joined = |lab: &MembershipLab| (1..=3).all(|n| lab.members(n) == all);
         // The node joins immediately, or after the regroup that removes its previous incarnation.
         assert!(lab.run_until(secs(25), joined), "{delay}: {:?}", lab.members(3));
-        assert_eq!((lab.node(3).alone, lab.node(3).refused), (0, None), "{delay}");
+        assert_eq!((lab.node(3).no_sponsor_count, lab.node(3).refused), (0, None), "{delay}");
     }
 }

@@ -6,11 +6,11 @@ use super::around::*;
 use crate::wire::Segment;
 use crate::{ClusterProfile, NodeId};
 use std::collections::BTreeMap;
-use winstorm_base::{SimTime, Streams, seeds};
+use winstorm_base::{RngFactory, SimTime, seeds};
 
 /// Builds a message that encodes its sender, its receiver, their generations and a sequence number.
 fn message(lab: &MembershipLab, from: u8, to: u8, number: u32, len: usize) -> Vec<u8> {
-    let life = |n: u8| lab.nodes[n as usize - 1].life() as u8;
+    let life = |n: u8| lab.nodes[n as usize - 1].generation() as u8;
     let mut body = vec![from, life(from), to, life(to)];
     body.extend(number.to_le_bytes());
     body.resize(body.len() + len, number as u8);
@@ -37,13 +37,13 @@ fn messages_come_once_and_in_order_whatever_the_network_does() {
             lab.run(pause);
         }
         let all =
-            |lab: &MembershipLab| lab.nodes.iter().map(|n| n.got.len()).sum::<usize>() == sent;
+            |lab: &MembershipLab| lab.nodes.iter().map(|n| n.received.len()).sum::<usize>() == sent;
         assert!(lab.run_until(secs(120), all), "seed {seed}: some are missing");
         lab.run(secs(5));
         assert!(all(&lab), "seed {seed}: some came twice");
         for node in &lab.nodes {
             let mut last: BTreeMap<NodeId, u32> = BTreeMap::new();
-            for (from, _, body) in &node.got {
+            for (from, _, body) in &node.received {
                 let number = u32::from_le_bytes(body[4..8].try_into().expect("four"));
                 assert!(body[8..].iter().all(|&byte| byte == number as u8));
                 let before = last.insert(*from, number);
@@ -77,7 +77,7 @@ fn no_message_outlives_the_incarnation_of_either_end() {
             let pause = lab.chance.duration(millis(0), secs(2));
             lab.run(pause);
             for n in 1..=3u8 {
-                for (from, life, body) in std::mem::take(&mut lab.node(n).got) {
+                for (from, life, body) in std::mem::take(&mut lab.node(n).received) {
                     assert_eq!((body[0], body[2]), (from.0, n), "seed {seed}");
                     assert_eq!(u32::from(body[3]), life, "seed {seed}");
                     came += 1;
@@ -108,7 +108,7 @@ fn a_member_that_takes_nothing_more_is_removed() {
 fn channels_alone_keep_their_promise() {
     let profile = ClusterProfile::w2k(3);
     for seed in seeds(120) {
-        let mut chance = Streams::new(seed).stream("channel");
+        let mut chance = RngFactory::new(seed).stream("channel");
         let mut ends = [Channel::default(), Channel::default()];
         let mut wire: BTreeMap<(u64, u64), (usize, Vec<u8>, Segment<'static>)> = BTreeMap::new();
         let (mut sent, mut got) = ([0u32; 2], [0u32; 2]);

@@ -3,7 +3,7 @@
 
 use super::super::regroup::{SurvivalVerdict, majority_of_previous};
 use super::around::*;
-use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, Survival};
+use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, SurvivalRule};
 
 fn four(seed: u64) -> MembershipLab {
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();
@@ -89,7 +89,7 @@ fn a_node_that_wakes_from_a_long_pause_is_poisoned() {
 }
 
 #[test]
-fn who_stops_its_heartbeats_is_removed_and_not_disturbed() {
+fn node_that_stops_its_heartbeats_is_removed_and_not_disturbed() {
     let mut lab = four(1);
     lab.act(NodeId(4), |membership, _| membership.stop_heartbeats());
     lab.run(secs(60));
@@ -101,7 +101,7 @@ fn who_stops_its_heartbeats_is_removed_and_not_disturbed() {
 }
 
 #[test]
-fn a_leave_that_nobody_hears_is_a_death() {
+fn lost_leave_message_is_treated_as_a_failure() {
     let mut lab = four(1);
     lab.loss = 1000;
     lab.act(NodeId(2), |membership, step| membership.leave(step));
@@ -116,7 +116,7 @@ fn the_quorum_goes_to_another_when_its_owner_leaves() {
     lab.act(NodeId(1), |membership, step| membership.leave(step));
     lab.holder = None;
     for n in 2..=4 {
-        lab.act(NodeId(n), |membership, _| membership.quorum_owner(Some(NodeId(1))));
+        lab.act(NodeId(n), |membership, _| membership.set_quorum_owner(Some(NodeId(1))));
     }
     lab.run(secs(30));
     assert_eq!(lab.holder, Some(NodeId(2)));
@@ -166,7 +166,7 @@ fn the_rules_of_the_research_system() {
     assert_eq!(rule(&[1, 2, 3, 4], &[1, 4]), SurvivalVerdict::Survives);
     assert_eq!(rule(&[1, 2, 3, 4], &[2, 4]), SurvivalVerdict::Halts);
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), 1)
-        .setup(|config| config.profile.survival = Survival::PreviousMajority)
+        .setup(|config| config.profile.survival = SurvivalRule::PreviousMajority)
         .assembled();
     lab.split(&[1, 2, 3], &[4]);
     lab.run(secs(40));
@@ -226,13 +226,13 @@ fn a_regroup_of_all_changes_nothing_and_is_over_in_a_few_ticks() {
 }
 
 #[test]
-fn bytes_from_strangers_are_nothing() {
+fn bytes_from_non_members_are_ignored() {
     let mut lab = four(1);
     let network = crate::NetworkId(0);
     let from = std::net::Ipv4Addr::new(10, 0, 0, 2);
     for seed in 0..1000u64 {
         let mut bytes = b"WSMC\x01".to_vec();
-        let mut chance = winstorm_base::Streams::new(seed).stream("bytes");
+        let mut chance = winstorm_base::RngFactory::new(seed).stream("bytes");
         bytes.push(chance.below(11) as u8);
         bytes.extend([2, 1]);
         let instance = winstorm_base::hash_path("lab") as u32;

@@ -10,7 +10,7 @@ fn profile(nodes: u8) -> ClusterProfile {
 }
 
 fn assembled(seed: u64, nodes_max: u64) -> MembershipLab {
-    let mut shape = winstorm_base::Streams::new(seed).stream("shape");
+    let mut shape = winstorm_base::RngFactory::new(seed).stream("shape");
     let nodes = shape.between(2, nodes_max) as u8;
     let networks = shape.between(1, 2) as u8;
     let mut lab = MembershipLab::new(nodes, networks, profile(nodes), seed);
@@ -58,7 +58,7 @@ fn fault(lab: &mut MembershipLab) {
         6 => lab.cuts.clear(),
         7 if up && !lab.node(a).paused => {
             lab.act(NodeId(a), |membership, step| membership.leave(step));
-            lab.again(NodeId(a));
+            lab.on_service_ended(NodeId(a));
         }
         _ => {}
     }
@@ -102,7 +102,7 @@ fn after_any_faults_all_come_together_again() {
 
 // cluster rule: member/pruning
 #[test]
-fn survivors_of_lasting_faults_are_one_clique() {
+fn survivors_of_permanent_faults_are_one_clique() {
     let mut ends = [0; 6];
     for seed in seeds(600) {
         let mut lab = assembled(seed, 5);

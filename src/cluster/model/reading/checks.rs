@@ -2,17 +2,17 @@
 //! services.
 
 use super::Draft;
-use crate::model::explain::{describe_node, in_words};
+use crate::model::explain::{describe_node, describe_profile};
 use crate::{
     ClusterVersion, NodeId, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use winstorm_scenario::Build;
-use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::PlanBuilder;
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
 
 /// Reads and validates the quorum setting.
-pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+pub(super) fn read_quorum(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("quorum") else { return };
     let Some(text) = node.text() else { return };
     let profile = &draft.plan.config.profile;
@@ -21,7 +21,7 @@ pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
             if draft.plan.hosts.len() > 1 {
                 let count = draft.plan.hosts.len();
                 let message = format!("a local quorum is for one node, not for {count}");
-                let mistake = Mistake::new(node.span, message);
+                let mistake = Diagnostic::new(node.span, message);
                 build.out.add(
                     mistake
                         .hint("name a disk")
@@ -31,8 +31,8 @@ pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
         }
         "majority-node-set" => {
             if profile.version < ClusterVersion::W2k3 {
-                let message = format!("{} has no majority node set", in_words(profile));
-                let mistake = Mistake::new(node.span, message).hint("name a disk");
+                let message = format!("{} has no majority node set", describe_profile(profile));
+                let mistake = Diagnostic::new(node.span, message).hint("name a disk");
                 build.out.add(mistake.note("it came with Server 2003: profile = \"w2k3\""));
             }
             draft.plan.config.quorum = QuorumKind::MajorityNodeSet;
@@ -46,7 +46,7 @@ pub(super) fn read_quorum(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 }
 
 fn quorum_disk(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     name: &str,
     node: &Item,
@@ -65,7 +65,7 @@ fn quorum_disk(
             false => format!("no shared disk is called `{name}`"),
         };
         let words = known.iter().copied().chain(["local", "majority-node-set"]);
-        let mistake = Mistake::new(node.span, message).suggest(nearest(name, words));
+        let mistake = Diagnostic::new(node.span, message).suggest(nearest(name, words));
         let mistake = mistake.note(
             "a Physical Disk is the only built-in resource that can arbitrate; or write \"local\" or \
              \"majority-node-set\"",
@@ -75,19 +75,19 @@ fn quorum_disk(
         return None;
     };
     if !resource.depends_on.is_empty() {
-        let span = draft.at(id, "depends_on");
+        let span = draft.span_of(id, "depends_on");
         let message = format!("the quorum resource `{}` depends on something", resource.name);
-        let mistake = Mistake::new(span, message).hint("remove it");
+        let mistake = Diagnostic::new(span, message).hint("remove it");
         build.out.add(mistake.note("it is the first to go online: error 5069 (Q175664)"));
     }
     Some(id)
 }
 
 /// Runs the checks that require all resources to be known.
-pub(super) fn check_cluster(build: &mut Build<'_>, draft: &Draft<'_>) {
+pub(super) fn check_cluster(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     check_cycles(build, draft);
     for (id, _) in draft.numbered() {
-        check_needs(build, draft, id);
+        check_required_dependencies(build, draft, id);
         check_owners(build, draft, id);
         check_program(build, draft, id);
     }
@@ -96,7 +96,7 @@ pub(super) fn check_cluster(build: &mut Build<'_>, draft: &Draft<'_>) {
 }
 
 /// Reports each dependency cycle once, as a path.
-fn check_cycles(build: &mut Build<'_>, draft: &Draft<'_>) {
+fn check_cycles(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let of = |id: ResourceId| &draft.config().resources[usize::from(id.0)];
     let mut seen = BTreeSet::new();
     for (start, own) in draft.numbered() {
@@ -115,14 +115,14 @@ fn check_cycles(build: &mut Build<'_>, draft: &Draft<'_>) {
                 let names = Vec::from_iter(cycle.map(|id| &*of(id).name)).join(" -> ");
                 let message = format!("these resources depend on each other: {names}");
                 let hint = "none of them could go online first";
-                build.out.refuse(draft.at(at, "depends_on"), message, hint);
+                build.out.refuse(draft.span_of(at, "depends_on"), message, hint);
             }
         }
     }
 }
 
 /// Checks that a resource has the dependencies its type requires.
-fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+fn check_required_dependencies(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
     let resources = &draft.config().resources;
     let resource = &resources[usize::from(id.0)];
     let known = |id: &ResourceId| draft.resources[usize::from(id.0)].known;
@@ -139,7 +139,7 @@ fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
     };
     let names = direct.iter().filter(|r| matches!(r.kind, ResourceKind::NetworkName { .. }));
     let names = names.count();
-    let (name, span) = (&resource.name, draft.at(id, "depends_on"));
+    let (name, span) = (&resource.name, draft.span_of(id, "depends_on"));
     match &resource.kind {
         ResourceKind::NetworkName { .. } if !addresses(false) => {
             let message = format!("the network name `{name}` depends on no IP Address");
@@ -147,7 +147,7 @@ fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
         }
         ResourceKind::NetworkName { .. } if !addresses(true) => {
             let message = format!("the network name `{name}` has no address that NetBT uses");
-            let mistake = Mistake::new(span, message);
+            let mistake = Diagnostic::new(span, message);
             build.out.add(
                 mistake
                     .hint("its IP Address has netbios = false")
@@ -158,11 +158,11 @@ fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
         | ResourceKind::GenericApplication { use_network_name: true, .. }
             if names != 1 =>
         {
-            let span = draft.at(id, "use_network_name");
+            let span = draft.span_of(id, "use_network_name");
             let several = format!("{names} network names");
             let names = if names == 0 { "no network name" } else { &several };
             let message = format!("`{name}` depends on {names}");
-            let mistake = Mistake::new(span, message);
+            let mistake = Diagnostic::new(span, message);
             build.out.add(mistake.hint("use_network_name needs exactly one, directly").note(
                 "a name further down the chain gives \"dependency cannot be found\" (Q182193)",
             ));
@@ -187,7 +187,7 @@ fn check_needs(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
 /// Checks that a WINS or DHCP resource keeps its database on a disk of its group and has an address
 /// to serve on. `has` holds whether the address and the name requirements are met.
 fn check_database(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
     what: &str,
@@ -199,16 +199,16 @@ fn check_database(
     for (kind, _) in needed.iter().filter(|(_, is_there)| !is_there) {
         let message = format!("the {what} resource `{name}` depends on no {kind}");
         let hint = "add one of its group to `depends_on`";
-        build.out.refuse(draft.at(id, "depends_on"), message, hint);
+        build.out.refuse(draft.span_of(id, "depends_on"), message, hint);
     }
     let table = draft.resources[usize::from(id.0)].table;
     for key in ["database_path", "backup_path"] {
         let Some(path) = table.and_then(|table| table.text(key)) else { continue };
-        check_path(build, path, key, &letters, draft.at(id, key));
+        check_path(build, path, key, &letters, draft.span_of(id, key));
     }
 }
 
-fn check_path(build: &mut Build<'_>, path: &str, key: &str, letters: &[char], span: Span) {
+fn check_path(build: &mut PlanBuilder<'_>, path: &str, key: &str, letters: &[char], span: Span) {
     let lower = path.to_lowercase();
     let rule = "such a path ends with a backslash and lies on a disk the resource depends on";
     let letter = path.chars().next().unwrap_or(' ').to_ascii_uppercase();
@@ -228,11 +228,11 @@ fn check_path(build: &mut Build<'_>, path: &str, key: &str, letters: &[char], sp
     } else {
         return;
     };
-    build.out.add(Mistake::new(span, message).hint(hint).note(rule));
+    build.out.add(Diagnostic::new(span, message).hint(hint).note(rule));
 }
 
 /// Checks that every possible owner of an IP Address resource has an adapter on its network.
-fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+fn check_owners(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
     let config = draft.config();
     let resource = &config.resources[usize::from(id.0)];
     let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
@@ -241,8 +241,8 @@ fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
             config.node(node).and_then(|n| n.addresses.get(usize::from(network.0)).copied());
         if there.flatten().is_none() && draft.resources[usize::from(id.0)].table.is_some() {
             let network = &config.networks[usize::from(network.0)].name;
-            let name = describe_node(&build.words(), &draft.plan, node).to_string();
-            let span = draft.at(id, "possible_owners");
+            let name = describe_node(&build.describer(), &draft.plan, node).to_string();
+            let span = draft.span_of(id, "possible_owners");
             let message = format!("`{name}` has no adapter on network `{network}`");
             let hint = "leave it out of `possible_owners`, or give it one with `also_on`";
             build.out.refuse(span, message, hint);
@@ -251,17 +251,17 @@ fn check_owners(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
 }
 
 /// Checks that a generic service is installed on every node that can run it.
-fn check_program(build: &mut Build<'_>, draft: &Draft<'_>, id: ResourceId) {
+fn check_program(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
     let resource = &draft.config().resources[usize::from(id.0)];
     let ResourceKind::GenericService { service, .. } = &resource.kind else { return };
     let host = |node: NodeId| draft.plan.hosts[usize::from(node.0) - 1];
     let hosts = Vec::from_iter(owners(draft, resource).iter().map(host));
-    build.have_program(&hosts, service, draft.at(id, "service"));
+    build.require_program(&hosts, service, draft.span_of(id, "service"));
 }
 
 /// Checks that single-instance resource types occur only once, and that no disk belongs to more
 /// than one resource.
-fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
+fn check_singletons(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let mut first = BTreeMap::new();
     for (id, resource) in draft.numbered() {
         let (key, what) = match resource.kind {
@@ -274,7 +274,7 @@ fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
             _ => continue,
         };
         let (span, other) =
-            (draft.at(id, key), *first.entry((key, what)).or_insert(&resource.name));
+            (draft.span_of(id, key), *first.entry((key, what)).or_insert(&resource.name));
         if *other != resource.name && key == "disk" {
             let message = format!("disk `{what}` is already that of resource `{other}`");
             build.out.refuse(span, message, "a disk is one resource");
@@ -290,17 +290,17 @@ fn check_singletons(build: &mut Build<'_>, draft: &Draft<'_>) {
 
 /// Checks that some node can run all resources of each group, and that the group prefers only such
 /// nodes.
-fn check_groups(build: &mut Build<'_>, draft: &Draft<'_>) {
+fn check_groups(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let config = draft.config();
     for (place, group) in config.groups.iter().enumerate() {
         let mut can: NodeSet = config.node_ids().collect();
         for (id, resource) in draft.numbered().filter(|(_, r)| usize::from(r.group.0) == place) {
             let before = can;
-            can = can.and(owners(draft, resource));
+            can = can.intersection(owners(draft, resource));
             if can.is_empty() && !before.is_empty() && !owners(draft, resource).is_empty() {
-                let span = draft.at(id, "possible_owners");
+                let span = draft.span_of(id, "possible_owners");
                 let message = format!("no node can run all of group `{}`", group.name);
-                let mistake = Mistake::new(span, message);
+                let mistake = Diagnostic::new(span, message);
                 build.out.add(
                     mistake
                         .hint("the other resources have other possible owners")
@@ -313,7 +313,7 @@ fn check_groups(build: &mut Build<'_>, draft: &Draft<'_>) {
         if let (Some(node), Some(first)) = (node, out)
             && !can.is_empty()
         {
-            let name = describe_node(&build.words(), &draft.plan, *first).to_string();
+            let name = describe_node(&build.describer(), &draft.plan, *first).to_string();
             let message = format!("`{name}` cannot run group `{}`", group.name);
             let hint = "it is no possible owner of all its resources: error 5071";
             build.out.refuse(node.span, message, hint);
@@ -337,7 +337,8 @@ fn disk_letters(draft: &Draft<'_>, id: ResourceId) -> Vec<char> {
         }
         _ => None,
     };
-    let mut letters: Vec<char> = draft.plan.below(id).into_iter().filter_map(letter).collect();
+    let mut letters: Vec<char> =
+        draft.plan.dependency_closure(id).into_iter().filter_map(letter).collect();
     letters.sort_unstable();
     letters
 }

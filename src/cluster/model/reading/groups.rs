@@ -5,27 +5,30 @@ use super::{CLUSTER_GROUP, Draft, DraftGroup, DraftResource};
 use crate::model::reading::node_list;
 use crate::{Failback, GroupConfig, GroupId, ResourceId};
 use std::collections::BTreeMap;
-use winstorm_scenario::diagnose::{Basis, Mistake, nearest};
+use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_scenario::document::{Entry, Item};
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{Build, values};
+use winstorm_scenario::{PlanBuilder, values};
 
 /// The maximum number of groups, and likewise of resources, in one cluster. The limit is far beyond
 /// any product's and well within the range of the IDs.
-const THINGS_MAX: usize = 20_000;
+const OBJECTS_MAX: usize = 20_000;
 /// The keys of the resources that the setup program creates in the Cluster Group.
 pub(super) const CLUSTER_IP: &str = "cluster-ip";
 pub(super) const CLUSTER_NAME: &str = "cluster-name";
 
 /// Collects the names of all groups and resources, and reads the groups' settings.
-pub(super) fn cluster_groups(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+pub(super) fn cluster_groups(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let entries = &draft.table.inner("group").entries;
     let table = draft.table.inner("group").inner(CLUSTER_GROUP.0);
     draft.groups.push(DraftGroup { key: CLUSTER_GROUP.0.to_string(), table });
     let mut plain = BTreeMap::from([(CLUSTER_GROUP.0.to_string(), CLUSTER_GROUP.1)]);
     for entry in entries.iter().filter(|e| e.key != CLUSTER_GROUP.0) {
-        if draft.groups.len() >= THINGS_MAX {
-            build.mistake(entry.key_span, format!("a cluster has {THINGS_MAX} groups at most"));
+        if draft.groups.len() >= OBJECTS_MAX {
+            build.report_error(
+                entry.key_span,
+                format!("a cluster has {OBJECTS_MAX} groups at most"),
+            );
             break;
         }
         let table = entry.node.keys();
@@ -36,7 +39,7 @@ pub(super) fn cluster_groups(build: &mut Build<'_>, draft: &mut Draft<'_>) {
         }
         draft.groups.push(DraftGroup { key: entry.key.clone(), table });
     }
-    made_by_setup(draft);
+    add_setup_resources(draft);
     for place in 0..draft.groups.len() {
         let (group, table) = (GroupId(place as u16), draft.groups[place].table);
         for entry in &table.inner("resource").entries {
@@ -48,17 +51,18 @@ pub(super) fn cluster_groups(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 }
 
 fn add_resource<'d>(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &mut Draft<'d>,
     group: GroupId,
     entry: &'d Entry,
 ) {
     let Some(table) = entry.node.table() else { return };
-    if draft.resources.len() >= THINGS_MAX {
-        build.mistake(entry.key_span, format!("a cluster has {THINGS_MAX} resources at most"));
+    if draft.resources.len() >= OBJECTS_MAX {
+        build
+            .report_error(entry.key_span, format!("a cluster has {OBJECTS_MAX} resources at most"));
     } else if entry.key.contains(['{', '}']) {
         let message = "only hosts are made from a template with braces".to_string();
-        let mistake = Mistake::new(entry.key_span, message);
+        let mistake = Diagnostic::new(entry.key_span, message);
         build.out.add(
             mistake
                 .hint("give each resource its own name")
@@ -73,7 +77,7 @@ fn add_resource<'d>(
     }
 }
 
-fn group_config(build: &mut Build<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
+fn group_config(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) -> GroupConfig {
     let group = &draft.groups[place];
     let name = match group.key.as_str() {
         key if key == CLUSTER_GROUP.0 => CLUSTER_GROUP.1.to_string(),
@@ -86,7 +90,7 @@ fn group_config(build: &mut Build<'_>, draft: &Draft<'_>, place: usize) -> Group
         table.get("failback").map(|n| read_failback(build, n)).unwrap_or(Failback::Prevent);
     if failback != Failback::Prevent && preferred_owners.is_empty() {
         let mistake =
-            Mistake::new(table.span("failback"), format!("group `{name}` prefers no node"));
+            Diagnostic::new(table.span("failback"), format!("group `{name}` prefers no node"));
         let mistake = mistake.hint("add `preferred`: it goes back to the first of them");
         build.out.add(mistake.based_on(Basis::Around));
     }
@@ -104,7 +108,7 @@ fn group_config(build: &mut Build<'_>, draft: &Draft<'_>, place: usize) -> Group
 }
 
 /// Parses a failback policy: `never`, `immediate`, or a window between two full hours.
-fn read_failback(build: &mut Build<'_>, node: &Item) -> Failback {
+fn read_failback(build: &mut PlanBuilder<'_>, node: &Item) -> Failback {
     let text = node.text().unwrap_or_default().trim();
     let hour = |text: &str| {
         let at = values::time_of_day(text).ok()?;
@@ -118,7 +122,7 @@ fn read_failback(build: &mut Build<'_>, node: &Item) -> Failback {
         _ => {}
     }
     if !text.is_empty() {
-        let mistake = Mistake::new(node.span, format!("`{text}` is no time to go back"));
+        let mistake = Diagnostic::new(node.span, format!("`{text}` is no time to go back"));
         let near = nearest(text, ["never", "immediate"].into_iter());
         let mistake = mistake.suggest(near);
         build.out.add(
@@ -132,7 +136,7 @@ fn read_failback(build: &mut Build<'_>, node: &Item) -> Failback {
 
 /// Adds the resources that the setup program puts in the Cluster Group: the quorum disk, unless a
 /// group already has it, and the cluster's address and name.
-fn made_by_setup(draft: &mut Draft<'_>) {
+fn add_setup_resources(draft: &mut Draft<'_>) {
     let quorum = draft.table.text("quorum").unwrap_or_default();
     let disk = draft.disk(quorum);
     let mut resources = draft.groups.iter().flat_map(|g| &g.table.inner("resource").entries);

@@ -12,7 +12,7 @@ pub(super) mod resources;
 pub mod servers;
 
 use super::CLUSTER_KEY;
-use super::explain::in_words;
+use super::explain::describe_profile;
 use super::plan::{ClusterPlan, SharedDiskPlan};
 use super::publish::publish;
 use crate::model::grammar::SWITCHES;
@@ -27,10 +27,10 @@ use profile::cluster_profile;
 use resources::cluster_resources;
 use winstorm_base::SimDuration;
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Entry, Item, Span, Table, text_node};
 use winstorm_scenario::language::DISK_PARAMETERS;
-use winstorm_scenario::{Build, DurationRange, HostRef, in_capitals, values};
+use winstorm_scenario::{DurationRange, HostRef, PlanBuilder, netbios_uppercase, values};
 use winstorm_sim::disk::DiskParams;
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -70,13 +70,13 @@ struct DraftResource<'a> {
     known: bool,
 }
 
-pub(super) fn read_clusters(build: &mut Build<'_>) {
+pub(super) fn read_clusters(build: &mut PlanBuilder<'_>) {
     for entry in build.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
         let mut draft = read_draft(build, entry, table);
         read_nodes(build, &mut draft);
         cluster_profile(build, &mut draft);
-        node_count(build, &draft);
+        check_node_count(build, &draft);
         read_networks(build, &mut draft);
         shared_disks(build, &mut draft);
         cluster_groups(build, &mut draft);
@@ -104,7 +104,7 @@ pub(super) fn read_clusters(build: &mut Build<'_>) {
 ///
 /// NetBT is unbound from adapters on internal-only networks, as Microsoft advises, because clients
 /// could not reach those addresses (Q193890, Q258750).
-fn mark_nodes(build: &mut Build<'_>, cluster: &ClusterPlan) {
+fn mark_nodes(build: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
     for host in &cluster.hosts {
         let own = &mut build.plan.hosts[host.index()];
         own.needs_registry = true;
@@ -117,7 +117,7 @@ fn mark_nodes(build: &mut Build<'_>, cluster: &ClusterPlan) {
 }
 
 /// Reserves the clusters' addresses, so that they are not assigned to hosts automatically.
-pub(super) fn reserve_virtual_addresses(build: &mut Build<'_>) {
+pub(super) fn reserve_virtual_addresses(build: &mut PlanBuilder<'_>) {
     for entry in build.named("cluster") {
         let Some(table) = entry.node.table() else { continue };
         for table in resource_tables(table).chain([table]) {
@@ -126,8 +126,8 @@ pub(super) fn reserve_virtual_addresses(build: &mut Build<'_>) {
     }
 }
 
-fn read_draft<'a>(build: &mut Build<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
-    let computer = in_capitals(table.text("computer").unwrap_or(&entry.key));
+fn read_draft<'a>(build: &mut PlanBuilder<'_>, entry: &Entry, table: &'a Table) -> Draft<'a> {
+    let computer = netbios_uppercase(table.text("computer").unwrap_or(&entry.key));
     let span = table.span_or("computer", entry.key_span);
     if let Err(error) = NetbiosName::new(&computer, Suffix::SERVER) {
         build.out.refuse(span, error.to_string(), "set `computer` to a shorter one");
@@ -163,7 +163,7 @@ fn read_draft<'a>(build: &mut Build<'_>, entry: &Entry, table: &'a Table) -> Dra
 }
 
 /// Reads the hosts that are the cluster's nodes, in file order.
-fn read_nodes(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+fn read_nodes(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("nodes") else { return };
     for item in node.items() {
         let Some(text) = item.text() else { continue };
@@ -174,37 +174,37 @@ fn read_nodes(build: &mut Build<'_>, draft: &mut Draft<'_>) {
                 let message = format!("host `{name}` is a node of cluster `{}`", other.name);
                 build.out.refuse(item.span, message, "a host is in one cluster");
             } else if draft.plan.hosts.contains(&host) {
-                build.mistake(item.span, format!("node `{name}` is listed twice"));
+                build.report_error(item.span, format!("node `{name}` is listed twice"));
             } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
                 draft.plan.hosts.push(host);
                 let name = build.plan.hosts[host.index()].computer.clone();
                 draft.plan.config.nodes.push(NodeConfig { name, addresses: Vec::new() });
             } else {
                 let message = format!("a cluster has {} nodes at most", NodeId::MAX.0);
-                build.mistake(node.span, message);
+                build.report_error(node.span, message);
                 return;
             }
         }
     }
     if node.items().is_empty() {
-        build.mistake(node.span, "a cluster needs a node");
+        build.report_error(node.span, "a cluster needs a node");
     }
 }
 
 /// Checks that the version supports this many nodes, unless the scenario sets `study`.
-fn node_count(build: &mut Build<'_>, draft: &Draft<'_>) {
+fn check_node_count(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     let (count, most) = (draft.plan.hosts.len(), usize::from(draft.plan.config.profile.nodes_max));
     let Some(node) = draft.table.get("nodes") else { return };
     if count > most && !draft.table.is_on("study") {
-        let version = in_words(&draft.plan.config.profile);
+        let version = describe_profile(&draft.plan.config.profile);
         let message = format!("{count} nodes are more than {version} supports");
-        let mistake = Mistake::new(node.span, message).hint(format!("{most} at most"));
+        let mistake = Diagnostic::new(node.span, message).hint(format!("{most} at most"));
         build.out.add(mistake.note("for a study of larger clusters, add study = true"));
     }
 }
 
 /// Reads the networks. Each is a subnet, on which a node has an address if it has an adapter there.
-fn read_networks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+fn read_networks(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(node) = draft.table.get("networks") else { return };
     let Some(table) = node.table() else { return };
     for entry in &table.entries {
@@ -224,14 +224,14 @@ fn read_networks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 
 /// Checks that every pair of nodes shares an internal network. Otherwise the second node could
 /// never join (event 1079).
-fn check_networks(build: &mut Build<'_>, draft: &Draft<'_>, node: &Item) {
+fn check_networks(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, node: &Item) {
     let config = &draft.plan.config;
     if draft.plan.hosts.len() < 2 {
         return;
     }
     let internal: Vec<NetworkId> = config.internal_networks().collect();
     if internal.is_empty() && !config.networks.is_empty() {
-        let mistake = Mistake::new(node.span, "no network carries traffic between nodes");
+        let mistake = Diagnostic::new(node.span, "no network carries traffic between nodes");
         let mistake = mistake.hint("make one \"internal\" or \"all\"");
         build.out.add(mistake.based_on(Basis::Around));
         return;
@@ -244,13 +244,13 @@ fn check_networks(build: &mut Build<'_>, draft: &Draft<'_>, node: &Item) {
         if let Some(other) = (0..hosts.len()).find(is_apart).filter(|other| *other > place) {
             let (a, b) = (&own.name, &hosts[other].name);
             let message = format!("no network between nodes joins `{a}` and `{b}` (event 1079)");
-            let mistake = Mistake::new(node.span, message).based_on(Basis::Around);
+            let mistake = Diagnostic::new(node.span, message).based_on(Basis::Around);
             build.out.add(mistake.note("give a host a second adapter with `also_on`"));
         }
     }
 }
 
-fn shared_disks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+fn shared_disks(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let Some(table) = draft.table.get("disk").and_then(Item::table) else { return };
     for (place, entry) in table.entries.iter().enumerate() {
         let Some(disk) = entry.node.table() else { continue };
@@ -268,7 +268,7 @@ fn shared_disks(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Reads a drive letter, and checks that no other shared or local disk uses it.
-fn read_letter(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
+fn read_letter(build: &mut PlanBuilder<'_>, draft: &Draft<'_>, disk: &Table, name: &str) -> char {
     let Some(node) = disk.get("letter") else { return '?' };
     let text = node.text().unwrap_or_default().trim().trim_end_matches(':');
     let mut letters = text.chars();
@@ -293,19 +293,24 @@ fn read_letter(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, name: &st
     letter
 }
 
-fn read_signature(build: &mut Build<'_>, draft: &Draft<'_>, disk: &Table, place: usize) -> u32 {
+fn read_signature(
+    build: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    disk: &Table,
+    place: usize,
+) -> u32 {
     let Some(node) = disk.get("signature") else { return FIRST_SIGNATURE + place as u32 };
     let Some(signature) = signature_in(build, node) else { return 0 };
     if let Some(other) = draft.config().disks.iter().find(|d| d.signature == signature) {
         let message = format!("disk `{}` has this signature already", other.name);
-        let mistake = Mistake::new(node.span, message);
+        let mistake = Diagnostic::new(node.span, message);
         build.out.add(mistake.note("disks are known by their signatures alone (Q243195)"));
     }
     signature
 }
 
 /// Parses a disk signature of eight hexadecimal digits.
-pub fn signature_in(build: &mut Build<'_>, node: &Item) -> Option<u32> {
+pub fn signature_in(build: &mut PlanBuilder<'_>, node: &Item) -> Option<u32> {
     let text = node.text()?;
     let digits = text.len() == 8 && text.bytes().all(|b| b.is_ascii_hexdigit());
     if !digits {
@@ -317,7 +322,7 @@ pub fn signature_in(build: &mut Build<'_>, node: &Item) -> Option<u32> {
 
 /// Reads the service's start switches from `table`.
 pub fn start_switches(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
     table: &Table,
 ) -> StartSwitches {
@@ -333,7 +338,7 @@ pub fn start_switches(
 }
 
 /// Reads the cluster nodes that a value names, in the order written.
-fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
+fn node_list(build: &mut PlanBuilder<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<NodeId> {
     let mut found = Vec::new();
     for item in node.items() {
         let Some(text) = item.text() else { continue };
@@ -341,7 +346,7 @@ fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<N
             match node_of(build, cluster, host, item.span) {
                 Some(id) if found.contains(&id) => {
                     let name = build.plan.hosts[host.index()].name.clone();
-                    build.mistake(item.span, format!("node `{name}` is listed twice"));
+                    build.report_error(item.span, format!("node `{name}` is listed twice"));
                 }
                 Some(id) => found.push(id),
                 None => {}
@@ -354,7 +359,7 @@ fn node_list(build: &mut Build<'_>, cluster: &ClusterPlan, node: &Item) -> Vec<N
 /// Returns the node ID of `host` in `cluster`. Reports an error if the host is not one of its
 /// nodes.
 pub fn node_of(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     cluster: &ClusterPlan,
     host: HostRef,
     span: Span,
@@ -364,7 +369,7 @@ pub fn node_of(
         let name = |h: &HostRef| build.plan.hosts[h.index()].name.as_str();
         let nodes: Vec<&str> = cluster.hosts.iter().map(name).collect();
         let message = format!("host `{}` is no node of cluster `{}`", name(&host), cluster.name);
-        let mistake = Mistake::new(span, message);
+        let mistake = Diagnostic::new(span, message);
         let mistake = mistake.note(format!("nodes: {}", nodes.join(", ")));
         build.out.add(mistake.based_on(Basis::Around));
     }
@@ -388,7 +393,7 @@ impl Draft<'_> {
 
     /// Returns the span of `key` in a resource's table, or that of the resource if the key is
     /// absent.
-    fn at(&self, id: ResourceId, key: &str) -> Span {
+    fn span_of(&self, id: ResourceId, key: &str) -> Span {
         let own = &self.resources[usize::from(id.0)];
         own.table.map_or(own.span, |table| table.span_or(key, own.span))
     }

@@ -3,12 +3,12 @@
 
 use super::Draft;
 use crate::ClusterProfile;
-use crate::model::explain::version_word;
+use crate::model::explain::version_name;
 use crate::model::words::PARAMETERS;
 use winstorm_scenario::parameters::set_parameters;
-use winstorm_scenario::{Build, HostProfile, values};
+use winstorm_scenario::{HostProfile, PlanBuilder, values};
 
-pub(super) fn cluster_profile(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+pub(super) fn cluster_profile(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let said = draft.table.text("profile").and_then(named);
     let profile = said.or_else(|| profile_of_nodes(build, draft));
     draft.plan.config.profile = profile.unwrap_or_else(|| ClusterProfile::nt40(6));
@@ -16,7 +16,7 @@ pub(super) fn cluster_profile(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 }
 
 /// Returns the profile of the first node, and checks that all nodes have the same version.
-fn profile_of_nodes(build: &mut Build<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
+fn profile_of_nodes(build: &mut PlanBuilder<'_>, draft: &Draft<'_>) -> Option<ClusterProfile> {
     let (span, mut first) = (draft.table.span("nodes"), None);
     for &host in &draft.plan.hosts {
         let name = build.plan.name_of(host);
@@ -24,7 +24,7 @@ fn profile_of_nodes(build: &mut Build<'_>, draft: &Draft<'_>) -> Option<ClusterP
         let Ok(own) = of_host(build.plan.group_of(host).profile).map_err(refuse) else {
             continue;
         };
-        let [own, first] = [own.version, first.get_or_insert(own).version].map(version_word);
+        let [own, first] = [own.version, first.get_or_insert(own).version].map(version_name);
         if own != first {
             let message = format!("`{name}` is {own}, the first node {first}");
             build.out.refuse(span, message, "give the cluster its `profile`");
@@ -33,7 +33,7 @@ fn profile_of_nodes(build: &mut Build<'_>, draft: &Draft<'_>) -> Option<ClusterP
     first
 }
 
-fn cluster_parameters(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+fn cluster_parameters(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     let profile = &mut draft.plan.config.profile;
     draft.plan.changed.extend(set_parameters(&PARAMETERS, profile, draft.table));
     let at = |key, other| draft.table.span_or(key, draft.table.span_or(other, draft.span));

@@ -11,9 +11,9 @@ use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::model::reading::node_of;
 use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
-use winstorm_scenario::diagnose::{Basis, Mistake, listed, nearest};
+use winstorm_scenario::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_scenario::document::{Item, Span, text_node};
-use winstorm_scenario::{Build, Choose, HostRef, HostTarget, IfOwn, Whoever};
+use winstorm_scenario::{DynamicTarget, HostRef, HostTarget, KeywordMatch, PlanBuilder, Selection};
 
 /// The maximum number of names listed in a diagnostic.
 const LISTED: usize = 24;
@@ -25,16 +25,20 @@ type Listing<T> = fn(&ClusterPlan) -> Vec<(T, Vec<String>)>;
 type InCluster<T> = Option<(ClusterRef, T)>;
 
 /// Resolves the cluster that a value names. `true` or an absent value selects the only cluster.
-pub fn cluster_named(build: &mut Build<'_>, node: Option<&Item>, span: Span) -> Option<ClusterRef> {
+pub fn cluster_named(
+    build: &mut PlanBuilder<'_>,
+    node: Option<&Item>,
+    span: Span,
+) -> Option<ClusterRef> {
     let names = Vec::from_iter(build.plan.clusters().iter().map(|own| own.name.clone()));
     if let Some(node) = node.filter(|node| node.text().is_some()) {
         let none = "the scenario has none: write [cluster.NAME]";
         return build.one_of(node, "cluster", &names, none).map(ClusterRef);
     }
     let mistake = match names.len() {
-        0 => Mistake::new(span, "the scenario has no cluster"),
+        0 => Diagnostic::new(span, "the scenario has no cluster"),
         1 => return Some(ClusterRef(0)),
-        _ => Mistake::new(span, "which cluster is meant?").hint("name it"),
+        _ => Diagnostic::new(span, "which cluster is meant?").hint("name it"),
     };
     let mistake = mistake.note(format!("clusters: {}", names.join(", ")));
     build.out.add(mistake.based_on(Basis::Scenario));
@@ -42,7 +46,12 @@ pub fn cluster_named(build: &mut Build<'_>, node: Option<&Item>, span: Span) -> 
 }
 
 /// Resolves a name to exactly one object of a kind, searching all clusters.
-fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T>) -> InCluster<T> {
+fn resolve_object<T>(
+    build: &mut PlanBuilder<'_>,
+    what: &str,
+    node: &Item,
+    list: Listing<T>,
+) -> InCluster<T> {
     let (text, span) = (node.text()?.trim(), node.span);
     let mut found = Vec::new();
     let mut known = Vec::new();
@@ -61,8 +70,8 @@ fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T
     }
     let near = nearest(text, known.iter().map(String::as_str));
     let mistake = match found.is_empty() {
-        true => Mistake::new(span, format!("unknown {what} `{text}`")).suggest(near),
-        false => Mistake::new(span, format!("`{text}` is a {what} of {} places", found.len()))
+        true => Diagnostic::new(span, format!("unknown {what} `{text}`")).suggest(near),
+        false => Diagnostic::new(span, format!("`{text}` is a {what} of {} places", found.len()))
             .hint("write what it belongs to in front: NAME/NAME"),
     };
     // The subnet exists but is not a cluster network, so the error lies in the cluster's
@@ -77,15 +86,15 @@ fn read_thing<T>(build: &mut Build<'_>, what: &str, node: &Item, list: Listing<T
     None
 }
 
-pub fn group_named(build: &mut Build<'_>, node: &Item) -> InCluster<GroupId> {
-    read_thing(build, "group", node, |cluster| {
+pub fn group_named(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<GroupId> {
+    resolve_object(build, "group", node, |cluster| {
         let groups = (0u16..).map(GroupId).zip(&cluster.config.groups);
         groups.map(|(id, g)| (id, vec![group_key(&g.name).to_string(), g.name.clone()])).collect()
     })
 }
 
-pub fn resource_named(build: &mut Build<'_>, node: &Item) -> InCluster<ResourceId> {
-    read_thing(build, "resource", node, |cluster| {
+pub fn resource_named(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<ResourceId> {
+    resolve_object(build, "resource", node, |cluster| {
         let resources = (0u16..).map(ResourceId).zip(&cluster.config.resources);
         let names = resources.map(|(id, r)| {
             let group = &cluster.config.groups[usize::from(r.group.0)].name;
@@ -96,15 +105,15 @@ pub fn resource_named(build: &mut Build<'_>, node: &Item) -> InCluster<ResourceI
     })
 }
 
-pub fn disk_named(build: &mut Build<'_>, node: &Item) -> InCluster<DiskId> {
-    read_thing(build, "disk", node, |cluster| {
+pub fn disk_named(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<DiskId> {
+    resolve_object(build, "disk", node, |cluster| {
         let disks = (0u16..).map(DiskId).zip(&cluster.config.disks);
         disks.map(|(id, d)| (id, vec![d.name.clone()])).collect()
     })
 }
 
-pub fn network_named(build: &mut Build<'_>, node: &Item) -> InCluster<NetworkId> {
-    read_thing(build, "network", node, |cluster| {
+pub fn network_named(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NetworkId> {
+    resolve_object(build, "network", node, |cluster| {
         let networks = (0u8..).map(NetworkId).zip(&cluster.config.networks);
         networks.map(|(id, n)| (id, vec![n.name.clone()])).collect()
     })
@@ -112,59 +121,63 @@ pub fn network_named(build: &mut Build<'_>, node: &Item) -> InCluster<NetworkId>
 
 /// Resolves each name in `list` with `one`, and checks that all belong to the same cluster.
 pub fn all_named<T>(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     what: &str,
     list: &Item,
-    one: fn(&mut Build<'_>, &Item) -> InCluster<T>,
+    one: fn(&mut PlanBuilder<'_>, &Item) -> InCluster<T>,
 ) -> InCluster<Vec<T>> {
     let mut found = None;
     for item in list.items() {
         let (cluster, thing) = one(build, item)?;
         let (first, all) = found.get_or_insert((cluster, Vec::new()));
         if *first != cluster {
-            build.mistake(item.span, format!("these are {what}s of more than one cluster"));
+            build.report_error(item.span, format!("these are {what}s of more than one cluster"));
             return None;
         }
         all.push(thing);
     }
     if found.is_none() {
-        build.mistake(list.span, format!("this names no {what}"));
+        build.report_error(list.span, format!("this names no {what}"));
     }
     found
 }
 
 /// Resolves a host name to a node of any cluster.
-pub fn node_named(build: &mut Build<'_>, node: &Item) -> InCluster<NodeId> {
+pub fn node_named(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<NodeId> {
     let host = build.host(node)?;
     node_anywhere(build, host, node.span)
 }
 
-pub fn node_anywhere(build: &mut Build<'_>, host: HostRef, span: Span) -> InCluster<NodeId> {
+pub fn node_anywhere(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> InCluster<NodeId> {
     for (place, cluster) in build.plan.clusters().iter().enumerate() {
         if let Some(at) = cluster.hosts.iter().position(|h| *h == host) {
             return Some((ClusterRef(place as u32), NodeId(at as u8 + 1)));
         }
     }
     let name = build.plan.hosts[host.index()].name.clone();
-    let mistake = Mistake::new(span, format!("host `{name}` is a node of no cluster"));
+    let mistake = Diagnostic::new(span, format!("host `{name}` is a node of no cluster"));
     build.out.add(mistake.based_on(Basis::Scenario));
     None
 }
 
 /// Resolves nodes of one cluster, given by name or as a dynamic target.
-pub fn node_target(build: &mut Build<'_>, node: &Item) -> InCluster<HostTarget> {
+pub fn node_target(build: &mut PlanBuilder<'_>, node: &Item) -> InCluster<HostTarget> {
     let target = build.target(node)?;
     let cluster = one_cluster(build, &target, node.span)?;
     Some((cluster, target))
 }
 
 /// Returns the cluster that all hosts of `target` are nodes of, or reports an error.
-pub fn one_cluster(build: &mut Build<'_>, target: &HostTarget, span: Span) -> Option<ClusterRef> {
+pub fn one_cluster(
+    build: &mut PlanBuilder<'_>,
+    target: &HostTarget,
+    span: Span,
+) -> Option<ClusterRef> {
     let mut cluster = None;
     for &host in &target.hosts {
         let (own, _) = node_anywhere(build, host, span)?;
         if cluster.is_some_and(|other| other != own) {
-            build.mistake(span, "these are nodes of more than one cluster");
+            build.report_error(span, "these are nodes of more than one cluster");
             return None;
         }
         cluster = Some(own);
@@ -173,7 +186,11 @@ pub fn one_cluster(build: &mut Build<'_>, target: &HostTarget, span: Span) -> Op
 }
 
 /// Resolves a host name to a node of `cluster`.
-pub fn read_member(build: &mut Build<'_>, cluster: ClusterRef, node: &Item) -> Option<NodeId> {
+pub fn read_member(
+    build: &mut PlanBuilder<'_>,
+    cluster: ClusterRef,
+    node: &Item,
+) -> Option<NodeId> {
     let host = build.host(node)?;
     let plan = build.plan.cluster(cluster).clone();
     node_of(build, &plan, host, node.span)
@@ -181,7 +198,11 @@ pub fn read_member(build: &mut Build<'_>, cluster: ClusterRef, node: &Item) -> O
 
 /// Resolves a dynamic target: `quorum-owner`, `owner-of files` or `both-nodes`. The prefix
 /// `all but` selects the other nodes. Returns `None` if `text` is none of these.
-pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<HostTarget> {
+pub fn dynamic_node_target(
+    build: &mut PlanBuilder<'_>,
+    text: &str,
+    span: Span,
+) -> KeywordMatch<HostTarget> {
     let text = text.trim();
     let word = text.strip_prefix("all but ").map_or(text, str::trim);
     let others = word != text;
@@ -198,7 +219,7 @@ pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Ho
     };
     let cluster = cluster_named(build, named.as_ref(), span);
     Some(cluster.and_then(|cluster| match all {
-        Some(_) => read_among(build, cluster, Choose::All),
+        Some(_) => read_among(build, cluster, Selection::All),
         None => read_owner(build, cluster, None, others),
     }))
 }
@@ -206,30 +227,34 @@ pub fn nodes_in_words(build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Ho
 /// Builds a target for the owner of `group`, or of the quorum if `group` is `None`. If `others` is
 /// set, the target is all other nodes.
 fn read_owner(
-    build: &Build<'_>,
+    build: &PlanBuilder<'_>,
     cluster: ClusterRef,
     group: Option<GroupId>,
     others: bool,
 ) -> Option<HostTarget> {
-    let (words, site) = (build.words(), cluster.index());
+    let (words, site) = (build.describer(), cluster.index());
     let owned = group.map_or_else(
         || describe_quorum_of(&words, cluster),
         |id| describe_group(&words, cluster, id),
     );
     let but = format!("all of {} but ", words.hosts(&build.plan.cluster(cluster).hosts));
-    let who = Whoever {
-        says: format!("{}the owner of {owned}", if others { &but } else { "" }),
-        is_meant: Box::new(move |host, world| {
+    let who = DynamicTarget {
+        description: format!("{}the owner of {owned}", if others { &but } else { "" }),
+        matches: Box::new(move |host, world| {
             (owner_now(site, group, world) == Some(host.id())) != others
         }),
         is_settled: Box::new(move |world| is_owned(site, group, world)),
     };
-    read_among(build, cluster, Choose::Whoever(Arc::new(who)))
+    read_among(build, cluster, Selection::Dynamic(Arc::new(who)))
 }
 
-fn read_among(build: &Build<'_>, cluster: ClusterRef, choose: Choose) -> Option<HostTarget> {
+fn read_among(
+    build: &PlanBuilder<'_>,
+    cluster: ClusterRef,
+    choose: Selection,
+) -> Option<HostTarget> {
     let hosts = build.plan.cluster(cluster).hosts.clone();
-    (!hosts.is_empty()).then_some(HostTarget { hosts, choose })
+    (!hosts.is_empty()).then_some(HostTarget { hosts, selection: choose })
 }
 
 /// Returns the scenario key of the group with this display name.

@@ -2,19 +2,19 @@
 
 use super::groups::{CLUSTER_IP, CLUSTER_NAME};
 use super::{Draft, DraftResource};
-use crate::model::explain::{in_words, version_word};
+use crate::model::explain::{describe_profile, version_name};
 use crate::model::grammar::RESOURCE_PROPERTIES;
 use crate::model::reading::node_list;
 use crate::{
     ClusterVersion, DiskId, NetworkId, NetworkRole, ResourceConfig, ResourceId, ResourceKind,
     RestartAction,
 };
-use winstorm_netbios::wins::model::plan::{WinsPlan, fresh_wins};
+use winstorm_netbios::wins::model::plan::{WinsPlan, default_wins_plan};
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
-use winstorm_scenario::diagnose::{Basis, Mistake, nearest};
+use winstorm_scenario::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span, Table};
-use winstorm_scenario::{Build, HostProfile, in_capitals, values};
+use winstorm_scenario::{HostProfile, PlanBuilder, netbios_uppercase, values};
 
 /// A resource type with its required keys and its optional keys.
 type Properties = (&'static str, &'static [&'static str], &'static [&'static str]);
@@ -31,7 +31,7 @@ pub const PROPERTIES: [Properties; 9] = [
     ("dhcp", &["database_path"], &["backup_path"]),
 ];
 
-pub(super) fn cluster_resources(build: &mut Build<'_>, draft: &mut Draft<'_>) {
+pub(super) fn cluster_resources(build: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     for place in 0..draft.resources.len() {
         let id = ResourceId(place as u16);
         let kind = resource_kind(build, draft, id);
@@ -48,7 +48,7 @@ pub(super) fn cluster_resources(build: &mut Build<'_>, draft: &mut Draft<'_>) {
         draft.resources[place].known = kind.is_some() && depends_on.len() == wanted;
         let config = ResourceConfig {
             name,
-            kind: kind.unwrap_or_else(harmless),
+            kind: kind.unwrap_or_else(placeholder_kind),
             group,
             depends_on,
             possible_owners: possible_owners(build, draft, settings),
@@ -68,7 +68,7 @@ pub(super) fn cluster_resources(build: &mut Build<'_>, draft: &mut Draft<'_>) {
 
 /// Reads a resource's type and properties. Returns `None` if the type is rejected or unknown.
 fn resource_kind(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &mut Draft<'_>,
     id: ResourceId,
 ) -> Option<ResourceKind> {
@@ -83,7 +83,8 @@ fn resource_kind(
     };
     let node = table.get("type")?;
     let word = node.text().unwrap_or_default();
-    if read_refused(build, draft, word, node.span) || !read_properties(build, word, table, own.span)
+    if reject_unsupported_type(build, draft, word, node.span)
+        || !check_resource_properties(build, word, table, own.span)
     {
         return None;
     }
@@ -100,9 +101,14 @@ fn resource_kind(
 
 /// Reports an error with the historical reason, and returns `true`, if this version lacks the
 /// resource type.
-fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span) -> bool {
+fn reject_unsupported_type(
+    build: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    word: &str,
+    span: Span,
+) -> bool {
     let profile = &draft.plan.config.profile;
-    let version = version_word(profile.version);
+    let version = version_name(profile.version);
     let service = word.to_uppercase();
     match word {
         "dns" | "wins" | "dhcp"
@@ -110,7 +116,7 @@ fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span
                 && (word == "dns" || !profile.clusters_wins_and_dhcp) =>
         {
             let mistake =
-                Mistake::new(span, format!("{service} is no resource of an NT 4.0 cluster"))
+                Diagnostic::new(span, format!("{service} is no resource of an NT 4.0 cluster"))
                     .based_on(Basis::Around)
                     .note("Cluster Server 1.0 does not support WINS, DHCP or DNS (Q174956): their")
                     .note("databases and bindings belong to one node and do not fail over with a group");
@@ -123,7 +129,7 @@ fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span
             });
         }
         "dns" => build.out.add(
-            Mistake::new(span, format!("DNS is no resource of a {version} cluster"))
+            Diagnostic::new(span, format!("DNS is no resource of a {version} cluster"))
                 .note("no version has a resource type for DNS: the service keeps its own copies of a zone,")
                 .note("on a secondary server or in the directory, and needs no failover")
                 .note("instead: two DNS servers for each zone; or, without support, a generic-service"),
@@ -133,7 +139,7 @@ fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span
             build.out.refuse(span, message, "the profile has clusters_wins_and_dhcp = false");
         }
         "time-service" if profile.version != ClusterVersion::Nt40 => {
-            let message = format!("a {} cluster has no Time Service", in_words(profile));
+            let message = format!("a {} cluster has no Time Service", describe_profile(profile));
             build.out.refuse(span, message, "the system keeps the clocks of its nodes itself");
         }
         _ => return false,
@@ -143,7 +149,12 @@ fn read_refused(build: &mut Build<'_>, draft: &Draft<'_>, word: &str, span: Span
 
 /// Returns `true` if a resource has all required properties of its type. Reports an error for
 /// properties of other types.
-fn read_properties(build: &mut Build<'_>, word: &str, table: &Table, span: Span) -> bool {
+fn check_resource_properties(
+    build: &mut PlanBuilder<'_>,
+    word: &str,
+    table: &Table,
+    span: Span,
+) -> bool {
     let Some((_, needed, may)) = PROPERTIES.iter().find(|(name, ..)| *name == word) else {
         return false; // which has been reported
     };
@@ -152,7 +163,8 @@ fn read_properties(build: &mut Build<'_>, word: &str, table: &Table, span: Span)
         let key = entry.key.as_str();
         let property = RESOURCE_PROPERTIES.iter().any(|k| k.name == key);
         if property && !needed.contains(&key) && !may.contains(&key) {
-            let mistake = Mistake::new(entry.key_span, format!("{} has no `{key}`", a(word)));
+            let mistake =
+                Diagnostic::new(entry.key_span, format!("{} has no `{key}`", with_article(word)));
             let other = PROPERTIES
                 .iter()
                 .filter(|(_, needed, may)| needed.contains(&key) || may.contains(&key));
@@ -162,7 +174,8 @@ fn read_properties(build: &mut Build<'_>, word: &str, table: &Table, span: Span)
     }
     for key in needed.iter().filter(|key| table.get(key).is_none()) {
         let doc = RESOURCE_PROPERTIES.iter().find(|k| k.name == *key).map_or("", |k| k.doc);
-        let mistake = Mistake::new(span, format!("{} needs the key `{key}`", a(word)));
+        let mistake =
+            Diagnostic::new(span, format!("{} needs the key `{key}`", with_article(word)));
         build.out.add(mistake.note(format!("`{key}`: {doc}")));
         sound = false;
     }
@@ -170,7 +183,7 @@ fn read_properties(build: &mut Build<'_>, word: &str, table: &Table, span: Span)
 }
 
 fn disk_of(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     own: &DraftResource<'_>,
     table: &Table,
@@ -182,7 +195,7 @@ fn disk_of(
     let found = draft.disk(name);
     if found.is_none() {
         let known: Vec<&str> = draft.plan.config.disks.iter().map(|d| d.name.as_str()).collect();
-        let mistake = Mistake::new(span, format!("no shared disk is called `{name}`"));
+        let mistake = Diagnostic::new(span, format!("no shared disk is called `{name}`"));
         let mistake = match table.get("disk") {
             Some(_) => mistake.suggest(nearest(name, known.iter().copied())),
             None => mistake.hint("say which with `disk`"),
@@ -195,7 +208,7 @@ fn disk_of(
 
 /// Reads an IP Address resource and determines its network.
 fn virtual_address(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     table: &Table,
     key: &str,
@@ -215,9 +228,9 @@ fn virtual_address(
     let Some(network) = network else {
         let known: Vec<&str> = networks.iter().map(|n| n.name.as_str()).collect();
         let mistake = match said.and_then(|n| Some((n.span, n.text()?))) {
-            Some((span, name)) => Mistake::new(span, format!("unknown network `{name}`"))
+            Some((span, name)) => Diagnostic::new(span, format!("unknown network `{name}`"))
                 .suggest(nearest(name, known.iter().copied())),
-            None => Mistake::new(node.span, format!("{address} fits no network of the cluster")),
+            None => Diagnostic::new(node.span, format!("{address} fits no network of the cluster")),
         };
         let mistake = mistake.note(format!("networks: {}", known.join(", ")));
         build.out.add(mistake.based_on(Basis::Around));
@@ -226,7 +239,7 @@ fn virtual_address(
     let (place, name) = (subnet(network), &networks[usize::from(network.0)].name);
     if !place.contains(address) {
         let message = format!("{address} is no address of network `{name}` ({place})");
-        let mistake = Mistake::new(node.span, message);
+        let mistake = Diagnostic::new(node.span, message);
         let mistake = match fits {
             Some(n) => mistake.hint(format!("it fits `{}`", networks[usize::from(n.0)].name)),
             None => mistake,
@@ -248,10 +261,14 @@ fn virtual_address(
     Some(ResourceKind::IpAddress { address, network, netbios })
 }
 
-fn possible_owners(build: &mut Build<'_>, draft: &Draft<'_>, table: &Table) -> Vec<crate::NodeId> {
+fn possible_owners(
+    build: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    table: &Table,
+) -> Vec<crate::NodeId> {
     let Some(node) = table.get("possible_owners") else { return Vec::new() };
     if node.items().is_empty() {
-        let mistake = Mistake::new(node.span, "this resource has no possible owner");
+        let mistake = Diagnostic::new(node.span, "this resource has no possible owner");
         build.out.add(
             mistake
                 .hint("leave the key out: then every node can run it")
@@ -262,7 +279,7 @@ fn possible_owners(build: &mut Build<'_>, draft: &Draft<'_>, table: &Table) -> V
 }
 
 /// Reads the keys to checkpoint, relative to `HKLM`, and rejects duplicates.
-fn read_checkpoints(build: &mut Build<'_>, table: &Table) -> Vec<String> {
+fn read_checkpoints(build: &mut PlanBuilder<'_>, table: &Table) -> Vec<String> {
     let mut keys: Vec<KeyPath> = Vec::new();
     for node in table.items("checkpoints") {
         let Some(key) = build.registry_key(node) else { continue };
@@ -279,7 +296,7 @@ fn read_checkpoints(build: &mut Build<'_>, table: &Table) -> Vec<String> {
 
 /// Reads a resource's dependencies, which must be distinct and in its own group.
 fn read_dependencies(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     draft: &Draft<'_>,
     id: ResourceId,
     table: &Table,
@@ -295,10 +312,10 @@ fn read_dependencies(
         let in_group = draft.resources.iter().position(|r| r.group == own.group && is(r));
         match in_group.ok_or_else(|| draft.resources.iter().find(|r| is(r)).map(group)) {
             Ok(place) if place == usize::from(id.0) => {
-                build.mistake(node.span, format!("`{text}` cannot depend on itself"));
+                build.report_error(node.span, format!("`{text}` cannot depend on itself"));
             }
             Ok(place) if found.contains(&ResourceId(place as u16)) => {
-                build.mistake(node.span, "this resource is listed twice");
+                build.report_error(node.span, "this resource is listed twice");
             }
             Ok(place) => found.push(ResourceId(place as u16)),
             Err(Some(other)) => {
@@ -309,8 +326,11 @@ fn read_dependencies(
                 let near = draft.resources.iter().filter(|r| r.group == own.group).map(|r| &r.key);
                 let known = Vec::from_iter(near.filter(|key| **key != own.key));
                 let message = format!("group `{here}` has no resource `{text}`");
-                let mistake =
-                    Mistake::new(node.span, message).among(text, "resources there", &known);
+                let mistake = Diagnostic::new(node.span, message).suggest_among(
+                    text,
+                    "resources there",
+                    &known,
+                );
                 build.out.add(mistake.if_none("it has no other resource"));
             }
         }
@@ -321,7 +341,7 @@ fn read_dependencies(
 /// Returns the unconfigured server of a WINS resource. It is configured later, once all servers are
 /// known.
 fn clustered_wins(draft: &Draft<'_>) -> WinsPlan {
-    fresh_wins(match draft.plan.config.profile.version {
+    default_wins_plan(match draft.plan.config.profile.version {
         ClusterVersion::Nt40 => HostProfile::Nt40 { sp: draft.plan.config.profile.service_pack },
         ClusterVersion::W2k => HostProfile::W2k,
         ClusterVersion::W2k3 => HostProfile::W2k3,
@@ -355,12 +375,12 @@ fn with_own_keys(mut config: ResourceConfig) -> ResourceConfig {
 }
 
 /// Prefixes a type name with "a" or "an".
-fn a(word: &str) -> String {
+fn with_article(word: &str) -> String {
     format!("{} {word}", if word.starts_with('i') { "an" } else { "a" })
 }
 
 /// Returns a placeholder type for a resource that could not be read.
-fn harmless() -> ResourceKind {
+fn placeholder_kind() -> ResourceKind {
     ResourceKind::GenericApplication { command_line: String::new(), use_network_name: false }
 }
 
@@ -379,7 +399,7 @@ pub fn plain_kind(word: &str, table: &Table) -> Option<ResourceKind> {
     let backup_path =
         table.text("backup_path").map_or(format!("{database_path}backup\\"), Into::into);
     Some(match word {
-        "network-name" => ResourceKind::NetworkName { name: in_capitals(&text("name")) },
+        "network-name" => ResourceKind::NetworkName { name: netbios_uppercase(&text("name")) },
         "generic-service" => {
             ResourceKind::GenericService { service: text("service"), use_network_name }
         }

@@ -5,13 +5,13 @@ use crate::ResourceKind;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use std::net::Ipv4Addr;
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlanExt};
-use winstorm_netbios::wins::model::reading::read_server;
-use winstorm_netbios::wins::model::remarks::idle_at_server;
+use winstorm_netbios::wins::model::reading::read_wins_server;
+use winstorm_netbios::wins::model::remarks::warn_unused_partner_settings;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Build, HostRef, WorldPlan};
+use winstorm_scenario::{HostRef, PlanBuilder, WorldPlan};
 
 /// Reads the partners, parameters and mappings of each cluster's WINS server.
-pub fn clustered_servers(build: &mut Build<'_>) {
+pub fn clustered_servers(build: &mut PlanBuilder<'_>) {
     for (place, table) in wins_tables(build) {
         let cluster = &build.plan.clusters()[place];
         let nodes = cluster.hosts.clone();
@@ -31,7 +31,7 @@ pub fn clustered_servers(build: &mut Build<'_>) {
         let mut at_nodes = Vec::new();
         for node in nodes {
             let mut wins = fresh.clone();
-            read_server(build, [first, node], &mut wins, table.inner("server"));
+            read_wins_server(build, [first, node], &mut wins, table.inner("server"));
             at_nodes.push(wins);
         }
         let cluster = &mut build.plan.parts.of_mut::<ClusterPlan>()[place];
@@ -49,18 +49,18 @@ pub fn clustered_servers(build: &mut Build<'_>) {
 }
 
 /// Reports settings of clustered WINS servers that have no effect.
-pub fn idle_at_clusters(build: &mut Build<'_>) {
+pub fn check_ineffective_cluster_settings(build: &mut PlanBuilder<'_>) {
     for (place, table) in wins_tables(build) {
         let cluster = &build.plan.clusters()[place];
-        let stays = !build.changes(&format!("cluster.{}", cluster.name));
+        let stays = !build.is_varied(&format!("cluster.{}", cluster.name));
         if let Some(&host) = cluster.hosts.first().filter(|_| stays) {
-            idle_at_server(build, host, table.inner("server"));
+            warn_unused_partner_settings(build, host, table.inner("server"));
         }
     }
 }
 
 /// Returns the tables of the WINS resources, each with the index of its cluster.
-pub fn wins_tables<'a>(build: &Build<'a>) -> Vec<(usize, &'a Table)> {
+pub fn wins_tables<'a>(build: &PlanBuilder<'a>) -> Vec<(usize, &'a Table)> {
     let clusters = build.named("cluster").iter().filter_map(|entry| entry.node.table());
     let mut found = Vec::new();
     for (place, cluster) in clusters.enumerate() {

@@ -4,11 +4,11 @@
 //! An answer to the probe is a conflict (error 5057). As on Windows, each address with NetBIOS gets
 //! its own NetBT instance.
 
-use super::{AddressCode, Code, DllPhase, ResourceFailure};
+use super::{AddressState, DllBehavior, DllPhase, ResourceFailure};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, NetworkId, ResourceId, ResourceKind};
 use winstorm_sim::net::InterfaceId;
-use winstorm_sim::{Desk, HostNotice};
+use winstorm_sim::{HostContext, HostNotice};
 
 /// `ERROR_CLUSTER_IPADDR_IN_USE`: another host has the address.
 const ADDRESS_IN_USE: ResourceFailure = ResourceFailure::number(5057);
@@ -30,7 +30,7 @@ impl ClusterHost {
         &self,
     ) -> impl Iterator<Item = (ResourceId, InterfaceId, bool)> {
         self.dlls.iter().zip(0..).filter_map(|(dll, r)| match dll.code {
-            Code::Address(code) if code.attached => {
+            DllBehavior::Address(code) if code.attached => {
                 Some((ResourceId(r), code.interface?, code.has_names))
             }
             _ => None,
@@ -43,9 +43,9 @@ impl ClusterHost {
     }
 
     /// Takes the address at the end of the ARP probes, or fails the resource.
-    pub(super) fn take_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    pub(super) fn take_address(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         match self.try_address(resource, desk) {
-            Ok(()) => self.is_online(resource),
+            Ok(()) => self.finish_online(resource),
             Err(why) => self.failed(resource, why, desk),
         }
     }
@@ -53,16 +53,16 @@ impl ClusterHost {
     fn try_address(
         &mut self,
         resource: ResourceId,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) -> Result<(), ResourceFailure> {
         let dll = self.dll(resource).ok_or(NO_NETWORK)?;
-        let (&ResourceKind::IpAddress { address, network, netbios }, &Code::Address(code)) =
+        let (&ResourceKind::IpAddress { address, network, netbios }, &DllBehavior::Address(code)) =
             (&dll.config.kind, &dll.code)
         else {
             return Err(NO_NETWORK);
         };
         let (card, known_as) = self.card(network).ok_or(NO_NETWORK)?;
-        if desk.place_of(card).2 != known_as {
+        if desk.adapter_of(card).2 != known_as {
             // The cluster treats an adapter with a different address as being on a new network
             // (Q230356, Q267548).
             return Err(NO_NETWORK);
@@ -76,7 +76,7 @@ impl ClusterHost {
         }
         let taken = desk.take_address(card, address, code.interface);
         let interface = taken.ok_or(ADDRESS_IN_USE)?;
-        self.dlls[usize::from(resource.0)].code = Code::Address(AddressCode {
+        self.dlls[usize::from(resource.0)].code = DllBehavior::Address(AddressState {
             interface: Some(interface),
             attached: true,
             has_names: netbios,
@@ -86,9 +86,9 @@ impl ClusterHost {
     }
 
     /// Releases the address immediately, without releasing the names still registered on it.
-    pub(super) fn drop_address(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    pub(super) fn drop_address(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         let dll = self.dlls.get_mut(usize::from(resource.0));
-        let Some(Code::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
+        let Some(DllBehavior::Address(code)) = dll.map(|dll| &mut dll.code) else { return };
         let attached = std::mem::take(&mut code.attached);
         if let Some(interface) = code.interface.filter(|_| attached) {
             self.names.retain(|(number, _), _| *number != resource.0);
@@ -102,7 +102,7 @@ impl ClusterHost {
         &mut self,
         network: NetworkId,
         works: bool,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         let seen = self.spec.config.profile.detects_link_failure;
         for (resource, interface, _) in self.attached().collect::<Vec<_>>() {
@@ -110,10 +110,10 @@ impl ClusterHost {
             let is_there =
                 matches!(kind, Some(ResourceKind::IpAddress { network: on, .. }) if *on == network);
             if is_there {
-                desk.set_up(interface, works);
+                desk.set_adapter_up(interface, works);
             }
             if is_there && seen && self.phase(resource) == DllPhase::Running {
-                self.tell_health(resource, works);
+                self.report_health(resource, works);
             }
         }
     }

@@ -17,8 +17,8 @@ mod address;
 mod name;
 mod program;
 
-use super::service::{ClusterHost, Due};
-use crate::model::news::ClusterNews;
+use super::service::{ClusterHost, ScheduledWork};
+use crate::model::news::ClusterProtocolEvent;
 use crate::{
     ClusterInput, FailureCause, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
     ResourceKind,
@@ -27,12 +27,12 @@ use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_registry::KeyPath;
 use winstorm_registry::services::{dhcp, wins};
-use winstorm_sim::Desk;
+use winstorm_sim::HostContext;
 use winstorm_sim::net::InterfaceId;
 
 /// The time that types without a program take to go online or offline. The real value is
 /// undocumented ("a moment").
-const MOMENT: SimDuration = SimDuration::from_millis(200);
+const TRANSITION_DELAY: SimDuration = SimDuration::from_millis(200);
 /// The time from the first ARP probe for an address to its use. Windows TCP/IP sends three probes,
 /// one second apart (Q168567: "several times").
 const ARP_PROBES: SimDuration = SimDuration::from_secs(2);
@@ -62,7 +62,7 @@ pub(super) struct Dll {
     phase: DllPhase,
     /// The number of the latest call. Work scheduled by an earlier call is discarded.
     call: u32,
-    code: Code,
+    code: DllBehavior,
     /// The resource's configuration when it was last brought online. Property changes take effect
     /// at the next start (SDK: private properties).
     pub(super) config: ResourceConfig,
@@ -70,10 +70,10 @@ pub(super) struct Dll {
 
 /// The simulated behaviour of a resource type.
 #[derive(Debug)]
-enum Code {
+enum DllBehavior {
     /// Only a short delay.
-    Moment,
-    Address(AddressCode),
+    Delay,
+    Address(AddressState),
     Name,
     Share,
     /// Runs the host's service or program of this name, if there is one.
@@ -88,7 +88,7 @@ enum Code {
 
 /// The state of an IP Address resource.
 #[derive(Copy, Clone, Debug, Default)]
-struct AddressCode {
+struct AddressState {
     /// The address's network interface, once it has had one.
     interface: Option<InterfaceId>,
     /// Whether the node currently holds the address.
@@ -119,7 +119,7 @@ impl ResourceFailure {
 
 impl Dll {
     pub(super) fn new(config: ResourceConfig) -> Dll {
-        let code = Code::of(&config.kind);
+        let code = DllBehavior::of(&config.kind);
         Dll { phase: DllPhase::Stopped, call: 0, code, config }
     }
 
@@ -128,8 +128,8 @@ impl Dll {
         if config == self.config {
             return;
         }
-        let code = Code::of(&config.kind);
-        if !matches!((&self.code, &code), (Code::Address(_), Code::Address(_))) {
+        let code = DllBehavior::of(&config.kind);
+        if !matches!((&self.code, &code), (DllBehavior::Address(_), DllBehavior::Address(_))) {
             self.code = code;
         }
         self.config = config;
@@ -141,17 +141,18 @@ impl Dll {
     }
 }
 
-impl Code {
-    fn of(kind: &ResourceKind) -> Code {
-        let service = |name: &str| Code::Program { name: name.into(), watched: false };
+impl DllBehavior {
+    fn of(kind: &ResourceKind) -> DllBehavior {
+        let service = |name: &str| DllBehavior::Program { name: name.into(), watched: false };
         match kind {
-            ResourceKind::IpAddress { .. } => Code::Address(AddressCode::default()),
-            ResourceKind::NetworkName { .. } => Code::Name,
-            ResourceKind::GenericApplication { command_line, .. } => {
-                Code::Program { name: program::file_name(command_line).into(), watched: true }
-            }
-            ResourceKind::PhysicalDisk { .. } | ResourceKind::TimeService => Code::Moment,
-            ResourceKind::FileShare { .. } => Code::Share,
+            ResourceKind::IpAddress { .. } => DllBehavior::Address(AddressState::default()),
+            ResourceKind::NetworkName { .. } => DllBehavior::Name,
+            ResourceKind::GenericApplication { command_line, .. } => DllBehavior::Program {
+                name: program::file_name(command_line).into(),
+                watched: true,
+            },
+            ResourceKind::PhysicalDisk { .. } | ResourceKind::TimeService => DllBehavior::Delay,
+            ResourceKind::FileShare { .. } => DllBehavior::Share,
             ResourceKind::GenericService { service: name, .. } => service(name),
             ResourceKind::Wins { .. } => service(wins::SERVICE),
             ResourceKind::Dhcp { .. } => service(dhcp::SERVICE),
@@ -181,7 +182,7 @@ impl ClusterHost {
     ///
     /// A bare file name is found wherever the system folder is. A full path must be the same on
     /// this node as on the node where the type was installed (Q176522).
-    fn dll_loads(&self, resource: ResourceId, desk: &Desk<'_>) -> bool {
+    fn dll_loads(&self, resource: ResourceId, desk: &HostContext<'_>) -> bool {
         let (Some(service), Some(dll)) = (&self.machine, self.dll(resource)) else { return true };
         let Some(file) = service.database().dll_of_type(&dll.config.kind) else { return true };
         let Some((folder, _)) = file.rsplit_once('\\') else { return true };
@@ -200,17 +201,25 @@ impl ClusterHost {
     }
 
     /// Queues a resource event for the service.
-    pub(super) fn tell_service(&mut self, resource: ResourceId, event: ResourceEvent) {
+    pub(super) fn report_to_service(&mut self, resource: ResourceId, event: ResourceEvent) {
         self.answers.push_back(ClusterInput::Resource { resource, event });
     }
 
     /// Reports to the service what its next polls will find.
-    fn tell_health(&mut self, resource: ResourceId, well: bool) {
-        self.tell_service(resource, ResourceEvent::Health { looks_alive: well, is_alive: well });
+    fn report_health(&mut self, resource: ResourceId, well: bool) {
+        self.report_to_service(
+            resource,
+            ResourceEvent::Health { looks_alive: well, is_alive: well },
+        );
     }
 
     /// Calls an entry point of a resource's DLL, as the resource monitor does.
-    pub(super) fn call(&mut self, resource: ResourceId, call: ResourceCall, desk: &mut Desk<'_>) {
+    pub(super) fn call(
+        &mut self,
+        resource: ResourceId,
+        call: ResourceCall,
+        desk: &mut HostContext<'_>,
+    ) {
         if call == ResourceCall::Online {
             self.reread_resource(resource);
             if !self.dll_loads(resource, desk) {
@@ -220,8 +229,8 @@ impl ClusterHost {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else {
             // The resource has never run on this node.
             return match call {
-                ResourceCall::Online => self.tell_service(resource, ResourceEvent::Failed),
-                ResourceCall::Offline => self.tell_service(resource, ResourceEvent::Offline),
+                ResourceCall::Online => self.report_to_service(resource, ResourceEvent::Failed),
+                ResourceCall::Offline => self.report_to_service(resource, ResourceEvent::Offline),
                 ResourceCall::Terminate => {}
             };
         };
@@ -229,13 +238,13 @@ impl ClusterHost {
         match call {
             ResourceCall::Online => {
                 dll.phase = DllPhase::Starting;
-                desk.tell_news(ClusterNews::ResourceRuns { resource, runs: true });
+                desk.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
                 match &dll.code {
-                    Code::Moment => self.done_after(resource, MOMENT, desk),
-                    Code::Address(_) => self.done_after(resource, ARP_PROBES, desk),
-                    Code::Name => self.name_online(resource, desk),
-                    Code::Share => self.share_online(resource, desk),
-                    Code::Program { name, .. } => {
+                    DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, desk),
+                    DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, desk),
+                    DllBehavior::Name => self.name_online(resource, desk),
+                    DllBehavior::Share => self.share_online(resource, desk),
+                    DllBehavior::Program { name, .. } => {
                         let name = name.clone();
                         self.program_online(resource, name, desk);
                     }
@@ -244,11 +253,11 @@ impl ClusterHost {
             ResourceCall::Offline => {
                 dll.phase = DllPhase::Stopping;
                 match &dll.code {
-                    Code::Moment | Code::Address(_) | Code::Share => {
-                        self.done_after(resource, MOMENT, desk);
+                    DllBehavior::Delay | DllBehavior::Address(_) | DllBehavior::Share => {
+                        self.done_after(resource, TRANSITION_DELAY, desk);
                     }
-                    Code::Name => self.name_offline(resource, desk),
-                    Code::Program { name, .. } => {
+                    DllBehavior::Name => self.name_offline(resource, desk),
+                    DllBehavior::Program { name, .. } => {
                         let name = name.clone();
                         self.program_offline(resource, name, desk);
                     }
@@ -258,77 +267,77 @@ impl ClusterHost {
         }
     }
 
-    fn share_online(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    fn share_online(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         let config = self.dll(resource).map(|dll| &dll.config.kind);
         let Some(ResourceKind::FileShare { path, .. }) = config else { return };
         match desk.shared_file(path) {
             Some((None, _)) => self.failed(resource, NO_FOLDER, desk),
             // The folder is on a local disk, or on a shared disk that is mounted here.
-            None | Some((Some(_), _)) => self.done_after(resource, MOMENT, desk),
+            None | Some((Some(_), _)) => self.done_after(resource, TRANSITION_DELAY, desk),
         }
     }
 
     /// Schedules the completion of the current call after `time`. A later call cancels it.
-    fn done_after(&mut self, resource: ResourceId, time: SimDuration, desk: &Desk<'_>) {
+    fn done_after(&mut self, resource: ResourceId, time: SimDuration, desk: &HostContext<'_>) {
         let Some(dll) = self.dll(resource) else { return };
         let (call, online) = (dll.call, dll.phase == DllPhase::Starting);
-        self.later(desk.time() + time, Due::Step { resource, call, online });
+        self.later(desk.time() + time, ScheduledWork::Step { resource, call, online });
     }
 
     /// Completes a call that `done_after` scheduled, unless a later call has superseded it.
-    pub(super) fn step(
+    pub(super) fn complete_call(
         &mut self,
         resource: ResourceId,
         call: u32,
         online: bool,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         match self.dll(resource).filter(|dll| dll.call == call).map(|dll| &dll.code) {
             None => {}
-            Some(Code::Address(_)) if online => self.take_address(resource, desk),
-            Some(_) if online => self.is_online(resource),
-            Some(_) => self.is_offline(resource, desk),
+            Some(DllBehavior::Address(_)) if online => self.take_address(resource, desk),
+            Some(_) if online => self.finish_online(resource),
+            Some(_) => self.finish_offline(resource, desk),
         }
     }
 
-    fn is_online(&mut self, resource: ResourceId) {
+    fn finish_online(&mut self, resource: ResourceId) {
         if let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) {
             dll.phase = DllPhase::Running;
-            self.tell_service(resource, ResourceEvent::Online);
+            self.report_to_service(resource, ResourceEvent::Online);
         }
     }
 
-    fn is_offline(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    fn finish_offline(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         self.end_resource(resource, desk);
-        self.tell_service(resource, ResourceEvent::Offline);
+        self.report_to_service(resource, ResourceEvent::Offline);
     }
 
     /// Fails a resource that could not be brought online or that detected its own failure.
-    fn failed(&mut self, resource: ResourceId, why: ResourceFailure, desk: &mut Desk<'_>) {
-        desk.tell_news(ClusterNews::ResourceError { resource, error: why.error });
+    fn failed(&mut self, resource: ResourceId, why: ResourceFailure, desk: &mut HostContext<'_>) {
+        desk.emit_event(ClusterProtocolEvent::ResourceError { resource, error: why.error });
         self.end_resource(resource, desk);
         let event = why.cause.map_or(ResourceEvent::Failed, ResourceEvent::FailedFor);
-        self.tell_service(resource, event);
+        self.report_to_service(resource, event);
     }
 
     /// Removes everything that a resource has on this node.
-    fn end_resource(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    fn end_resource(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else { return };
         dll.call += 1;
         if std::mem::take(&mut dll.phase) == DllPhase::Stopped {
             return;
         }
         match &dll.code {
-            Code::Moment | Code::Share => {}
-            Code::Address(_) => self.drop_address(resource, desk),
-            Code::Name => self.drop_name(resource, desk),
-            Code::Program { name, .. } => program::kill(name, desk),
+            DllBehavior::Delay | DllBehavior::Share => {}
+            DllBehavior::Address(_) => self.drop_address(resource, desk),
+            DllBehavior::Name => self.drop_name(resource, desk),
+            DllBehavior::Program { name, .. } => program::kill(name, desk),
         }
-        desk.tell_news(ClusterNews::ResourceRuns { resource, runs: false });
+        desk.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: false });
     }
 
     /// Returns `resource` and all of its transitive dependencies.
-    fn below(&self, resource: ResourceId) -> Vec<ResourceId> {
+    fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
         let (mut seen, mut next) = (vec![false; self.dlls.len()], vec![resource]);
         let mut below = Vec::new();
         while let Some(at) = next.pop() {
@@ -345,7 +354,7 @@ impl ClusterHost {
 /// Resource monitors.
 impl ClusterHost {
     /// Kills the resource monitor that hosts `resource`, along with all code in it.
-    pub(super) fn kill_monitor(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    pub(super) fn kill_monitor(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         let separate = |r| self.dll(r).is_some_and(|dll| dll.config.separate_monitor);
         let all = (0..self.dlls.len() as u16).map(ResourceId).filter(|&r| self.runs(r));
         let dead: Vec<ResourceId> = match separate(resource) {
@@ -355,7 +364,7 @@ impl ClusterHost {
         for &resource in &dead {
             self.call(resource, ResourceCall::Terminate, desk);
         }
-        dead.into_iter().for_each(|r| self.tell_service(r, ResourceEvent::MonitorDied));
+        dead.into_iter().for_each(|r| self.report_to_service(r, ResourceEvent::MonitorDied));
         self.drain(desk);
     }
 }

@@ -5,7 +5,7 @@
 use super::{DllPhase, ResourceFailure};
 use crate::model::service::ClusterHost;
 use crate::{FailureCause, ResourceId, ResourceKind};
-use winstorm_sim::{Desk, HostNotice, NameIs};
+use winstorm_sim::{HostContext, HostNotice, VirtualNameStatus};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: there is no NetBIOS-enabled address to register on (Q217057).
@@ -28,30 +28,35 @@ impl ClusterHost {
 
     /// Returns the NetBIOS-enabled addresses that a resource depends on and that this node holds.
     fn addresses_below(&self, resource: ResourceId) -> Vec<ResourceId> {
-        let mut below = self.below(resource);
+        let mut below = self.dependency_closure(resource);
         below.retain(|r| self.attached().any(|(a, _, has_names)| a == *r && has_names));
         below
     }
 
-    pub(super) fn name_online(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
-        if !self.ask_names(resource, true, desk) {
+    pub(super) fn name_online(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+        if !self.request_names(resource, true, desk) {
             self.failed(resource, NO_ADDRESS, desk);
         }
     }
 
-    pub(super) fn name_offline(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    pub(super) fn name_offline(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         self.drop_name(resource, desk);
-        self.look_at_name(resource, desk);
+        self.check_name(resource, desk);
     }
 
     /// Drops the name immediately, releasing it if an address remains to send the release from.
-    pub(super) fn drop_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
-        self.ask_names(resource, false, desk);
+    pub(super) fn drop_name(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
+        self.request_names(resource, false, desk);
     }
 
     /// Asks the addresses that a name depends on to register (`wanted`) or release it. Returns
     /// `false` if there are no names or no addresses.
-    fn ask_names(&self, resource: ResourceId, wanted: bool, desk: &mut Desk<'_>) -> bool {
+    fn request_names(
+        &self,
+        resource: ResourceId,
+        wanted: bool,
+        desk: &mut HostContext<'_>,
+    ) -> bool {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         for address in &addresses {
             for &name in &names {
@@ -62,43 +67,43 @@ impl ClusterHost {
     }
 
     /// Handles a state change of a name on a cluster address.
-    pub(in crate::model) fn name_is(
+    pub(in crate::model) fn on_name_state(
         &mut self,
         number: u16,
         name: NetbiosName,
-        state: NameIs,
-        desk: &mut Desk<'_>,
+        state: VirtualNameStatus,
+        desk: &mut HostContext<'_>,
     ) {
         if !self.has_address(ResourceId(number)) {
             return;
         }
         match state {
-            NameIs::Gone => self.names.remove(&(number, name)),
+            VirtualNameStatus::Released => self.names.remove(&(number, name)),
             state => self.names.insert((number, name), state),
         };
         let all = (0..self.dlls.len() as u16).map(ResourceId);
         let concerned: Vec<ResourceId> =
             all.filter(|&r| self.runs(r) && self.names_of(r).contains(&name)).collect();
-        concerned.into_iter().for_each(|r| self.look_at_name(r, desk));
+        concerned.into_iter().for_each(|r| self.check_name(r, desk));
     }
 
     /// Checks whether a pending registration or release has completed, or a registered name has
     /// been lost.
-    fn look_at_name(&mut self, resource: ResourceId, desk: &mut Desk<'_>) {
+    fn check_name(&mut self, resource: ResourceId, desk: &mut HostContext<'_>) {
         let (names, addresses) = (self.names_of(resource), self.addresses_below(resource));
         let held = self.names.iter().filter(|((address, name), _)| {
             addresses.contains(&ResourceId(*address)) && names.contains(name)
         });
-        let states: Vec<NameIs> = held.map(|(_, state)| *state).collect();
-        let conflict = states.contains(&NameIs::Refused);
-        let registered = states.iter().filter(|state| **state == NameIs::Held).count();
+        let states: Vec<VirtualNameStatus> = held.map(|(_, state)| *state).collect();
+        let conflict = states.contains(&VirtualNameStatus::Refused);
+        let registered = states.iter().filter(|state| **state == VirtualNameStatus::Held).count();
         match self.phase(resource) {
             DllPhase::Starting if conflict => self.failed(resource, DUPLICATE_NAME, desk),
             DllPhase::Starting if registered == names.len() * addresses.len() => {
-                self.is_online(resource);
+                self.finish_online(resource);
             }
-            DllPhase::Running if conflict => self.tell_health(resource, false),
-            DllPhase::Stopping if states.is_empty() => self.is_offline(resource, desk),
+            DllPhase::Running if conflict => self.report_health(resource, false),
+            DllPhase::Stopping if states.is_empty() => self.finish_offline(resource, desk),
             _ => {}
         }
     }

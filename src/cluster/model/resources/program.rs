@@ -8,14 +8,14 @@
 //! A service is alive if the service control manager reports it as running, and a process is alive
 //! if it exists. A process's exit is noticed immediately, and a service's at the next poll.
 
-use super::{Code, Dll, DllPhase, MOMENT, ResourceFailure};
+use super::{Dll, DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY};
 use crate::model::service::ClusterHost;
 use crate::{ResourceId, ResourceKind};
 use std::sync::Arc;
-use winstorm_sim::{Death, Desk, HostNotice, ServicePlace, same_program};
+use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind, same_program};
 
 /// `ERROR_RESOURCE_NOT_FOUND`: the disk, address or name that the server needs is missing.
-const NO_PLACE: ResourceFailure = ResourceFailure::number(5007);
+const MISSING_DEPENDENCY: ResourceFailure = ResourceFailure::number(5007);
 /// The program exited or could not be started. The resource's type determines what is logged (event
 /// 1042).
 const ENDED: ResourceFailure = ResourceFailure::number(0);
@@ -31,8 +31,8 @@ pub(super) fn file_name(command_line: &str) -> String {
 }
 
 /// Kills the named program if it is still running.
-pub(super) fn kill(name: &Arc<str>, desk: &mut Desk<'_>) {
-    desk.notify(HostNotice::Halt(name.clone(), Death::Crash));
+pub(super) fn kill(name: &Arc<str>, desk: &mut HostContext<'_>) {
+    desk.notify(HostNotice::Halt(name.clone(), StopKind::Crash));
 }
 
 impl ClusterHost {
@@ -40,12 +40,12 @@ impl ClusterHost {
         &mut self,
         resource: ResourceId,
         name: Arc<str>,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
-        match self.place(resource, desk) {
+        match self.service_place(resource, desk) {
             Err(why) => self.failed(resource, why, desk),
             Ok(place) if desk.has_program(&name) => desk.notify(HostNotice::Run(name, place)),
-            Ok(_) => self.done_after(resource, MOMENT, desk),
+            Ok(_) => self.done_after(resource, TRANSITION_DELAY, desk),
         }
     }
 
@@ -53,30 +53,35 @@ impl ClusterHost {
         &mut self,
         resource: ResourceId,
         name: Arc<str>,
-        desk: &mut Desk<'_>,
+        desk: &mut HostContext<'_>,
     ) {
         match desk.has_program(&name) {
-            true => desk.notify(HostNotice::Halt(name, Death::ShutDown)),
-            false => self.done_after(resource, MOMENT, desk),
+            true => desk.notify(HostNotice::Halt(name, StopKind::ShutDown)),
+            false => self.done_after(resource, TRANSITION_DELAY, desk),
         }
     }
 
     /// Handles the start (`runs`) or exit of a service or program.
-    pub(in crate::model) fn program_is(&mut self, name: &str, runs: bool, desk: &mut Desk<'_>) {
+    pub(in crate::model) fn on_program_state(
+        &mut self,
+        name: &str,
+        runs: bool,
+        desk: &mut HostContext<'_>,
+    ) {
         let is_behind = |dll: &Dll| match &dll.code {
-            Code::Program { name: own, .. } => dll.runs() && same_program(own, name),
+            DllBehavior::Program { name: own, .. } => dll.runs() && same_program(own, name),
             _ => false,
         };
         let all = self.dlls.iter().zip(0..).filter(|(dll, _)| is_behind(dll));
         for resource in all.map(|(_, r)| ResourceId(r)).collect::<Vec<_>>() {
             let code = self.dll(resource).map(|dll| &dll.code);
-            let watched = matches!(code, Some(Code::Program { watched: true, .. }));
+            let watched = matches!(code, Some(DllBehavior::Program { watched: true, .. }));
             match (self.phase(resource), runs) {
-                (DllPhase::Starting, true) => self.is_online(resource),
+                (DllPhase::Starting, true) => self.finish_online(resource),
                 (DllPhase::Starting, false) => self.failed(resource, ENDED, desk),
                 (DllPhase::Running, false) if watched => self.failed(resource, ENDED, desk),
-                (DllPhase::Running, false) => self.tell_health(resource, false),
-                (DllPhase::Stopping, false) => self.is_offline(resource, desk),
+                (DllPhase::Running, false) => self.report_health(resource, false),
+                (DllPhase::Stopping, false) => self.finish_offline(resource, desk),
                 _ => {}
             }
         }
@@ -84,28 +89,33 @@ impl ClusterHost {
 
     /// Returns the interface, disk and database file that a WINS or DHCP server runs on, or `None`
     /// for other programs.
-    fn place(
+    fn service_place(
         &self,
         resource: ResourceId,
-        desk: &mut Desk<'_>,
-    ) -> Result<Option<ServicePlace>, ResourceFailure> {
+        desk: &mut HostContext<'_>,
+    ) -> Result<Option<ServicePlacement>, ResourceFailure> {
         let (path, default, needs_name) = match self.dll(resource).map(|dll| &dll.config.kind) {
             Some(ResourceKind::Wins { database_path, .. }) => (database_path, "wins.mdb", false),
             Some(ResourceKind::Dhcp { database_path, .. }) => (database_path, "dhcp.mdb", true),
             _ => return Ok(None),
         };
-        let Some((Some(lease), file)) = desk.shared_file(path) else { return Err(NO_PLACE) };
+        let Some((Some(lease), file)) = desk.shared_file(path) else {
+            return Err(MISSING_DEPENDENCY);
+        };
         let named = if file.is_empty() || file.ends_with('\\') { default } else { "" };
-        let below = self.below(resource);
+        let below = self.dependency_closure(resource);
         let is_name = |r: &ResourceId| {
             let dll = self.dll(*r);
-            dll.is_some_and(|dll| matches!(dll.code, Code::Name) && dll.phase == DllPhase::Running)
+            dll.is_some_and(|dll| {
+                matches!(dll.code, DllBehavior::Name) && dll.phase == DllPhase::Running
+            })
         };
-        let address = self.attached().find(|(r, _, _)| below.contains(r)).ok_or(NO_PLACE)?;
+        let address =
+            self.attached().find(|(r, _, _)| below.contains(r)).ok_or(MISSING_DEPENDENCY)?;
         if needs_name && !below.iter().any(is_name) {
-            return Err(NO_PLACE);
+            return Err(MISSING_DEPENDENCY);
         }
-        Ok(Some(ServicePlace { interface: address.1, lease, file: format!("{file}{named}") }))
+        Ok(Some(ServicePlacement { interface: address.1, lease, file: format!("{file}{named}") }))
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::model::plan::ClusterPlanExt;
 use crate::model::{ClusterWorld, ClusteredHost};
 use crate::{ClusterNode, Database};
-use winstorm_registry::{Caller, Checks, Registry, Restore};
+use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
 use winstorm_scenario::Plan;
 use winstorm_sim::World;
 
@@ -31,7 +31,7 @@ pub fn checkpoints(plan: &Plan, world: &World, site: usize, files: &mut Vec<(Str
             if plan.clusters().len() > 1 { format!("{}-", cluster.name) } else { String::new() };
         let name = format!("{owner}{name}-{number:08}");
         let mut registry = Registry::new();
-        let how = Restore { checks: Checks::All, ..Restore::by(CALLER) };
+        let how = RestoreOptions { checks: Checks::All, ..RestoreOptions::new(CALLER) };
         let read = registry.restore(&key, &bytes, &how).ok();
         files.push(match read.and_then(|_| registry.reg_file(&key)) {
             Some(text) => (format!("{name}.reg"), text),

@@ -8,20 +8,20 @@
 //! and arbitration have ended. Until then, only disk reservations keep it from using what it owned,
 //! which `one-writer` checks. Anything it still runs after that time is a violation.
 
-use super::look::{BrokenRule, ClusterLook, Scene, learns};
-use super::oracles::Oracles;
-use super::words::overwrites;
+use super::look::{CheckContext, ClusterInspector, ClusterViolation, removal_detection_time};
+use super::oracles::CheckpointChecker;
+use super::words::describe_overwrite;
 use crate::model::measures::rule;
-use crate::model::news::ClusterNews;
+use crate::model::news::ClusterProtocolEvent;
 use crate::model::plan::ClusterPlan;
-use crate::{ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId, Sighting};
+use crate::{ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet, ResourceId};
 use std::collections::BTreeMap;
 use winstorm_base::SimTime;
-use winstorm_sim::What;
-use winstorm_sim::shared::Violation;
+use winstorm_sim::HostEventKind;
+use winstorm_sim::shared::BusViolation;
 
 /// The maximum number of violations kept. Further ones add no information.
-const BREACHES_MAX: usize = 1000;
+const VIOLATIONS_MAX: usize = 1000;
 /// The maximum number of global updates whose digests are kept, far more than are ever in flight at
 /// once.
 const UPDATES_MAX: usize = 4096;
@@ -29,7 +29,7 @@ const UPDATES_MAX: usize = 4096;
 /// The invariant checker for one cluster.
 #[derive(Debug, Default)]
 pub(super) struct Invariants {
-    pub breaches: Vec<BrokenRule>,
+    pub violations: Vec<ClusterViolation>,
     updates: BTreeMap<u64, u64>,
     last_applied: BTreeMap<NodeId, u64>,
     /// The digests, by sequence number, of changes that were confirmed while a node was down and
@@ -46,7 +46,7 @@ pub(super) struct Invariants {
     logged: BTreeMap<u64, bool>,
     /// Deadlines for removed nodes to release a group: the deadline, the group, its new owner and
     /// its former owner.
-    to_give_up: Vec<(SimTime, GroupId, NodeId, NodeId)>,
+    release_deadlines: Vec<(SimTime, GroupId, NodeId, NodeId)>,
     /// The nodes that believe they hold the quorum disk.
     ///
     /// Data disks are not tracked, because a node that has finished arbitration may take one from a
@@ -71,62 +71,62 @@ pub(super) struct Invariants {
     /// membership. Unsafe arbitration can explain a violation only after that.
     disputed: bool,
     watchers: BTreeMap<(ResourceId, u32), NodeSet>,
-    oracles: Oracles,
+    oracles: CheckpointChecker,
 }
 
 impl Invariants {
     /// Processes one event from a node of this cluster.
-    pub fn take(
+    pub fn on_event(
         &mut self,
         at: SimTime,
-        what: What,
+        what: HostEventKind,
         node: NodeId,
         plan: &ClusterPlan,
-        look: &dyn ClusterLook,
+        look: &dyn ClusterInspector,
     ) {
-        let scene = &mut Scene { at, node, plan, look, found: Vec::new() };
+        let scene = &mut CheckContext { at, node, plan, look, found: Vec::new() };
         let profile = scene.profile();
-        if !self.to_give_up.is_empty() {
-            self.given_up_in_time(scene);
+        if !self.release_deadlines.is_empty() {
+            self.check_release_deadlines(scene);
         }
         self.oracles.overdue(scene);
-        match (what, what.news()) {
-            (_, Some(&ClusterNews::ResourceRuns { resource, runs: true })) => {
+        match (what, what.protocol_event()) {
+            (_, Some(&ClusterProtocolEvent::ResourceRuns { resource, runs: true })) => {
                 self.one_owner(scene, resource);
                 self.oracles.runs(scene, resource);
             }
-            (What::Violated(Violation::TwoWriters { disk, nodes }), _) => {
+            (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes }), _) => {
                 // Two nodes that have mounted the same disk keep writing even after they share a
                 // membership again.
                 let quirk = profile.arbitration_min.is_zero().then_some("Q289863");
                 let [last, writer] = nodes.map(|node| look.node(NodeId(node.0 + 1)));
-                scene.broken(
+                scene.violation(
                     rule::ONE_WRITER,
                     quirk,
-                    format!("{writer} {}", overwrites(disk, last)),
+                    format!("{writer} {}", describe_overwrite(disk, last)),
                 );
             }
-            (_, Some(&ClusterNews::Down(why))) => self.down(scene, why),
-            (What::BusReset { is_fault, .. }, _) => {
+            (_, Some(&ClusterProtocolEvent::Down(why))) => self.down(scene, why),
+            (HostEventKind::BusReset { is_fault, .. }, _) => {
                 let by = (!is_fault).then_some(node);
                 self.unaware_until.insert(by, at + profile.reservation_renewal);
                 self.resets.values_mut().for_each(|resets| *resets += 1);
             }
-            (What::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
-            (_, Some(&ClusterNews::Key { key, event, digest })) => {
+            (HostEventKind::Logged(entry), _) => self.oracles.logged(at, node, entry.id, profile),
+            (_, Some(&ClusterProtocolEvent::Key { key, event, digest })) => {
                 self.oracles.key(scene, key, event, digest);
             }
-            (_, Some(&ClusterNews::Observed(observation))) => {
+            (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(scene, observation);
                 self.oracles.observed(scene, observation);
             }
             _ => {}
         }
         if !self.reused.is_empty() {
-            self.gone_on_without(scene);
+            self.check_reused_sequences(scene);
         }
-        self.breaches.append(&mut scene.found);
-        self.breaches.truncate(BREACHES_MAX);
+        self.violations.append(&mut scene.found);
+        self.violations.truncate(VIOLATIONS_MAX);
     }
 
     /// Returns the article on unsafe arbitration if this version has that fault and an arbitration
@@ -143,7 +143,7 @@ impl Invariants {
             self.in_cluster != all || !all.iter().all(|node| self.members.get(&node) == Some(&all));
     }
 
-    fn down(&mut self, scene: &mut Scene, why: Option<HaltReason>) {
+    fn down(&mut self, scene: &mut CheckContext, why: Option<HaltReason>) {
         let node = scene.node;
         if why == Some(HaltReason::UpdateFailed) {
             scene.blame(rule::UPDATE_ORDER, None, "cannot apply an update that others have");
@@ -158,16 +158,21 @@ impl Invariants {
         self.oracles.down(node);
     }
 
-    fn one_owner(&mut self, scene: &mut Scene, resource: ResourceId) {
-        let Scene { at, node, plan, look, .. } = *scene;
+    fn one_owner(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { at, node, plan, look, .. } = *scene;
         let Some((group, mine)) = look.running(node, resource) else { return };
         if !look.is_up(node, at) {
             return;
         }
         for other in plan.config.node_ids().filter(|&other| other != node) {
-            let Some(r) = look.runs_of(other, group) else { continue };
+            let Some(r) = look.running_resource_of(other, group) else { continue };
             if !look.is_up(other, at) {
-                self.to_give_up.push((at + learns(&plan.config.profile), group, node, other));
+                self.release_deadlines.push((
+                    at + removal_detection_time(&plan.config.profile),
+                    group,
+                    node,
+                    other,
+                ));
                 continue;
             }
             // Determine which of the two was removed: the other node, or this one, which is
@@ -179,7 +184,12 @@ impl Invariants {
                 (true, true) => None,
             };
             if let Some((owner, expelled)) = expelled {
-                self.to_give_up.push((at + learns(&plan.config.profile), group, owner, expelled));
+                self.release_deadlines.push((
+                    at + removal_detection_time(&plan.config.profile),
+                    group,
+                    owner,
+                    expelled,
+                ));
                 continue;
             }
             let its = look.running(other, r).map_or(String::new(), |(_, name)| name);
@@ -188,8 +198,8 @@ impl Invariants {
         }
     }
 
-    fn one_watcher(&mut self, scene: &mut Scene, of: (ResourceId, u32), watched: bool) {
-        let Scene { at, node, look, .. } = *scene;
+    fn one_watcher(&mut self, scene: &mut CheckContext, of: (ResourceId, u32), watched: bool) {
+        let CheckContext { at, node, look, .. } = *scene;
         let nodes = self.watchers.entry(of).or_default();
         nodes.remove(node);
         if !watched {
@@ -201,61 +211,78 @@ impl Invariants {
         if let Some(other) = other.filter(|_| look.is_up(node, at)) {
             let (a, b, resource) = (look.node(other), look.node(node), look.resource(node, of.0));
             let detail = format!("{a} and {b} both watch checkpoint {} of {resource}", of.1);
-            scene.broken(rule::ONE_WATCHER, self.dispute(scene.profile()), detail);
+            scene.violation(rule::ONE_WATCHER, self.dispute(scene.profile()), detail);
         }
     }
 
     /// Checks the nodes whose deadline for releasing a group has passed.
-    fn given_up_in_time(&mut self, scene: &mut Scene) {
-        let Scene { at, plan, look, .. } = *scene;
-        let due = self.to_give_up.partition_point(|(until, ..)| *until < at);
-        for (until, group, owner, other) in self.to_give_up.drain(..due).collect::<Vec<_>>() {
-            let runs = |node| look.runs_of(node, group);
+    fn check_release_deadlines(&mut self, scene: &mut CheckContext) {
+        let CheckContext { at, plan, look, .. } = *scene;
+        let due = self.release_deadlines.partition_point(|(until, ..)| *until < at);
+        for (until, group, owner, other) in self.release_deadlines.drain(..due).collect::<Vec<_>>()
+        {
+            let runs = |node| look.running_resource_of(node, group);
             let (Some(_), Some(r)) = (runs(owner), runs(other)) else { continue };
             if !look.is_up(owner, at) || !look.is_up(other, at) {
                 // Either node is paused, or has not been running long enough to know.
-                self.to_give_up.push((at + learns(&plan.config.profile), group, owner, other));
+                self.release_deadlines.push((
+                    at + removal_detection_time(&plan.config.profile),
+                    group,
+                    owner,
+                    other,
+                ));
             } else {
                 let name = look.running(other, r).map_or(String::new(), |(_, name)| name);
                 let [other, owner] = [other, owner].map(|node| look.node(node));
                 let detail = format!("{other} still runs {name}, which {owner} owns");
                 let quirk = self.dispute(&plan.config.profile);
-                scene.found.push(BrokenRule { at: until, name: rule::ONE_OWNER, quirk, detail });
+                scene.found.push(ClusterViolation {
+                    at: until,
+                    name: rule::ONE_OWNER,
+                    quirk,
+                    detail,
+                });
             }
         }
     }
 
     /// Reports nodes that reused a confirmed sequence number and are still members after they must
     /// have learned of their removal.
-    fn gone_on_without(&mut self, scene: &mut Scene) {
-        let Scene { at, plan, look, .. } = *scene;
+    fn check_reused_sequences(&mut self, scene: &mut CheckContext) {
+        let CheckContext { at, plan, look, .. } = *scene;
         let due: Vec<_> = self.reused.extract_if(.., |(from, ..)| *from <= at).collect();
         for (_, node, sequence) in due {
             if !look.is_up(node, at) {
-                self.reused.push((at + learns(&plan.config.profile), node, sequence));
+                self.reused.push((
+                    at + removal_detection_time(&plan.config.profile),
+                    node,
+                    sequence,
+                ));
                 continue;
             }
             let who = look.node(node);
             let said = format!("{who} goes on without update {sequence}, which was confirmed");
             let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
             let quirk = unlogged.or(self.dispute(&plan.config.profile));
-            scene.broken(rule::NOTHING_COMMITTED_LOST, quirk, said);
+            scene.violation(rule::NOTHING_COMMITTED_LOST, quirk, said);
         }
     }
 
-    fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
-        let Scene { at, node, plan, look, .. } = *scene;
+    fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
+        let CheckContext { at, node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
         match observation {
-            Sighting::Applied { sequence, digest } => self.applied(scene, sequence, digest),
-            Sighting::CheckpointWatched { resource, number, watched } => {
+            ClusterObservation::Applied { sequence, digest } => {
+                self.applied(scene, sequence, digest)
+            }
+            ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 self.one_watcher(scene, (resource, number), watched);
             }
-            Sighting::Members(members) => {
+            ClusterObservation::Members(members) => {
                 self.members.insert(node, members);
                 self.settle(plan);
             }
-            Sighting::Committed { sequence, digest }
+            ClusterObservation::Committed { sequence, digest }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
             {
                 self.committed.insert(sequence, digest);
@@ -263,33 +290,35 @@ impl Invariants {
                     self.committed.pop_first();
                 }
             }
-            Sighting::ReplayBegan { sequence } => {
+            ClusterObservation::ReplayBegan { sequence } => {
                 self.replayed.insert(node, (sequence, BTreeMap::new()));
             }
-            Sighting::Replayed { sequence, digest } => {
+            ClusterObservation::Replayed { sequence, digest } => {
                 if let Some((_, changes)) = self.replayed.get_mut(&node) {
                     changes.insert(sequence, digest);
                 }
             }
-            Sighting::Formed => {
+            ClusterObservation::Formed => {
                 self.in_cluster.insert(node);
                 self.formed(scene);
                 self.settle(plan);
             }
-            Sighting::Joined => {
+            ClusterObservation::Joined => {
                 self.in_cluster.insert(node);
                 self.settle(plan);
             }
-            Sighting::ArbitrationBegan { challenge } => {
+            ClusterObservation::ArbitrationBegan { challenge } => {
                 self.disputed = true;
                 if challenge {
                     self.resets.insert(node, 0);
                 }
             }
-            Sighting::ArbitrationEnded { won: false } => {
+            ClusterObservation::ArbitrationEnded { won: false } => {
                 self.resets.remove(&node);
             }
-            Sighting::DiskHeld { disk, held } if plan.config.quorum_disk() == Some(disk) => {
+            ClusterObservation::DiskHeld { disk, held }
+                if plan.config.quorum_disk() == Some(disk) =>
+            {
                 self.holders.remove(node);
                 if held {
                     let disturbed = match self.resets.remove(&node) {
@@ -318,8 +347,8 @@ impl Invariants {
         }
     }
 
-    fn applied(&mut self, scene: &mut Scene, sequence: u64, digest: u64) {
-        let Scene { at, node, plan, look, .. } = *scene;
+    fn applied(&mut self, scene: &mut CheckContext, sequence: u64, digest: u64) {
+        let CheckContext { at, node, plan, look, .. } = *scene;
         let last = self.last_applied.insert(node, sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
             let deed = format!("applied update {sequence} after update {last}");
@@ -335,7 +364,7 @@ impl Invariants {
         if is_new {
             if self.committed.get(&sequence).is_some_and(|other| *other != digest) {
                 let known = look.is_up(node, at);
-                let wait = learns(&plan.config.profile) * u64::from(!known);
+                let wait = removal_detection_time(&plan.config.profile) * u64::from(!known);
                 self.reused.push((at + wait, node, sequence));
             }
             self.updates.insert(sequence, digest);
@@ -353,8 +382,8 @@ impl Invariants {
     }
 
     /// Checks that a node that has formed a cluster starts with every confirmed change.
-    fn formed(&mut self, scene: &mut Scene) {
-        let Scene { node, plan, look, .. } = *scene;
+    fn formed(&mut self, scene: &mut CheckContext) {
+        let CheckContext { node, plan, look, .. } = *scene;
         let profile = &plan.config.profile;
         // With this switch, no log was written.
         let unlogged = plan.switches.no_quorum_logging.then_some("Q258078");
@@ -365,7 +394,7 @@ impl Invariants {
             let deed = format!(
                 "forms the cluster with its database as of update {has}, but update {newest} was confirmed"
             );
-            let rebuilt = profile.bad_log == crate::BadLog::Rebuild;
+            let rebuilt = profile.bad_log == crate::BadLogPolicy::Rebuild;
             let quirk = unlogged.or(rebuilt.then_some("Q217147"));
             scene.blame(rule::NOTHING_COMMITTED_LOST, quirk, &deed);
         } else if let Some((from, changes)) = self.replayed.remove(&node) {
@@ -390,10 +419,10 @@ impl Invariants {
     }
 
     /// Runs the final checks at the end of the run.
-    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterLook) {
+    pub fn end(&mut self, at: SimTime, plan: &ClusterPlan, look: &dyn ClusterInspector) {
         let holder = plan.config.node_ids().find(|&node| look.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| look.is_up(node, at)) {
-            Oracles::end(at, holder, look, &mut self.breaches);
+            CheckpointChecker::end(at, holder, look, &mut self.violations);
         }
     }
 }

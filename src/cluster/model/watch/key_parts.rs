@@ -1,6 +1,6 @@
 //! The parts of a registry key, their contents, and the differences between two versions of a key.
 
-use winstorm_registry::{KeyPath, RegKey, Security, Value};
+use winstorm_registry::{KeyPath, RegKey, SecurityDescriptor, Value};
 use winstorm_scenario::data_of;
 
 /// The maximum number of characters shown of a value's data.
@@ -8,7 +8,7 @@ const DATA_MAX: usize = 60;
 
 /// The path of a part, relative to the checkpointed key.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct PartPlace {
+pub(super) struct PartPath {
     pub(super) key: KeyPath,
     pub(super) part: KeyPart,
 }
@@ -26,11 +26,11 @@ pub(super) enum KeyPart {
 pub(super) enum PartContent {
     Nothing,
     Key,
-    Rights(Option<Security>),
+    Rights(Option<SecurityDescriptor>),
     Value(Value),
 }
 
-impl PartPlace {
+impl PartPath {
     /// Returns the part's display name, relative to the checkpointed key.
     pub(super) fn name(&self) -> String {
         let key = self.key.as_str();
@@ -65,7 +65,7 @@ impl PartPlace {
 
     pub(super) fn text(&self, is: &PartContent) -> String {
         match is {
-            PartContent::Value(value) => format!("{} = {}", self.name(), shown(value)),
+            PartContent::Value(value) => format!("{} = {}", self.name(), display_value(value)),
             PartContent::Nothing if self.is_key_itself() => "its deletion".to_string(),
             PartContent::Nothing => format!("{} deleted", self.name()),
             PartContent::Key if self.is_key_itself() => "the key is new".to_string(),
@@ -76,7 +76,7 @@ impl PartPlace {
 }
 
 /// Formats a value's data for a message, truncating long data.
-pub(super) fn shown(value: &Value) -> String {
+pub(super) fn display_value(value: &Value) -> String {
     let text = data_of(value);
     match text.char_indices().nth(DATA_MAX) {
         Some((end, _)) => format!("{}..", &text[..end]),
@@ -84,7 +84,7 @@ pub(super) fn shown(value: &Value) -> String {
     }
 }
 
-pub(super) fn content_at(key: Option<&RegKey>, place: &PartPlace) -> PartContent {
+pub(super) fn content_at(key: Option<&RegKey>, place: &PartPath) -> PartContent {
     let Some(key) = key.and_then(|key| key.descend(&place.key)) else {
         return PartContent::Nothing;
     };
@@ -103,9 +103,9 @@ pub(super) fn differences(
     old: Option<&RegKey>,
     new: Option<&RegKey>,
     below: &KeyPath,
-    out: &mut Vec<(PartPlace, PartContent)>,
+    out: &mut Vec<(PartPath, PartContent)>,
 ) {
-    let mut add = |part, content| out.push((PartPlace { key: below.clone(), part }, content));
+    let mut add = |part, content| out.push((PartPath { key: below.clone(), part }, content));
     let Some(new) = new else {
         if old.is_some() {
             add(KeyPart::Key, PartContent::Nothing);

@@ -13,16 +13,16 @@
 //! or was made while the key was not checkpointed. If a value was written many times, each lost
 //! write counts.
 
-use super::look::{ClusterLook, Outside};
-use crate::model::measures::OfCluster;
-use crate::model::news::{ClusterNews, KeyEvent, key_number};
-use crate::{ClusterConfig, Database, NodeId, ResourceId, SaveCause, Sighting};
+use super::look::{ClusterInspector, ClusterStateView};
+use crate::model::measures::ClusterFinding;
+use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
+use crate::{ClusterConfig, ClusterObservation, Database, NodeId, ResourceId, SaveCause};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::SimTime;
 use winstorm_registry::{KeyPath, RegKey};
-use winstorm_sim::What;
+use winstorm_sim::HostEventKind;
 
-use super::key_parts::{KeyPart, PartContent, PartPlace, content_at, differences, shown};
+use super::key_parts::{KeyPart, PartContent, PartPath, content_at, differences, display_value};
 use crate::model::now::{name_of, owner_of};
 
 /// The maximum number of unsaved changes tracked individually per key and node. Beyond it, a write
@@ -35,12 +35,12 @@ const SHOWN_MAX: u32 = 5;
 const NAMED_MAX: usize = 3;
 
 /// Identifies a checkpoint by its resource and its number within that resource.
-type Id = (ResourceId, u32);
+type CheckpointId = (ResourceId, u32);
 
 /// A change to one part of a key.
 #[derive(Clone, Debug)]
 struct PartChange {
-    place: PartPlace,
+    place: PartPath,
     /// The time of the first write that this entry represents. `at` is that of the last, and
     /// `count` is their number.
     from: SimTime,
@@ -49,13 +49,13 @@ struct PartChange {
     after: PartContent,
     /// The checkpoints whose resource the node owned at the time. The next owner continues from
     /// their saved state.
-    owned: Vec<Id>,
+    owned: Vec<CheckpointId>,
     saved: bool,
 }
 
 /// A node's copy of a key.
 #[derive(Debug, Default)]
-struct Copy {
+struct KeyCopy {
     content: Option<RegKey>,
     /// The changes since the key was last restored. Of the saved ones, only the last change to each
     /// part is kept.
@@ -64,7 +64,7 @@ struct Copy {
 
 /// Lost changes to one part of a key.
 #[derive(Clone, Debug)]
-pub struct Loss {
+pub struct KeyLoss {
     /// The time at which the changes were lost.
     pub at: SimTime,
     /// The resource that the checkpoint belongs to.
@@ -76,61 +76,65 @@ pub struct Loss {
     /// The name of the node on which the changes were made.
     node: String,
     key: KeyPath,
-    place: PartPlace,
-    was: PartContent,
+    place: PartPath,
+    lost_content: PartContent,
     /// The content that the part has instead.
-    is: PartContent,
+    current_content: PartContent,
     /// The time at which the checkpoint was last saved.
     saved: Option<SimTime>,
 }
 
 /// The tracker of one cluster's checkpointed keys.
 #[derive(Debug, Default)]
-pub(super) struct Keys {
-    listed: BTreeMap<Id, KeyPath>,
+pub(super) struct KeyTracker {
+    listed: BTreeMap<CheckpointId, KeyPath>,
     /// The database sequence number as of which `listed` was read.
     sequence: u64,
-    copies: BTreeMap<(NodeId, KeyPath), Copy>,
-    watched: BTreeSet<(NodeId, Id)>,
+    copies: BTreeMap<(NodeId, KeyPath), KeyCopy>,
+    watched: BTreeSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read: BTreeMap<(NodeId, u64), SimTime>,
     /// The checkpoint files being written, with the time their content was read and the cause of
     /// the save.
-    saving: BTreeMap<(NodeId, Id), (SimTime, SaveCause)>,
-    saved: BTreeMap<Id, SimTime>,
+    saving: BTreeMap<(NodeId, CheckpointId), (SimTime, SaveCause)>,
+    saved: BTreeMap<CheckpointId, SimTime>,
     /// The number of saves of each changing key since its last other timeline line.
-    saves: BTreeMap<Id, u32>,
+    saves: BTreeMap<CheckpointId, u32>,
     /// The nodes whose registry has changed at the current instant.
     touched: BTreeSet<NodeId>,
-    pub losses: Vec<Loss>,
+    pub losses: Vec<KeyLoss>,
     /// Findings about losses that have not been emitted yet.
-    pub untold: Vec<OfCluster>,
+    pub pending_findings: Vec<ClusterFinding>,
     /// Timeline lines that have not been emitted yet.
     pub notes: Vec<String>,
 }
 
-impl Keys {
+impl KeyTracker {
     /// Creates a tracker for a cluster's initial checkpoints.
-    pub fn new(config: &ClusterConfig) -> Keys {
-        Keys { listed: listed(&Database::initial(config)), ..Keys::default() }
+    pub fn new(config: &ClusterConfig) -> KeyTracker {
+        KeyTracker { listed: listed(&Database::initial(config)), ..KeyTracker::default() }
     }
 
     /// Processes one event from a node.
-    pub fn happened(&mut self, node: NodeId, what: What, now: &Outside) {
-        match (what, what.news()) {
-            (What::Up, _) => self.read_anew(node, &KeyPath::root(), now),
-            (What::Down(_), _) | (_, Some(&ClusterNews::Down(_))) => {
+    pub fn on_event(&mut self, node: NodeId, what: HostEventKind, now: &ClusterStateView) {
+        match (what, what.protocol_event()) {
+            (HostEventKind::Up, _) => self.reset_baseline(node, &KeyPath::root(), now),
+            (HostEventKind::Down(_), _) | (_, Some(&ClusterProtocolEvent::Down(_))) => {
                 self.watched.retain(|(of, _)| *of != node);
                 self.saving.retain(|(of, _), _| *of != node);
             }
-            (What::Registry, _) => drop(self.touched.insert(node)),
-            (_, Some(&ClusterNews::Key { key, event, .. })) => self.key(node, key, event, now),
-            (_, Some(&ClusterNews::Observed(observation))) => self.observed(node, observation, now),
+            (HostEventKind::Registry, _) => drop(self.touched.insert(node)),
+            (_, Some(&ClusterProtocolEvent::Key { key, event, .. })) => {
+                self.key(node, key, event, now)
+            }
+            (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
+                self.observed(node, observation, now)
+            }
             _ => {}
         }
     }
 
-    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &Outside) {
+    fn key(&mut self, node: NodeId, number: u64, event: KeyEvent, now: &ClusterStateView) {
         if event == KeyEvent::Saved {
             // Record this for unlisted keys too, because a new checkpoint is read before it is
             // listed.
@@ -156,41 +160,41 @@ impl Keys {
                 self.notes
                     .push(format!("cannot save {key}: {why}; its checkpoint stays as it was"));
             }
-            KeyEvent::Restored | KeyEvent::Spoilt => self.read_anew(node, &key, now),
+            KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key, now),
             KeyEvent::NotRestored | KeyEvent::Changed | KeyEvent::Watched | KeyEvent::Unwatched => {
             }
         }
     }
 
-    fn observed(&mut self, node: NodeId, observation: Sighting, now: &Outside) {
+    fn observed(&mut self, node: NodeId, observation: ClusterObservation, now: &ClusterStateView) {
         match observation {
-            Sighting::Reloaded => self.reloaded(node, now),
-            Sighting::CheckpointWatched { resource, number, watched } => {
+            ClusterObservation::Reloaded => self.reloaded(node, now),
+            ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let of = (node, (resource, number));
                 match watched {
                     true => self.watched.insert(of),
                     false => self.watched.remove(&of),
                 };
             }
-            Sighting::CheckpointSaving { resource, number, cause, .. } => {
+            ClusterObservation::CheckpointSaving { resource, number, cause, .. } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id) else { return };
                 let read = self.read.get(&(node, key_number(key))).copied().unwrap_or(now.at);
                 self.saving.insert((node, id), (read, cause));
             }
-            Sighting::CheckpointSaved { resource, number, .. } => {
+            ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 let id = (resource, number);
                 let Some((read, cause)) = self.saving.remove(&(node, id)) else { return };
                 let name = name_of(resource, now.site, now.world);
                 let note = self.saved(node, id, (read, cause), &name);
                 self.notes.extend(note);
-                self.goes_on(node, id, false, now);
+                self.record_losses(node, id, false, now);
             }
-            Sighting::CheckpointRestored { resource, number, digest } => {
+            ClusterObservation::CheckpointRestored { resource, number, digest } => {
                 let id = (resource, number);
                 let Some(key) = self.listed.get(&id).cloned() else { return };
                 let name = name_of(resource, now.site, now.world);
-                let before = self.not_shown(id);
+                let before = self.take_omitted_note(id);
                 self.notes.push(match (digest, self.saved.get(&id)) {
                     (None, _) => format!(
                         "cannot restore {key} for {name} (event 1024): the key stays as it is here"
@@ -201,7 +205,7 @@ impl Keys {
                     ),
                 });
                 if digest.is_some() {
-                    self.goes_on(node, id, true, now);
+                    self.record_losses(node, id, true, now);
                 }
             }
             _ => {}
@@ -210,7 +214,7 @@ impl Keys {
 
     /// Rereads the checkpoint lists from the database. Edits made while a key was not listed do not
     /// count as losses.
-    fn reloaded(&mut self, node: NodeId, now: &Outside) {
+    fn reloaded(&mut self, node: NodeId, now: &ClusterStateView) {
         let Some(service) = now.service(node) else { return };
         let database = service.database();
         if self.sequence == database.sequence && self.sequence != 0 {
@@ -218,7 +222,8 @@ impl Keys {
         }
         self.sequence = database.sequence;
         let listed = listed(database);
-        let stays = |id: &Id| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
+        let stays =
+            |id: &CheckpointId| listed.get(id).is_some_and(|key| self.listed.get(id) == Some(key));
         self.saved.retain(|id, _| stays(id));
         self.saves.retain(|id, _| stays(id));
         self.copies.retain(|(_, key), _| self.listed.values().any(|k| k == key));
@@ -229,7 +234,7 @@ impl Keys {
                 let has = || content(node, &key, now).cloned();
                 self.copies
                     .entry((node, key.clone()))
-                    .or_insert_with(|| Copy { content: has(), changes: Vec::new() });
+                    .or_insert_with(|| KeyCopy { content: has(), changes: Vec::new() });
             }
         }
     }
@@ -244,7 +249,7 @@ impl Keys {
 
     /// Takes a node's current content as the baseline for all checkpointed keys at, below or above
     /// `at`, without recording any edits.
-    fn read_anew(&mut self, node: NodeId, at: &KeyPath, now: &Outside) {
+    fn reset_baseline(&mut self, node: NodeId, at: &KeyPath, now: &ClusterStateView) {
         for key in self.keys() {
             if key.is_within(at) || at.is_within(&key) {
                 let has = content(node, &key, now).cloned();
@@ -254,7 +259,7 @@ impl Keys {
     }
 
     /// Records the registry changes made at the instant that has just ended.
-    pub fn look(&mut self, now: &Outside) {
+    pub fn record_changes(&mut self, now: &ClusterStateView) {
         for node in std::mem::take(&mut self.touched) {
             for key in self.keys() {
                 let has = content(node, &key, now);
@@ -262,13 +267,13 @@ impl Keys {
                 if copy.content.as_ref() == has {
                     continue;
                 }
-                let is_owned = |id: &Id| {
+                let is_owned = |id: &CheckpointId| {
                     self.watched.contains(&(node, *id))
                         || owner_of(id.0, now.site, now.world) == Some(node)
                 };
                 let ids =
                     self.listed.iter().filter(|(_, listed)| **listed == key).map(|(id, _)| *id);
-                let owned: Vec<Id> = ids.filter(is_owned).collect();
+                let owned: Vec<CheckpointId> = ids.filter(is_owned).collect();
                 let mut found = Vec::new();
                 differences(copy.content.as_ref(), has, &KeyPath::root(), &mut found);
                 let mut found = found.into_iter().peekable();
@@ -287,7 +292,7 @@ impl Keys {
     fn saved(
         &mut self,
         node: NodeId,
-        id: Id,
+        id: CheckpointId,
         (read, cause): (SimTime, SaveCause),
         resource: &str,
     ) -> Option<String> {
@@ -307,14 +312,15 @@ impl Keys {
                 return None;
             }
         }
-        let before = if cause == SaveCause::Changed { String::new() } else { self.not_shown(id) };
+        let before =
+            if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
         let news = news.filter(|news| !news.is_empty());
         let news = news.map_or(String::new(), |news| format!(" ({news})"));
         Some(format!("saves {key}: {why}{news}{before}"))
     }
 
     /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
-    fn not_shown(&mut self, id: Id) -> String {
+    fn take_omitted_note(&mut self, id: CheckpointId) -> String {
         match self.saves.remove(&id).unwrap_or(0).saturating_sub(SHOWN_MAX) {
             0 => String::new(),
             1 => "; one earlier save is not shown".to_string(),
@@ -327,7 +333,13 @@ impl Keys {
     ///
     /// Changes that previous owners made are lost if that content lacks them. After a restore, the
     /// same applies to the node's own changes.
-    fn goes_on(&mut self, node: NodeId, id: Id, restored: bool, now: &Outside) {
+    fn record_losses(
+        &mut self,
+        node: NodeId,
+        id: CheckpointId,
+        restored: bool,
+        now: &ClusterStateView,
+    ) {
         let Some(key) = self.listed.get(&id).cloned() else { return };
         let Some(copy) = self.copies.get_mut(&(node, key.clone())) else { return };
         let content = copy.content.take();
@@ -338,7 +350,7 @@ impl Keys {
                 true => restored,
                 false => gave_up && change.owned.contains(&id),
             };
-            let mut parts: BTreeMap<PartPlace, Vec<PartChange>> = BTreeMap::new();
+            let mut parts: BTreeMap<PartPath, Vec<PartChange>> = BTreeMap::new();
             for change in copy.changes.extract_if(.., ends) {
                 parts.entry(change.place.clone()).or_default().push(change);
             }
@@ -347,7 +359,7 @@ impl Keys {
                 let kept = line.iter().rposition(|change| change.after == is);
                 let lost = &line[kept.map_or(0, |kept| kept + 1)..];
                 let (Some(first), Some(last)) = (lost.first(), lost.last()) else { continue };
-                self.losses.push(Loss {
+                self.losses.push(KeyLoss {
                     at: now.at,
                     resource: id.0,
                     count: lost.iter().map(|change| change.count).sum(),
@@ -355,8 +367,8 @@ impl Keys {
                     node: now.node(*on).into(),
                     key: key.clone(),
                     place,
-                    was: last.after.clone(),
-                    is,
+                    lost_content: last.after.clone(),
+                    current_content: is,
                     saved: self.saved.get(&id).copied(),
                 });
             }
@@ -369,28 +381,28 @@ impl Keys {
         let first = new.iter().map(|loss| loss.changed.0).min();
         if let Some((first, last)) = first.zip(new.iter().map(|loss| loss.changed.1).max()) {
             let changes = new.iter().map(|loss| loss.count).sum();
-            self.untold.push(OfCluster::Lost { changes, span: last.since(first) });
+            self.pending_findings.push(ClusterFinding::Lost { changes, span: last.since(first) });
         }
     }
 
     /// Records, at the end of the run, the losses of changes that former owners made after another
     /// node took over.
-    pub fn end(&mut self, now: &Outside) {
+    pub fn end(&mut self, now: &ClusterStateView) {
         for (node, id) in self.watched.clone() {
-            self.goes_on(node, id, false, now);
+            self.record_losses(node, id, false, now);
         }
     }
 }
 
-impl Copy {
+impl KeyCopy {
     /// Records a change to one part. `filled` means that the part is a key whose contents are
     /// reported next.
     fn changed(
         &mut self,
         at: SimTime,
-        place: PartPlace,
+        place: PartPath,
         after: PartContent,
-        owned: &[Id],
+        owned: &[CheckpointId],
         filled: bool,
     ) {
         if place.part == KeyPart::Key {
@@ -447,26 +459,26 @@ impl Copy {
     }
 }
 
-impl Loss {
+impl KeyLoss {
     /// Describes the lost changes, when and where they were made, and the current content.
     pub fn text(&self) -> String {
-        let Loss { count, node, key, place, .. } = self;
+        let KeyLoss { count, node, key, place, .. } = self;
         let (first, last) = self.changed;
         let name = place.full_name(key);
-        let what = match (count, &self.was) {
+        let what = match (count, &self.lost_content) {
             (1, PartContent::Value(_)) => {
-                format!("{} in {key}, changed on {node} at {last}", place.text(&self.was))
+                format!("{} in {key}, changed on {node} at {last}", place.text(&self.lost_content))
             }
             (1, PartContent::Nothing) => format!("the deletion of {name} on {node} at {last}"),
             (1, PartContent::Key) => format!("the new key {name}, made on {node} at {last}"),
             (1, PartContent::Rights(_)) => format!("{name}, changed on {node} at {last}"),
             _ => format!(
                 "{count} changes of {name} on {node} from {first} to {last}, the last: {}",
-                place.text(&self.was)
+                place.text(&self.lost_content)
             ),
         };
-        let is = match &self.is {
-            PartContent::Value(value) => format!("it is {}", shown(value)),
+        let is = match &self.current_content {
+            PartContent::Value(value) => format!("it is {}", display_value(value)),
             PartContent::Nothing => "it is not there".to_string(),
             PartContent::Key => "it is there".to_string(),
             PartContent::Rights(_) => "they are others".to_string(),
@@ -479,11 +491,11 @@ impl Loss {
 }
 
 /// Returns the current content of a key in a node's registry.
-fn content<'a>(node: NodeId, key: &KeyPath, now: &'a Outside) -> Option<&'a RegKey> {
+fn content<'a>(node: NodeId, key: &KeyPath, now: &'a ClusterStateView) -> Option<&'a RegKey> {
     now.registry(node)?.key(key)
 }
 
-fn listed(database: &Database) -> BTreeMap<Id, KeyPath> {
+fn listed(database: &Database) -> BTreeMap<CheckpointId, KeyPath> {
     let all = database.all_checkpoints().into_iter();
     all.map(|(resource, number, key)| ((resource, number), key)).collect()
 }

@@ -9,7 +9,7 @@ use crate::{ClusterNode, ClusterProfile, GroupId, NodeId, ResourceId};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::Plan;
-use winstorm_sim::{Host, Life, World};
+use winstorm_sim::{Host, HostState, World};
 
 /// A registry checkpoint as listed in a node's cluster database.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,14 +26,14 @@ pub(super) struct SeenCheckpoint {
 }
 
 /// Read access to the state of a cluster from outside.
-pub(super) trait ClusterLook {
+pub(super) trait ClusterInspector {
     /// Returns `true` if a node's service is running unhindered, and has been for long enough to
     /// know the membership.
     fn is_up(&self, node: NodeId, at: SimTime) -> bool;
     /// Returns the group and name of a resource whose code runs on `node`.
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)>;
     /// Returns a resource of `group` whose code runs on `node`.
-    fn runs_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId>;
+    fn running_resource_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId>;
     /// Returns the sequence number of a node's database, or `None` if the node does not consider
     /// itself a member.
     fn sequence(&self, node: NodeId) -> Option<u64>;
@@ -55,7 +55,7 @@ pub(super) trait ClusterLook {
 
 /// A violation of a cluster invariant.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BrokenRule {
+pub struct ClusterViolation {
     /// The time of the violation.
     pub at: SimTime,
     /// The name of the invariant.
@@ -66,7 +66,7 @@ pub struct BrokenRule {
     pub detail: String,
 }
 
-impl BrokenRule {
+impl ClusterViolation {
     /// Describes the violation, including its time and the node responsible.
     pub fn text(&self) -> String {
         format!("rule {} broken at {}: {}", self.name, self.at, self.detail)
@@ -75,32 +75,32 @@ impl BrokenRule {
 
 /// The context in which an event is checked: its time and node, the cluster's state, and the
 /// violations found.
-pub(super) struct Scene<'a> {
+pub(super) struct CheckContext<'a> {
     pub at: SimTime,
     pub node: NodeId,
     pub plan: &'a ClusterPlan,
-    pub look: &'a dyn ClusterLook,
-    pub found: Vec<BrokenRule>,
+    pub look: &'a dyn ClusterInspector,
+    pub found: Vec<ClusterViolation>,
 }
 
-impl<'a> Scene<'a> {
+impl<'a> CheckContext<'a> {
     pub fn profile(&self) -> &'a ClusterProfile {
         &self.plan.config.profile
     }
 
     /// Records a violation at the current time. `quirk` is the article that explains it, if any.
-    pub fn broken(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
-        self.found.push(BrokenRule { at: self.at, name, quirk, detail });
+    pub fn violation(&mut self, name: &'static str, quirk: Option<&'static str>, detail: String) {
+        self.found.push(ClusterViolation { at: self.at, name, quirk, detail });
     }
 
     /// Records a violation by the current node, where `deed` describes its action.
     pub fn blame(&mut self, name: &'static str, quirk: Option<&'static str>, deed: &str) {
-        self.broken(name, quirk, format!("{} {deed}", self.look.node(self.node)));
+        self.violation(name, quirk, format!("{} {deed}", self.look.node(self.node)));
     }
 }
 
 /// A view of a cluster's current state in the world.
-pub(super) struct Outside<'a> {
+pub(super) struct ClusterStateView<'a> {
     pub at: SimTime,
     pub plan: &'a ClusterPlan,
     /// The node names, indexed by node number minus one.
@@ -109,7 +109,7 @@ pub(super) struct Outside<'a> {
     pub world: &'a World,
 }
 
-impl Outside<'_> {
+impl ClusterStateView<'_> {
     fn host(&self, node: NodeId) -> Option<&Host> {
         self.site.host(node).map(|host| self.world.host(host))
     }
@@ -123,24 +123,24 @@ impl Outside<'_> {
     }
 }
 
-impl ClusterLook for Outside<'_> {
+impl ClusterInspector for ClusterStateView<'_> {
     fn is_up(&self, node: NodeId, at: SimTime) -> bool {
-        let knows = |since: SimTime| at > since + learns(&self.plan.config.profile);
+        let knows = |since: SimTime| at > since + removal_detection_time(&self.plan.config.profile);
         self.host(node).is_some_and(|host| {
-            matches!(host.life(), Life::On | Life::ShuttingDown)
+            matches!(host.state(), HostState::On | HostState::ShuttingDown)
                 && host
                     .cluster()
-                    .is_some_and(|part| part.is_awake() && part.went_on().is_none_or(knows))
+                    .is_some_and(|part| part.is_awake() && part.resumed_at().is_none_or(knows))
         })
     }
 
     fn running(&self, node: NodeId, resource: ResourceId) -> Option<(GroupId, String)> {
-        let config = self.host(node)?.cluster()?.started(resource)?;
+        let config = self.host(node)?.cluster()?.config_at_start(resource)?;
         Some((config.group, config.name.clone()))
     }
 
-    fn runs_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId> {
-        self.host(node)?.cluster()?.runs_of(group)
+    fn running_resource_of(&self, node: NodeId, group: GroupId) -> Option<ResourceId> {
+        self.host(node)?.cluster()?.running_resource_of(group)
     }
 
     fn sequence(&self, node: NodeId) -> Option<u64> {
@@ -201,7 +201,7 @@ impl ClusterLook for Outside<'_> {
 
 /// Returns the longest time that a node needs to learn that the others have continued without it:
 /// the heartbeat timeout, the stages of two regroups, and an arbitration.
-pub(super) fn learns(profile: &ClusterProfile) -> SimDuration {
+pub(super) fn removal_detection_time(profile: &ClusterProfile) -> SimDuration {
     profile.heartbeat * u64::from(profile.node_lost_after + 2)
         + profile.regroup_stage_timeout * 4
         + profile.arbitration_max

@@ -12,44 +12,44 @@ mod state;
 mod words;
 
 use super::conditions::ExpectedQuirks;
-use crate::model::news::ClusterNews;
+use crate::model::news::ClusterProtocolEvent;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use invariants::Invariants;
-use keys::Keys;
-use look::{BrokenRule, ClusterLook, Outside};
-use words::{gave_up, halted, overwrites};
+use keys::KeyTracker;
+use look::{ClusterInspector, ClusterStateView, ClusterViolation};
+use words::{describe_give_up, describe_halt, describe_overwrite};
 
-pub use keys::Loss;
-pub(super) use narrator::narrator;
+pub use keys::KeyLoss;
+pub(super) use narrator::formatter;
 pub(super) use state::{lane, state};
 
 use crate::model::ClusterWorld;
-use crate::model::measures::{OfCluster, nodes_of};
+use crate::model::measures::{ClusterFinding, nodes_of};
 use crate::model::now::{group_online, is_wanted, name_of, resource};
-use crate::{ClusterError, GroupId, NodeId, ResourceId, ResourceState, Sighting};
+use crate::{ClusterError, ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{Audience, HostRef, Plan, Witness};
-use winstorm_sim::shared::Violation;
-use winstorm_sim::{Happening, What, World};
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::shared::BusViolation;
+use winstorm_sim::{HostEvent, HostEventKind, World};
 
 /// The maximum number of outages recorded per group.
-const ABSENCES_MAX: usize = 65_536;
+const OUTAGES_MAX: usize = 65_536;
 
 /// The observed state of a group.
 #[derive(Clone, Default, Debug)]
-struct GroupWatch {
+struct ObservedGroup {
     name: String,
     online: bool,
     /// The current outage. `None` if the group is online or never was.
-    down: Option<Absence>,
-    absences: Vec<Absence>,
+    down: Option<GroupOutage>,
+    outages: Vec<GroupOutage>,
 }
 
 /// A period during which a previously online group was not online.
 #[derive(Clone, Debug)]
-pub struct Absence {
+pub struct GroupOutage {
     pub from: SimTime,
     until: SimTime,
     /// The event that started the outage.
@@ -58,7 +58,7 @@ pub struct Absence {
     pub gave_up: Option<String>,
 }
 
-impl Absence {
+impl GroupOutage {
     /// Returns the length of the overlap between the outage and an interval.
     fn within(&self, (from, until): (SimTime, SimTime)) -> SimDuration {
         let (from, until) = (self.from.max(from), self.until.min(until));
@@ -68,53 +68,57 @@ impl Absence {
 
 /// The observed state of one cluster.
 #[derive(Debug, Default)]
-pub struct SiteWatch {
-    groups: Vec<GroupWatch>,
-    keys: Keys,
+pub struct ObservedCluster {
+    groups: Vec<ObservedGroup>,
+    keys: KeyTracker,
     /// Timeline lines that have not been emitted yet.
     notes: Vec<String>,
-    untold: Vec<OfCluster>,
+    pending_findings: Vec<ClusterFinding>,
     invariants: Invariants,
 }
 
 /// The oracle that observes all clusters of a run.
 #[derive(Debug)]
-pub struct ClusterWatch {
+pub struct ClusterOracle {
     plan: Arc<Plan>,
     /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
     /// The node names of each cluster.
     names: Vec<Vec<String>>,
-    pub sites: Vec<SiteWatch>,
+    pub sites: Vec<ObservedCluster>,
 }
 
-pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let (sites, names) =
-        (plan.clusters().iter().map(SiteWatch::new).collect(), look::names_of_nodes(plan));
-    Some(Box::new(ClusterWatch { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
+        (plan.clusters().iter().map(ObservedCluster::new).collect(), look::names_of_nodes(plan));
+    Some(Box::new(ClusterOracle { plan: plan.clone(), nodes: nodes_of(plan)?, names, sites }))
 }
 
-impl Witness for ClusterWatch {
-    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
+impl Oracle for ClusterOracle {
+    fn on_event(&mut self, happening: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let host = HostRef(happening.host.0);
         let Some((site, node)) = self.nodes[host.index()] else { return };
-        if let Some(&ClusterNews::Answer { request, error }) = happening.what.news() {
-            return out.came_of(request, &|| Some(format!("refused: {}", ClusterError(error?))));
+        if let Some(&ClusterProtocolEvent::Answer { request, error }) =
+            happening.kind.protocol_event()
+        {
+            return out.request_completed(request, &|| {
+                Some(format!("refused: {}", ClusterError(error?)))
+            });
         }
         let (watch, now) = self.site(site, happening.at, world);
-        watch.invariants.take(now.at, happening.what, node, now.plan, &now);
-        watch.happened(happening.what, node, &now);
-        watch.keys.happened(node, happening.what, &now);
+        watch.invariants.on_event(now.at, happening.kind, node, now.plan, &now);
+        watch.on_event(happening.kind, node, &now);
+        watch.keys.on_event(node, happening.kind, &now);
         for text in watch.notes.drain(..).chain(watch.keys.notes.drain(..)) {
             out.note(host, text);
         }
-        watch.tell(host, out);
+        watch.emit_findings(host, out);
     }
 
-    fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn Audience) {
+    fn settled(&mut self, at: SimTime, _: Option<HostRef>, world: &World, _: &mut dyn OracleSink) {
         for site in 0..self.sites.len() {
             let (watch, now) = self.site(site, at, world);
-            watch.keys.look(&now);
+            watch.keys.record_changes(&now);
         }
     }
 
@@ -122,7 +126,7 @@ impl Witness for ClusterWatch {
         &mut self,
         at: SimTime,
         world: &World,
-        out: &mut dyn Audience,
+        out: &mut dyn OracleSink,
     ) -> Vec<ExpectationResult> {
         for site in 0..self.sites.len() {
             let (watch, now) = self.site(site, at, world);
@@ -130,17 +134,23 @@ impl Witness for ClusterWatch {
             watch.keys.end(&now);
             let groups = (0..watch.groups.len() as u16).map(GroupId);
             let wanted = groups.filter(|&group| is_wanted(group, now.site, world));
-            watch.untold.extend(wanted.map(OfCluster::StillWanted));
-            let breaches = watch.invariants.breaches.iter();
-            watch.untold.extend(breaches.map(|one| OfCluster::Broken(one.name, one.quirk)));
-            watch.tell(now.plan.hosts[0], out);
+            watch.pending_findings.extend(wanted.map(ClusterFinding::StillWanted));
+            let breaches = watch.invariants.violations.iter();
+            watch
+                .pending_findings
+                .extend(breaches.map(|one| ClusterFinding::Violation(one.name, one.quirk)));
+            watch.emit_findings(now.plan.hosts[0], out);
         }
-        self.breaches()
+        self.unexpected_violations()
     }
 
-    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
+    fn cause(&self, happening: &HostEvent<'_>, host: &str) -> Option<String> {
         let (site, _) = self.nodes[happening.host.0 as usize]?;
-        Some(words::cause(happening.what.news()?, host, &self.plan.clusters()[site].config))
+        Some(words::cause(
+            happening.kind.protocol_event()?,
+            host,
+            &self.plan.clusters()[site].config,
+        ))
     }
 
     fn shows_registry(&self, host: HostRef) -> bool {
@@ -154,22 +164,22 @@ impl Witness for ClusterWatch {
     }
 }
 
-impl ClusterWatch {
+impl ClusterOracle {
     fn site<'a>(
         &'a mut self,
         n: usize,
         at: SimTime,
         world: &'a World,
-    ) -> (&'a mut SiteWatch, Outside<'a>) {
+    ) -> (&'a mut ObservedCluster, ClusterStateView<'a>) {
         let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
-        (&mut self.sites[n], Outside { at, plan, names: &self.names[n], site, world })
+        (&mut self.sites[n], ClusterStateView { at, plan, names: &self.names[n], site, world })
     }
 
     /// Returns the violations that the scenario does not expect, as failed expectations.
-    fn breaches(&self) -> Vec<ExpectationResult> {
+    fn unexpected_violations(&self) -> Vec<ExpectationResult> {
         let mut results: Vec<ExpectationResult> = Vec::new();
         for (index, watch) in self.sites.iter().enumerate() {
-            for breach in &watch.invariants.breaches {
+            for breach in &watch.invariants.violations {
                 if breach.quirk.is_some_and(|quirk| self.is_expected(index, quirk)) {
                     continue;
                 }
@@ -179,7 +189,7 @@ impl ClusterWatch {
                 }
                 let quirk = breach.quirk.map_or(String::new(), |quirk| format!(" ({quirk})"));
                 let what = format!("{}{quirk}", breach.detail);
-                results.push(ExpectationResult::broken(name, breach.name, breach.at, what));
+                results.push(ExpectationResult::violated(name, breach.name, breach.at, what));
             }
         }
         results
@@ -193,22 +203,26 @@ impl ClusterWatch {
     }
 }
 
-impl SiteWatch {
-    fn new(plan: &ClusterPlan) -> SiteWatch {
-        let group = |name: &str| GroupWatch { name: name.into(), ..GroupWatch::default() };
+impl ObservedCluster {
+    fn new(plan: &ClusterPlan) -> ObservedCluster {
+        let group = |name: &str| ObservedGroup { name: name.into(), ..ObservedGroup::default() };
         let groups = plan.config.groups.iter().map(|config| group(&config.name)).collect();
-        SiteWatch { groups, keys: Keys::new(&plan.config), ..SiteWatch::default() }
+        ObservedCluster {
+            groups,
+            keys: KeyTracker::new(&plan.config),
+            ..ObservedCluster::default()
+        }
     }
 
     /// Returns a group's longest continuous outage within an interval, together with its length in
     /// that interval.
-    pub fn longest_absence(
+    pub fn longest_outage(
         &self,
         group: GroupId,
         stretch: (SimTime, SimTime),
-    ) -> Option<(SimDuration, &Absence)> {
+    ) -> Option<(SimDuration, &GroupOutage)> {
         let group = self.groups.get(usize::from(group.0))?;
-        let all = group.absences.iter().chain(&group.down);
+        let all = group.outages.iter().chain(&group.down);
         let lengths = all.map(|absence| (absence.within(stretch), absence));
         lengths.filter(|(length, _)| !length.is_zero()).max_by_key(|(length, _)| *length)
     }
@@ -220,8 +234,11 @@ impl SiteWatch {
     }
 
     /// Returns the invariant violations within an interval.
-    pub fn breaches(&self, (from, until): (SimTime, SimTime)) -> impl Iterator<Item = &BrokenRule> {
-        let all = self.invariants.breaches.iter();
+    pub fn violations(
+        &self,
+        (from, until): (SimTime, SimTime),
+    ) -> impl Iterator<Item = &ClusterViolation> {
+        let all = self.invariants.violations.iter();
         all.filter(move |breach| breach.at >= from && breach.at <= until)
     }
 
@@ -231,78 +248,85 @@ impl SiteWatch {
         &self,
         of: Option<ResourceId>,
         (from, until): (SimTime, SimTime),
-    ) -> impl Iterator<Item = &Loss> {
-        let within = move |loss: &&Loss| {
+    ) -> impl Iterator<Item = &KeyLoss> {
+        let within = move |loss: &&KeyLoss| {
             loss.at >= from && loss.at <= until && of.is_none_or(|of| loss.resource == of)
         };
         self.keys.losses.iter().filter(within)
     }
 
-    fn happened(&mut self, what: What, node: NodeId, now: &Outside) {
-        match (what, what.news()) {
-            (_, Some(&ClusterNews::Down(why))) => {
-                self.notes.extend(why.map(|why| format!("cluster service ends: {}", halted(why))));
-                self.look_at_groups(what, node, now);
+    fn on_event(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
+        match (what, what.protocol_event()) {
+            (_, Some(&ClusterProtocolEvent::Down(why))) => {
+                self.notes
+                    .extend(why.map(|why| format!("cluster service ends: {}", describe_halt(why))));
+                self.update_groups(what, node, now);
             }
-            (What::Down(how), _) => {
-                self.look_at_groups(what, node, now);
+            (HostEventKind::Down(how), _) => {
+                self.update_groups(what, node, now);
                 // The host's service ended just before this event, so record the host going down as
                 // the real cause.
                 for absence in self.groups.iter_mut().filter_map(|group| group.down.as_mut()) {
                     if absence.from == now.at {
-                        absence.why = format!("{} {}", now.node(node), how.words());
+                        absence.why = format!("{} {}", now.node(node), how.description());
                     }
                 }
             }
-            (What::VolumeChecked { status }, _) => {
+            (HostEventKind::VolumeChecked { status }, _) => {
                 self.notes.push(format!("volume checked: chkdsk ends with {status}"));
             }
-            (What::ReservationLost, _) => self.notes.push("loses a reservation".into()),
-            (What::Violated(Violation::TwoWriters { disk, nodes: [last, _] }), _) => {
-                self.notes.push(overwrites(disk, now.node(NodeId(last.0 + 1))));
+            (HostEventKind::ReservationLost, _) => self.notes.push("loses a reservation".into()),
+            (HostEventKind::Violated(BusViolation::TwoWriters { disk, nodes: [last, _] }), _) => {
+                self.notes.push(describe_overwrite(disk, now.node(NodeId(last.0 + 1))));
             }
-            (_, Some(&ClusterNews::Observed(observation))) => {
+            (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.observed(what, node, observation, now)
             }
             _ => {}
         }
     }
 
-    fn tell(&mut self, host: HostRef, out: &mut dyn Audience) {
-        for found in self.untold.drain(..).chain(self.keys.untold.drain(..)) {
-            out.tell(host, What::told(&found));
+    fn emit_findings(&mut self, host: HostRef, out: &mut dyn OracleSink) {
+        for found in self.pending_findings.drain(..).chain(self.keys.pending_findings.drain(..)) {
+            out.emit(host, HostEventKind::from_protocol_event(&found));
         }
     }
 
-    fn observed(&mut self, what: What, node: NodeId, observation: Sighting, now: &Outside) {
-        let &Outside { at, site, world, .. } = now;
+    fn observed(
+        &mut self,
+        what: HostEventKind,
+        node: NodeId,
+        observation: ClusterObservation,
+        now: &ClusterStateView,
+    ) {
+        let &ClusterStateView { at, site, world, .. } = now;
         match observation {
-            Sighting::Formed => self.notes.push("forms the cluster".into()),
-            Sighting::Joined => self.notes.push("joins the cluster".into()),
-            Sighting::ArbitrationEnded { won } => {
+            ClusterObservation::Formed => self.notes.push("forms the cluster".into()),
+            ClusterObservation::Joined => self.notes.push("joins the cluster".into()),
+            ClusterObservation::ArbitrationEnded { won } => {
                 let how = if won { "wins" } else { "loses" };
                 self.notes.push(format!("{how} the arbitration for the quorum"));
             }
-            Sighting::GroupTaken(group) => {
+            ClusterObservation::GroupTaken(group) => {
                 let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
                 let awaited = !watch.online && is_wanted(group, site, world);
-                self.untold.push(OfCluster::Taken { group, awaited });
+                self.pending_findings.push(ClusterFinding::Taken { group, awaited });
                 self.notes.push(format!("owns {}", watch.name));
-                self.look_at_group(what, node, group, now);
+                self.update_group(what, node, group, now);
             }
-            Sighting::GroupGiven(group) => self.look_at_group(what, node, group, now),
+            ClusterObservation::GroupGiven(group) => self.update_group(what, node, group, now),
             // The groups' resources may have been deleted, created or moved between groups.
-            Sighting::Reloaded => self.look_at_groups(what, node, now),
-            Sighting::Resource { resource: id, state } => {
+            ClusterObservation::Reloaded => self.update_groups(what, node, now),
+            ClusterObservation::Resource { resource: id, state } => {
                 if state == ResourceState::Failed {
                     self.notes.push(format!("{} has failed", name_of(id, site, world)));
                 }
                 if let Some(config) = resource(id, site, world) {
-                    self.look_at_group(what, node, config.group, now);
+                    self.update_group(what, node, config.group, now);
                 }
             }
-            Sighting::GaveUp { resource: id, why } => {
-                let text = format!("{}: {}", name_of(id, site, world), gave_up(why));
+            ClusterObservation::GaveUp { resource: id, why } => {
+                let text = format!("{}: {}", name_of(id, site, world), describe_give_up(why));
                 let group = resource(id, site, world).map(|config| usize::from(config.group.0));
                 let group = group.and_then(|group| self.groups.get_mut(group));
                 if let Some(absence) = group.and_then(|group| group.down.as_mut()) {
@@ -315,47 +339,61 @@ impl SiteWatch {
         }
     }
 
-    fn look_at_groups(&mut self, what: What, node: NodeId, now: &Outside) {
+    fn update_groups(&mut self, what: HostEventKind, node: NodeId, now: &ClusterStateView) {
         for group in 0..self.groups.len() as u16 {
-            self.look_at_group(what, node, GroupId(group), now);
+            self.update_group(what, node, GroupId(group), now);
         }
     }
 
     /// Updates a group's online state, and records the start or end of an outage.
-    fn look_at_group(&mut self, what: What, node: NodeId, group: GroupId, now: &Outside) {
-        let &Outside { at, site, world, .. } = now;
+    fn update_group(
+        &mut self,
+        what: HostEventKind,
+        node: NodeId,
+        group: GroupId,
+        now: &ClusterStateView,
+    ) {
+        let &ClusterStateView { at, site, world, .. } = now;
         let online = group_online(group, site, world);
         let owner = site.owner(group);
         let Some(watch) = self.groups.get_mut(usize::from(group.0)) else { return };
-        self.untold.push(OfCluster::Owner(group, owner));
+        self.pending_findings.push(ClusterFinding::Owner(group, owner));
         if online == watch.online {
             return;
         }
         watch.online = online;
-        self.untold.push(OfCluster::Online(group, online));
+        self.pending_findings.push(ClusterFinding::Online(group, online));
         if !online {
             let node = now.node(node);
-            let why = match (what, what.news()) {
-                (What::Down(how), _) => format!("{node} {}", how.words()),
-                (_, Some(&ClusterNews::Down(_))) => format!("the cluster service of {node} ends"),
-                (_, Some(&ClusterNews::Observed(Sighting::Resource { resource, state }))) => {
+            let why = match (what, what.protocol_event()) {
+                (HostEventKind::Down(how), _) => format!("{node} {}", how.description()),
+                (_, Some(&ClusterProtocolEvent::Down(_))) => {
+                    format!("the cluster service of {node} ends")
+                }
+                (
+                    _,
+                    Some(&ClusterProtocolEvent::Observed(ClusterObservation::Resource {
+                        resource,
+                        state,
+                    })),
+                ) => {
                     let resource = name_of(resource, site, world);
                     match state {
                         ResourceState::Failed => format!("{resource} has failed on {node}"),
                         _ => format!("{resource} goes offline on {node}"),
                     }
                 }
-                (_, Some(&ClusterNews::Observed(Sighting::GroupGiven(_)))) => {
+                (_, Some(&ClusterProtocolEvent::Observed(ClusterObservation::GroupGiven(_)))) => {
                     format!("{node} gives it away")
                 }
                 _ => "it has other resources".into(),
             };
             self.notes.push(format!("{} is not online any more", watch.name));
-            watch.down = Some(Absence { from: at, until: SimTime::MAX, why, gave_up: None });
+            watch.down = Some(GroupOutage { from: at, until: SimTime::MAX, why, gave_up: None });
             return;
         }
         self.notes.push(format!("{} is online", watch.name));
-        let over = watch.down.take().filter(|_| watch.absences.len() < ABSENCES_MAX);
-        watch.absences.extend(over.map(|absence| Absence { until: at, ..absence }));
+        let over = watch.down.take().filter(|_| watch.outages.len() < OUTAGES_MAX);
+        watch.outages.extend(over.map(|absence| GroupOutage { until: at, ..absence }));
     }
 }

@@ -2,27 +2,27 @@
 //! shows.
 
 use super::key_parts::differences;
-use super::look::{ClusterLook, Outside};
-use super::words::state_in_words;
+use super::look::{ClusterInspector, ClusterStateView};
+use super::words::describe_state;
 use crate::model::ClusterWorld;
 use crate::model::measures::nodes_of;
-use crate::model::news::{ClusterNews, KeyEvent, key_number};
+use crate::model::news::{ClusterProtocolEvent, KeyEvent, key_number};
 use crate::model::now::resource;
 use crate::model::plan::ClusterPlanExt;
-use crate::{NodeId, NodeSet, ResourceId, ResourceState, Sighting};
+use crate::{ClusterObservation, NodeId, NodeSet, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Life, Routine};
-use winstorm_scenario::{Narrator, Plan, Saying};
-use winstorm_sim::{Happening, HostId, World};
+use winstorm_scenario::{Annotation, EventFormatter, Plan};
+use winstorm_sim::{HostEvent, HostId, World};
 
 /// The subject of trace lines about arbitration and quorum reservations, whatever the disk's name.
 const QUORUM: &str = "quorum";
 
-struct ClusterNarrator {
+struct ClusterFormatter {
     plan: Arc<Plan>,
     /// The cluster index and node ID of each host that is a node, indexed by host.
     nodes: Vec<Option<(usize, NodeId)>>,
@@ -42,26 +42,26 @@ struct NodeMemory {
     challenges_since: Option<SimTime>,
 }
 
-pub(in crate::model) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
+pub(in crate::model) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
     let (nodes, names) = (nodes_of(plan)?, super::look::names_of_nodes(plan));
-    Some(Box::new(ClusterNarrator { plan: plan.clone(), nodes, names, known: BTreeMap::new() }))
+    Some(Box::new(ClusterFormatter { plan: plan.clone(), nodes, names, known: BTreeMap::new() }))
 }
 
-impl Narrator for ClusterNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
-        let news = *happening.what.news()?;
+impl EventFormatter for ClusterFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let news = *happening.kind.protocol_event()?;
         let (n, node) = self.nodes[happening.host.0 as usize]?;
         let (plan, site) = (&self.plan.clusters()[n], &world.clusters()[n]);
-        let now = &Outside { at: happening.at, plan, names: &self.names[n], site, world };
+        let now = &ClusterStateView { at: happening.at, plan, names: &self.names[n], site, world };
         let known = self.known.entry(happening.host).or_default();
         match news {
-            ClusterNews::Up => {
+            ClusterProtocolEvent::Up => {
                 *known = NodeMemory::default();
                 Some((Life, "starts its cluster service".into(), Vec::new()))
             }
-            ClusterNews::Observed(sighting) => known.observed(sighting, node, now),
-            ClusterNews::Key { key, event, .. } => known.key(key, event, node, now),
-            ClusterNews::ResourceRuns { resource, runs } => {
+            ClusterProtocolEvent::Observed(sighting) => known.observed(sighting, node, now),
+            ClusterProtocolEvent::Key { key, event, .. } => known.key(key, event, node, now),
+            ClusterProtocolEvent::ResourceRuns { resource, runs } => {
                 let does = if runs { "starts" } else { "stops" };
                 let mut says = format!("{does} the code of {}", now.resource(node, resource));
                 for (.., key) in checkpoints(node, now).into_iter().filter(|it| it.0 == resource) {
@@ -74,24 +74,24 @@ impl Narrator for ClusterNarrator {
                 }
                 Some((Change, says, about(resource, node, now)))
             }
-            ClusterNews::ResourceError { resource, error } => {
+            ClusterProtocolEvent::ResourceError { resource, error } => {
                 let error = if error == 0 { String::new() } else { format!(" with error {error}") };
                 let says = format!("finds that {} has failed{error}", now.resource(node, resource));
                 Some((Decision, says, about(resource, node, now)))
             }
-            ClusterNews::Down(_) | ClusterNews::Answer { .. } => None,
+            ClusterProtocolEvent::Down(_) | ClusterProtocolEvent::Answer { .. } => None,
         }
     }
 }
 
 /// Returns the trace subjects for a resource: its group and the resource itself.
-fn about(id: ResourceId, node: NodeId, now: &Outside<'_>) -> Vec<String> {
+fn about(id: ResourceId, node: NodeId, now: &ClusterStateView<'_>) -> Vec<String> {
     let group = resource(id, now.site, now.world)
         .and_then(|it| now.plan.config.groups.get(usize::from(it.group.0)));
     group.map(|group| group.name.clone()).into_iter().chain([now.resource(node, id)]).collect()
 }
 
-fn checkpoints(node: NodeId, now: &Outside<'_>) -> Vec<(ResourceId, u32, KeyPath)> {
+fn checkpoints(node: NodeId, now: &ClusterStateView<'_>) -> Vec<(ResourceId, u32, KeyPath)> {
     now.service(node).map(|service| service.database().all_checkpoints()).unwrap_or_default()
 }
 
@@ -101,8 +101,8 @@ impl NodeMemory {
         number: u64,
         event: KeyEvent,
         node: NodeId,
-        now: &Outside<'_>,
-    ) -> Option<Saying> {
+        now: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
         let (of, _, key) =
             checkpoints(node, now).into_iter().find(|it| key_number(&it.2) == number)?;
         self.restored.extend((event == KeyEvent::Restored).then_some(number));
@@ -110,7 +110,7 @@ impl NodeMemory {
         let before = self.keys.insert(number, content.cloned().unwrap_or_default());
         let mut changes = Vec::new();
         differences(before.as_ref(), content, &KeyPath::root(), &mut changes);
-        let values = some_of(changes.iter().map(|(place, is)| place.text(is)));
+        let values = abbreviate_list(changes.iter().map(|(place, is)| place.text(is)));
         let (kind, says) = match event {
             KeyEvent::Changed if !changes.is_empty() => {
                 let meanwhile = if self.writing.contains(&of) {
@@ -128,7 +128,12 @@ impl NodeMemory {
         Some((kind, says, vec![key.to_string()]))
     }
 
-    fn observed(&mut self, sighting: Sighting, node: NodeId, now: &Outside<'_>) -> Option<Saying> {
+    fn observed(
+        &mut self,
+        sighting: ClusterObservation,
+        node: NodeId,
+        now: &ClusterStateView<'_>,
+    ) -> Option<Annotation> {
         let nodes =
             |set: NodeSet| set.iter().map(|one| now.node(one)).collect::<Vec<_>>().join(", ");
         let update = |kind, does: &str, sequence: u64, digest: u64| {
@@ -136,19 +141,21 @@ impl NodeMemory {
             (kind, format!("{does} {update} (content {:04x})", digest as u16), vec![update])
         };
         Some(match sighting {
-            Sighting::ReplayBegan { sequence } => (
+            ClusterObservation::ReplayBegan { sequence } => (
                 Change,
                 format!("loads the database as of update {sequence}, and replays the quorum log"),
                 Vec::new(),
             ),
-            Sighting::Replayed { sequence, digest } => {
+            ClusterObservation::Replayed { sequence, digest } => {
                 update(Decision, "replays from the quorum log", sequence, digest)
             }
-            Sighting::Applied { sequence, digest } => update(Change, "applies", sequence, digest),
-            Sighting::Committed { sequence, digest } => {
+            ClusterObservation::Applied { sequence, digest } => {
+                update(Change, "applies", sequence, digest)
+            }
+            ClusterObservation::Committed { sequence, digest } => {
                 update(Decision, "confirms", sequence, digest)
             }
-            Sighting::Repairs { newest, oldest } => {
+            ClusterObservation::Repairs { newest, oldest } => {
                 let has = match newest == oldest {
                     true => format!("all members have update {newest}"),
                     false => {
@@ -161,32 +168,32 @@ impl NodeMemory {
                     .collect();
                 (Decision, format!("is the locker after the regroup: {has}"), about)
             }
-            Sighting::Members(members) => {
+            ClusterObservation::Members(members) => {
                 (Change, format!("goes on with the members {}", nodes(members)), Vec::new())
             }
-            Sighting::Silent(silent) => (
+            ClusterObservation::Silent(silent) => (
                 Decision,
                 format!("gives {} up: the deadline for a heartbeat has expired", nodes(silent)),
                 Vec::new(),
             ),
-            Sighting::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
-            Sighting::GroupGiven(group) => {
+            ClusterObservation::RegroupBegan => (Change, "begins a regroup".into(), Vec::new()),
+            ClusterObservation::GroupGiven(group) => {
                 let name = now.plan.config.groups.get(usize::from(group.0))?.name.clone();
                 (Change, format!("gives {name} away"), vec![name])
             }
-            Sighting::Resource { resource, state } if state != ResourceState::Failed => {
+            ClusterObservation::Resource { resource, state } if state != ResourceState::Failed => {
                 let says = format!(
                     "notes that {} {}",
                     now.resource(node, resource),
-                    state_in_words(state)
+                    describe_state(state)
                 );
                 (Routine, says, about(resource, node, now))
             }
-            Sighting::CheckpointSaving { resource, .. } => {
+            ClusterObservation::CheckpointSaving { resource, .. } => {
                 self.writing.push(resource);
                 return None;
             }
-            Sighting::CheckpointSaved { resource, number, .. } => {
+            ClusterObservation::CheckpointSaved { resource, number, .. } => {
                 self.writing.retain(|other| *other != resource);
                 let (.., key) = checkpoints(node, now)
                     .into_iter()
@@ -197,7 +204,7 @@ impl NodeMemory {
                     vec![key.to_string()],
                 )
             }
-            Sighting::DiskHeld { disk, held } => {
+            ClusterObservation::DiskHeld { disk, held } => {
                 let name = now.plan.config.disks.get(usize::from(disk.0))?.name.clone();
                 let is_quorum = now.plan.config.quorum_disk() == Some(disk);
                 let (kind, says) = match (held, self.challenges_since.filter(|_| is_quorum)) {
@@ -213,7 +220,7 @@ impl NodeMemory {
                 };
                 (kind, says, is_quorum.then(|| QUORUM.into()).into_iter().chain([name]).collect())
             }
-            Sighting::ArbitrationBegan { challenge } => {
+            ClusterObservation::ArbitrationBegan { challenge } => {
                 self.challenges_since = challenge.then_some(now.at);
                 let role = if challenge { "challenger" } else { "defender" };
                 (
@@ -222,19 +229,19 @@ impl NodeMemory {
                     vec![QUORUM.into()],
                 )
             }
-            Sighting::ArbitrationEnded { .. } => {
+            ClusterObservation::ArbitrationEnded { .. } => {
                 self.challenges_since = None;
                 return None;
             }
             // The timeline already shows these.
-            Sighting::Formed
-            | Sighting::Joined
-            | Sighting::GroupTaken(_)
-            | Sighting::Resource { .. }
-            | Sighting::Reloaded
-            | Sighting::GaveUp { .. }
-            | Sighting::CheckpointRestored { .. }
-            | Sighting::CheckpointWatched { .. } => return None,
+            ClusterObservation::Formed
+            | ClusterObservation::Joined
+            | ClusterObservation::GroupTaken(_)
+            | ClusterObservation::Resource { .. }
+            | ClusterObservation::Reloaded
+            | ClusterObservation::GaveUp { .. }
+            | ClusterObservation::CheckpointRestored { .. }
+            | ClusterObservation::CheckpointWatched { .. } => return None,
         })
     }
 }

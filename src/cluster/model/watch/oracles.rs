@@ -6,11 +6,11 @@
 //! or may not be on disk until its completion is reported. If its node dies first, it stays in
 //! doubt forever.
 
-use super::look::{BrokenRule, ClusterLook, Scene};
+use super::look::{CheckContext, ClusterInspector, ClusterViolation};
 use crate::checkpoint::RETRY;
 use crate::model::measures::rule;
 use crate::model::news::KeyEvent;
-use crate::{ClusterProfile, NodeId, ResourceId, ResourceState, Sighting};
+use crate::{ClusterObservation, ClusterProfile, NodeId, ResourceId, ResourceState};
 use std::collections::{BTreeMap, BTreeSet};
 use winstorm_base::{SimDuration, SimTime};
 
@@ -19,11 +19,11 @@ const SAVES_MAX: usize = 4096;
 /// The maximum number of in-doubt writes kept per node and file.
 const OPEN_MAX: usize = 64;
 /// The longest delay with which a busy node may start a save that is due.
-const LATE: SimDuration = SimDuration::from_millis(100);
+const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
 
 /// The tracked state of a checkpoint file.
 #[derive(Clone, Debug, Default)]
-struct File {
+struct TrackedFile {
     /// The digest of the last content known to be on disk.
     completed: Option<u64>,
     /// The digests of the writes that each node has started but not completed.
@@ -37,7 +37,7 @@ struct File {
 
 /// A condition on a checkpoint that must hold before a resource's code starts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Before {
+enum StartPrecondition {
     /// The checkpoint has a file, so its key must be restored, or event 1024 must report the
     /// failure.
     Restored,
@@ -47,11 +47,11 @@ enum Before {
 
 /// The checker of one cluster's checkpoint invariants.
 #[derive(Debug, Default)]
-pub(super) struct Oracles {
+pub(super) struct CheckpointChecker {
     /// The digests of the saved contents of each key.
     saved: BTreeMap<u64, BTreeSet<u64>>,
-    files: BTreeMap<(ResourceId, u32), File>,
-    starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, Before>>,
+    files: BTreeMap<(ResourceId, u32), TrackedFile>,
+    starting: BTreeMap<(NodeId, ResourceId), BTreeMap<u32, StartPrecondition>>,
     /// The last reported digest of each key on each node.
     content: BTreeMap<(NodeId, u64), u64>,
     /// The deadline by which each changed key must be read for its save.
@@ -67,7 +67,7 @@ pub(super) struct Oracles {
     writing: BTreeSet<(NodeId, ResourceId, u32)>,
 }
 
-impl Oracles {
+impl CheckpointChecker {
     /// Forgets the state of a node whose service has ended.
     pub fn down(&mut self, node: NodeId) {
         self.starting.retain(|(of, _), _| *of != node);
@@ -84,43 +84,47 @@ impl Oracles {
         // Event 1080: a quorum file could not be written.
         if id == 1080 {
             self.writing.retain(|(of, ..)| *of != node);
-            let until = at + RETRY + profile.checkpoint_save_delay + LATE;
-            self.put_off(node, until);
+            let until = at + RETRY + profile.checkpoint_save_delay + SAVE_TOLERANCE;
+            self.postpone_saves(node, until);
             self.retries.insert(node, until);
         }
     }
 
-    fn put_off(&mut self, node: NodeId, until: SimTime) {
+    fn postpone_saves(&mut self, node: NodeId, until: SimTime) {
         for (_, due) in self.unsaved.iter_mut().filter(|((of, _), _)| *of == node) {
             *due = until.max(*due);
         }
     }
 
     /// Reports the changes whose save should have started by now.
-    pub fn overdue(&mut self, scene: &mut Scene) {
-        let Scene { at, look, .. } = *scene;
+    pub fn overdue(&mut self, scene: &mut CheckContext) {
+        let CheckContext { at, look, .. } = *scene;
         let is_late = |&(node, _): &(NodeId, u64), due: &mut SimTime| {
             *due < at && !self.writing.iter().any(|(of, ..)| *of == node) && look.is_up(node, at)
         };
         for ((node, key), at) in self.unsaved.extract_if(.., is_late) {
             let (node, key) = (look.node(node), look.key(node, key));
             let detail = format!("{node} has not saved {key}, which has changed");
-            scene.found.push(BrokenRule { at, name: rule::CHANGES_ARE_SAVED, quirk: None, detail });
+            scene.found.push(ClusterViolation {
+                at,
+                name: rule::CHANGES_ARE_SAVED,
+                quirk: None,
+                detail,
+            });
         }
     }
 
     /// Processes an event on a key in a node's registry.
-    pub fn key(&mut self, scene: &mut Scene, key: u64, event: KeyEvent, digest: u64) {
-        let Scene { at, node, look, .. } = *scene;
+    pub fn key(&mut self, scene: &mut CheckContext, key: u64, event: KeyEvent, digest: u64) {
+        let CheckContext { at, node, look, .. } = *scene;
         let of = (node, key);
         let before = self.content.insert(of, digest);
         match event {
             KeyEvent::Changed if before.is_some_and(|before| before != digest) => {
-                let due = at + scene.profile().checkpoint_save_delay + LATE;
+                let due = at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE;
                 let due = self.retries.get(&node).map_or(due, |retry| due.max(*retry));
                 self.unsaved.entry(of).or_insert(due);
-                let changed =
-                    |before: &Before| matches!(before, Before::Kept { key: k, .. } if *k == key);
+                let changed = |before: &StartPrecondition| matches!(before, StartPrecondition::Kept { key: k, .. } if *k == key);
                 for (_, all) in self.starting.iter_mut().filter(|((on, _), _)| *on == node) {
                     all.retain(|_, before| !changed(before));
                 }
@@ -163,10 +167,10 @@ impl Oracles {
     }
 
     /// Processes an observation from a node's service.
-    pub fn observed(&mut self, scene: &mut Scene, observation: Sighting) {
-        let Scene { at, node, look, .. } = *scene;
+    pub fn observed(&mut self, scene: &mut CheckContext, observation: ClusterObservation) {
+        let CheckContext { at, node, look, .. } = *scene;
         match observation {
-            Sighting::CheckpointSaving { resource, number, digest, .. } => {
+            ClusterObservation::CheckpointSaving { resource, number, digest, .. } => {
                 self.writing.insert((node, resource, number));
                 let file = self.files.entry((resource, number)).or_default();
                 let open = file.open.entry(node).or_default();
@@ -174,9 +178,12 @@ impl Oracles {
                     open.push(digest);
                 }
             }
-            Sighting::CheckpointSaved { resource, number, digest } => {
+            ClusterObservation::CheckpointSaved { resource, number, digest } => {
                 self.writing.remove(&(node, resource, number));
-                self.put_off(node, at + scene.profile().checkpoint_save_delay + LATE);
+                self.postpone_saves(
+                    node,
+                    at + scene.profile().checkpoint_save_delay + SAVE_TOLERANCE,
+                );
                 let file = self.files.entry((resource, number)).or_default();
                 file.completed = Some(digest);
                 file.given_up = file.closed.then_some((node, digest));
@@ -185,7 +192,7 @@ impl Oracles {
                     open.drain(..upto);
                 }
             }
-            Sighting::CheckpointRestored { resource, number, digest } => {
+            ClusterObservation::CheckpointRestored { resource, number, digest } => {
                 if let Some(all) = self.starting.get_mut(&(node, resource)) {
                     all.remove(&number);
                 }
@@ -193,15 +200,15 @@ impl Oracles {
                     self.restored(scene, resource, number, digest);
                 }
             }
-            Sighting::CheckpointWatched { resource, number, watched } => {
+            ClusterObservation::CheckpointWatched { resource, number, watched } => {
                 let file = self.files.entry((resource, number)).or_default();
                 (file.closed, file.given_up) = (!watched, None);
             }
-            Sighting::Resource { resource, state: ResourceState::OnlinePending } => {
+            ClusterObservation::Resource { resource, state: ResourceState::OnlinePending } => {
                 self.failed.remove(&(node, resource));
                 self.starts(node, resource, look);
             }
-            Sighting::Resource { resource, state } if state != ResourceState::Online => {
+            ClusterObservation::Resource { resource, state } if state != ResourceState::Online => {
                 self.starting.remove(&(node, resource));
                 match state {
                     ResourceState::Failed => drop(self.failed.insert((node, resource))),
@@ -215,8 +222,8 @@ impl Oracles {
 
     /// Checks that a resource's changed keys were saved before it went offline, unless it had
     /// failed.
-    fn went_offline(&mut self, scene: &mut Scene, resource: ResourceId) {
-        let Scene { at, node, look, .. } = *scene;
+    fn went_offline(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { at, node, look, .. } = *scene;
         if self.owed.is_empty() {
             return;
         }
@@ -232,8 +239,14 @@ impl Oracles {
         }
     }
 
-    fn restored(&mut self, scene: &mut Scene, resource: ResourceId, number: u32, digest: u64) {
-        let Scene { node, look, .. } = *scene;
+    fn restored(
+        &mut self,
+        scene: &mut CheckContext,
+        resource: ResourceId,
+        number: u32,
+        digest: u64,
+    ) {
+        let CheckContext { node, look, .. } = *scene;
         let what = || format!("checkpoint {number} of {}", look.resource(node, resource));
         let file = self.files.entry((resource, number)).or_default();
         let open = file.open.values().flatten().any(|of| *of == digest);
@@ -260,7 +273,7 @@ impl Oracles {
     }
 
     /// Records the preconditions for starting the code of a resource that is coming online.
-    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterLook) {
+    fn starts(&mut self, node: NodeId, resource: ResourceId, look: &dyn ClusterInspector) {
         if self.starting.contains_key(&(node, resource)) {
             return;
         }
@@ -275,17 +288,17 @@ impl Oracles {
         let is_there = |file: &str| files.iter().any(|name| name.eq_ignore_ascii_case(file));
         let shared = |key: u64| listed.iter().filter(|it| it.key == key).count() > 1;
         let first = |it: &&super::look::SeenCheckpoint| match is_there(&it.file) {
-            true => Some((it.number, Before::Restored)),
+            true => Some((it.number, StartPrecondition::Restored)),
             // A key shared by several resources may be restored from another resource's file.
             false if shared(it.key) => None,
-            false => Some((it.number, Before::Kept { key: it.key, digest: it.digest })),
+            false => Some((it.number, StartPrecondition::Kept { key: it.key, digest: it.digest })),
         };
         self.starting.insert((node, resource), mine.iter().filter_map(first).collect());
     }
 
     /// Checks the preconditions when a resource's code starts.
-    pub fn runs(&mut self, scene: &mut Scene, resource: ResourceId) {
-        let Scene { node, look, .. } = *scene;
+    pub fn runs(&mut self, scene: &mut CheckContext, resource: ResourceId) {
+        let CheckContext { node, look, .. } = *scene;
         let Some(before) = self.starting.remove(&(node, resource)) else { return };
         let listed = if before.is_empty() { Vec::new() } else { look.listed(node) };
         for (number, before) in before {
@@ -293,37 +306,42 @@ impl Oracles {
             let Some(it) = it else { continue };
             let (n, r) = (look.node(node), look.resource(node, resource));
             match before {
-                Before::Restored => {
+                StartPrecondition::Restored => {
                     let key = look.key(node, it.key);
                     let deed = format!("starts {r} before its key {key} is restored");
                     scene.blame(rule::RESTORED_BEFORE_START, None, &deed);
                 }
-                Before::Kept { digest, .. } if it.digest != digest => {
+                StartPrecondition::Kept { digest, .. } if it.digest != digest => {
                     let detail = format!(
                         "there is no file of checkpoint {number} of {r}, yet its key changed on {n}"
                     );
-                    scene.broken(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
+                    scene.violation(rule::NOTHING_COMES_FROM_NOTHING, None, detail);
                 }
-                Before::Kept { .. } => {}
+                StartPrecondition::Kept { .. } => {}
             }
         }
     }
 
     /// Checks at the end of the run that deletions left nothing behind. `holder` is the quorum
     /// owner.
-    pub fn end(at: SimTime, holder: NodeId, look: &dyn ClusterLook, out: &mut Vec<BrokenRule>) {
+    pub fn end(
+        at: SimTime,
+        holder: NodeId,
+        look: &dyn ClusterInspector,
+        out: &mut Vec<ClusterViolation>,
+    ) {
         let (known, listed) = (look.resources(holder), look.listed(holder));
         if let Some(left) = listed.iter().find(|it| !known.contains(&it.resource)) {
             let detail = format!(
                 "checkpoint {} of a resource that was deleted is still listed",
                 left.number
             );
-            out.push(BrokenRule { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
         let is_listed = |file: &&String| listed.iter().any(|it| it.file.eq_ignore_ascii_case(file));
         if let Some(file) = look.files().unwrap_or_default().iter().find(|file| !is_listed(file)) {
             let detail = format!("{file} belongs to no checkpoint");
-            out.push(BrokenRule { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
+            out.push(ClusterViolation { at, name: rule::NOTHING_LEFT_BEHIND, quirk: None, detail });
         }
     }
 }

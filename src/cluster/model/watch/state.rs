@@ -2,23 +2,24 @@
 //! checkpointed keys), and the labels of its lane in the report.
 
 use super::key_parts::differences;
-use crate::model::news::ClusterNews;
+use crate::model::news::ClusterProtocolEvent;
 use crate::model::now::{group_online, name_of, service, state_at};
 use crate::model::plan::ClusterPlanExt;
 use crate::model::{ClusterSite, ClusterWorld};
-use crate::{GroupId, NodeId, Sighting};
-use winstorm_base::word_of;
+use crate::{ClusterObservation, GroupId, NodeId};
+use winstorm_base::keyword_of;
 use winstorm_registry::{KeyPath, RegKey};
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateHead, StateTables};
-use winstorm_scenario::{Glance, HostRef};
-use winstorm_sim::What;
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_scenario::{HostRef, HostView};
+use winstorm_sim::HostEventKind;
 
-const NODES: StateHead = ("cluster nodes", &["service", "members", "quorum owner", "last update"]);
-const GROUPS: StateHead = ("cluster groups", &["group", "state"]);
-const RESOURCES: StateHead = ("cluster resources", &["group", "resource", "state"]);
-const KEYS: StateHead = ("checkpointed keys", &["resource", "key", "content"]);
+const NODES: StateTableHeader =
+    ("cluster nodes", &["service", "members", "quorum owner", "last update"]);
+const GROUPS: StateTableHeader = ("cluster groups", &["group", "state"]);
+const RESOURCES: StateTableHeader = ("cluster resources", &["group", "resource", "state"]);
+const KEYS: StateTableHeader = ("checkpointed keys", &["resource", "key", "content"]);
 
-pub(in crate::model) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+pub(in crate::model) fn state(glance: &HostView<'_>, out: &mut StateTables) {
     let (world, me) = (glance.world, glance.me.id());
     let Some(site) = site_of(glance) else {
         return;
@@ -41,7 +42,7 @@ pub(in crate::model) fn state(glance: &Glance<'_>, out: &mut StateTables) {
             &[&group.name, &if group_online(*id, site, world) { "online" } else { "not online" }],
         );
         for resource in node.resources_of(*id) {
-            let state = word_of(state_at(Some(node.id()), resource, site, world));
+            let state = keyword_of(state_at(Some(node.id()), resource, site, world));
             out.row(RESOURCES, &[&group.name, &name_of(resource, site, world), &state]);
         }
     }
@@ -57,22 +58,34 @@ pub(in crate::model) fn state(glance: &Glance<'_>, out: &mut StateTables) {
     }
 }
 
-pub(in crate::model) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
-    let state = match what.news() {
-        Some(ClusterNews::Up) => Some((LaneTone::On, "joining")),
-        Some(ClusterNews::Down(_)) => Some((LaneTone::Troubled, "cluster service stopped")),
-        Some(ClusterNews::Observed(Sighting::RegroupBegan)) => {
+pub(in crate::model) fn lane(
+    what: &HostEventKind<'_>,
+    glance: &HostView<'_>,
+    out: &mut dyn LaneMarker,
+) {
+    let state = match what.protocol_event() {
+        Some(ClusterProtocolEvent::Up) => Some((LaneTone::On, "joining")),
+        Some(ClusterProtocolEvent::Down(_)) => {
+            Some((LaneTone::Troubled, "cluster service stopped"))
+        }
+        Some(ClusterProtocolEvent::Observed(ClusterObservation::RegroupBegan)) => {
             Some((LaneTone::Troubled, "regrouping"))
         }
-        Some(ClusterNews::Observed(Sighting::Formed | Sighting::Joined | Sighting::Members(_))) => {
-            Some((LaneTone::Serving, "cluster member"))
-        }
-        Some(ClusterNews::Observed(
-            Sighting::Resource { .. } | Sighting::GroupTaken(_) | Sighting::GroupGiven(_),
+        Some(ClusterProtocolEvent::Observed(
+            ClusterObservation::Formed
+            | ClusterObservation::Joined
+            | ClusterObservation::Members(_),
+        )) => Some((LaneTone::Serving, "cluster member")),
+        Some(ClusterProtocolEvent::Observed(
+            ClusterObservation::Resource { .. }
+            | ClusterObservation::GroupTaken(_)
+            | ClusterObservation::GroupGiven(_),
         )) => None,
         _ => return,
     };
-    state.into_iter().for_each(|(tone, says)| out.host_is("cluster", Some((tone, says.into()))));
+    state
+        .into_iter()
+        .for_each(|(tone, says)| out.set_host_state("cluster", Some((tone, says.into()))));
     let Some((site, plan)) = site_of(glance).zip(glance.plan.cluster_of(glance.me)) else { return };
     let of = if glance.plan.clusters().len() > 1 { &plan.name } else { "group" };
     for (id, group) in (0..).map(GroupId).zip(&plan.config.groups) {
@@ -87,10 +100,10 @@ pub(in crate::model) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn
             }
             Some(owner) => (LaneTone::Troubled, format!("not online, on {owner}")),
         };
-        out.thing_is(&format!("{of} {}", group.name), tone, &says);
+        out.set_resource_state(&format!("{of} {}", group.name), tone, &says);
     }
 }
 
-fn site_of<'a>(glance: &Glance<'a>) -> Option<&'a ClusterSite> {
+fn site_of<'a>(glance: &HostView<'a>) -> Option<&'a ClusterSite> {
     glance.world.clusters().iter().find(|site| site.spec().hosts.contains(&glance.me.id()))
 }

@@ -1,12 +1,12 @@
 //! Text descriptions of cluster events, for the timeline and for the explanations of failed
 //! expectations.
 
-use crate::model::{ClusterNews, KeyEvent};
-use crate::{ClusterConfig, GaveUp, GroupId, HaltReason, ResourceState, Sighting};
+use crate::model::{ClusterProtocolEvent, KeyEvent};
+use crate::{ClusterConfig, ClusterObservation, GiveUpReason, GroupId, HaltReason, ResourceState};
 use winstorm_sim::shared::Signature;
 
 /// Describes the reason why a cluster service halted.
-pub fn halted(why: HaltReason) -> &'static str {
+pub fn describe_halt(why: HaltReason) -> &'static str {
     match why {
         HaltReason::LostRegroup => "the others go on without this node",
         HaltReason::Pruned => "others cannot talk with this node",
@@ -21,64 +21,70 @@ pub fn halted(why: HaltReason) -> &'static str {
 }
 
 /// Describes a write to a disk that the node `last` has mounted since.
-pub fn overwrites(disk: Signature, last: &str) -> String {
+pub fn describe_overwrite(disk: Signature, last: &str) -> String {
     format!("writes on disk {:08X}, which {last} has mounted since", disk.0)
 }
 
 /// Describes why a failed resource is not restarted.
-pub fn gave_up(why: GaveUp) -> String {
+pub fn describe_give_up(why: GiveUpReason) -> String {
     match why {
-        GaveUp::NeverRestarted => "its RestartAction is not to restart it".into(),
-        GaveUp::Restarts { allowed, within } => {
+        GiveUpReason::NeverRestarted => "its RestartAction is not to restart it".into(),
+        GiveUpReason::Restarts { allowed, within } => {
             format!("its RestartThreshold, {allowed} within {within}, is used up")
         }
-        GaveUp::Failovers { allowed, within } => {
+        GiveUpReason::Failovers { allowed, within } => {
             format!("the FailoverThreshold of its group, {allowed} within {within}, is used up")
         }
-        GaveUp::NoOtherNode => {
+        GiveUpReason::NoOtherNode => {
             "its RestartThreshold is used up, and no other node can take its group".into()
         }
-        GaveUp::NoRoom => "the resource monitors have no room for it (error 5076)".into(),
+        GiveUpReason::NoRoom => "the resource monitors have no room for it (error 5076)".into(),
     }
 }
 
 /// Describes an event as the cause of a condition becoming true or false.
-pub fn cause(news: &ClusterNews, host: &str, config: &ClusterConfig) -> String {
+pub fn cause(news: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
     match *news {
-        ClusterNews::Key { event: KeyEvent::Restored, .. } => {
+        ClusterProtocolEvent::Key { event: KeyEvent::Restored, .. } => {
             format!("a key was restored on {host}")
         }
-        ClusterNews::Key { .. } => format!("a checkpointed key on {host}"),
-        ClusterNews::Up => format!("the cluster service of {host} starts"),
-        ClusterNews::Down(_) => format!("the cluster service of {host} ends"),
-        ClusterNews::Observed(observation) => of_cluster(observation, host, config),
+        ClusterProtocolEvent::Key { .. } => format!("a checkpointed key on {host}"),
+        ClusterProtocolEvent::Up => format!("the cluster service of {host} starts"),
+        ClusterProtocolEvent::Down(_) => format!("the cluster service of {host} ends"),
+        ClusterProtocolEvent::Observed(observation) => {
+            describe_observation(observation, host, config)
+        }
         _ => format!("something on {host}"),
     }
 }
 
-fn of_cluster(observation: Sighting, host: &str, config: &ClusterConfig) -> String {
+fn describe_observation(
+    observation: ClusterObservation,
+    host: &str,
+    config: &ClusterConfig,
+) -> String {
     let group = |id: GroupId| {
         let group = config.groups.get(usize::from(id.0));
         group.map_or("a group", |group| group.name.as_str())
     };
     match observation {
-        Sighting::GroupTaken(id) => format!("{host} takes {}", group(id)),
-        Sighting::GroupGiven(id) => format!("{host} gives {} away", group(id)),
-        Sighting::Resource { resource, state } => {
+        ClusterObservation::GroupTaken(id) => format!("{host} takes {}", group(id)),
+        ClusterObservation::GroupGiven(id) => format!("{host} gives {} away", group(id)),
+        ClusterObservation::Resource { resource, state } => {
             let resource = config.resources.get(usize::from(resource.0));
             let name = resource.map_or("a resource", |resource| resource.name.as_str());
-            let is = state_in_words(state);
+            let is = describe_state(state);
             format!("{name} {is} on {host}")
         }
-        Sighting::Formed => format!("{host} forms the cluster"),
-        Sighting::Joined => format!("{host} joins the cluster"),
-        Sighting::Members(_) => format!("{host} sees other members"),
+        ClusterObservation::Formed => format!("{host} forms the cluster"),
+        ClusterObservation::Joined => format!("{host} joins the cluster"),
+        ClusterObservation::Members(_) => format!("{host} sees other members"),
         _ => format!("the cluster service of {host}"),
     }
 }
 
 /// Returns the phrase that follows a resource's name to describe its state.
-pub fn state_in_words(state: ResourceState) -> &'static str {
+pub fn describe_state(state: ResourceState) -> &'static str {
     match state {
         ResourceState::Offline => "is offline",
         ResourceState::OnlinePending => "goes online",

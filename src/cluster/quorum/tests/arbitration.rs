@@ -3,11 +3,11 @@
 use super::around::*;
 use crate::step::Notice;
 use crate::{ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, StartSwitches};
-use winstorm_base::{SimDuration, SimTime, Streams, seeds};
+use winstorm_base::{RngFactory, SimDuration, SimTime, seeds};
 
 /// The outcome of one contest between a defender (node 1) and its challengers.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Ended {
+struct ContestOutcome {
     /// The nodes that reported a win, and when.
     winners: Vec<(usize, SimTime)>,
     /// The nodes that had to halt because they lost the quorum, and when.
@@ -19,8 +19,13 @@ struct Ended {
 /// random times.
 ///
 /// `pause` is how long the defender is paused, starting shortly before the first challenge.
-fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDuration) -> Ended {
-    let mut chance = Streams::new(seed).stream("arbitration");
+fn play(
+    seed: u64,
+    profile: ClusterProfile,
+    challengers: usize,
+    pause: SimDuration,
+) -> ContestOutcome {
+    let mut chance = RngFactory::new(seed).stream("arbitration");
     let phases: Vec<SimDuration> =
         (0..8).map(|_| chance.duration(SimDuration::ZERO, SimDuration::from_secs(8))).collect();
     let mut lab = QuorumLab::new(config(4, profile), chance);
@@ -50,7 +55,10 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
         }
     }
     lab.run(SimDuration::from_secs(90));
-    let mut ended = Ended { reserved: lab.storage.reserved.get(&0).copied(), ..Ended::default() };
+    let mut ended = ContestOutcome {
+        reserved: lab.storage.reserved.get(&0).copied(),
+        ..ContestOutcome::default()
+    };
     for (number, node) in lab.nodes.iter().enumerate() {
         for (at, notice) in &node.notices {
             match notice {
@@ -65,7 +73,7 @@ fn play(seed: u64, profile: ClusterProfile, challengers: usize, pause: SimDurati
 
 // cluster rule: quorum/defence
 #[test]
-fn an_owner_that_lives_always_wins_and_nobody_else_does() {
+fn a_live_owner_is_always_the_only_winner() {
     for seed in seeds(500) {
         for (profile, challengers) in [
             (ClusterProfile::w2k(1), 1),
@@ -147,7 +155,7 @@ fn two_challengers_need_to_mind_each_others_resets() {
 #[test]
 fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
     let decides = |profile: ClusterProfile| {
-        let mut lab = QuorumLab::new(config(2, profile), Streams::new(1).stream("decides"));
+        let mut lab = QuorumLab::new(config(2, profile), RngFactory::new(1).stream("decides"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.run(SimDuration::from_secs(20));
         let start = lab.now;
@@ -170,7 +178,7 @@ fn the_owner_decides_at_once_on_nt40_and_after_the_shortest_time_on_w2k() {
 #[test]
 fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
     let fight = |profile: ClusterProfile| {
-        let mut lab = QuorumLab::new(config(2, profile), Streams::new(5).stream("fight"));
+        let mut lab = QuorumLab::new(config(2, profile), RngFactory::new(5).stream("fight"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.boot(1, StartSwitches::default());
         let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
@@ -212,7 +220,7 @@ fn the_window_of_nt40_is_open_and_that_of_w2k_is_closed() {
 #[test]
 fn a_booting_node_takes_the_quorum_on_nt40_only() {
     let boot = |profile: ClusterProfile| {
-        let mut lab = QuorumLab::new(config(2, profile), Streams::new(3).stream("boot"));
+        let mut lab = QuorumLab::new(config(2, profile), RngFactory::new(3).stream("boot"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.run(SimDuration::from_secs(30));
         let formed = lab.form(1, StartSwitches::default()).is_ok();
@@ -232,7 +240,7 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
             vec![crate::NetworkConfig { name: "Public".into(), role: crate::NetworkRole::All }];
         let address = Some(std::net::Ipv4Addr::new(10, 0, 0, 1));
         setup.nodes.iter_mut().for_each(|node| node.addresses = vec![address]);
-        let mut lab = QuorumLab::new(setup, Streams::new(9).stream("isolated"));
+        let mut lab = QuorumLab::new(setup, RngFactory::new(9).stream("isolated"));
         assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
         lab.boot(1, StartSwitches::default());
         let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
@@ -254,9 +262,9 @@ fn an_isolated_owner_of_w2k3_yields_and_one_of_w2k_does_not() {
 
 // cluster rule: quorum/announced
 #[test]
-fn nobody_waits_for_a_node_that_announced_its_shutdown() {
+fn owner_does_not_wait_for_a_node_that_announced_its_shutdown() {
     let mut lab =
-        QuorumLab::new(config(2, ClusterProfile::w2k3(1)), Streams::new(4).stream("announced"));
+        QuorumLab::new(config(2, ClusterProfile::w2k3(1)), RngFactory::new(4).stream("announced"));
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     let both: NodeSet = [NodeId(1), NodeId(2)].into_iter().collect();
     lab.act(0, |it, step| it.quorum.members_changed((both, 1), &it.database, step));
@@ -273,7 +281,7 @@ fn nobody_waits_for_a_node_that_announced_its_shutdown() {
 #[test]
 fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
     let resets = |profile: ClusterProfile| {
-        let mut lab = QuorumLab::new(config(2, profile), Streams::new(2).stream("survivor"));
+        let mut lab = QuorumLab::new(config(2, profile), RngFactory::new(2).stream("survivor"));
         lab.boot(0, StartSwitches::default());
         lab.boot(1, StartSwitches::default());
         for disk in [QUORUM_DISK, DATA_DISK] {
@@ -295,8 +303,9 @@ fn a_survivor_takes_the_data_disks_of_a_dead_node_with_one_reset() {
 
 // cluster rule: disk/one-owner
 #[test]
-fn a_disk_of_a_live_owner_is_not_to_be_had() {
-    let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("live"));
+fn a_disk_of_a_live_owner_cannot_be_taken() {
+    let mut lab =
+        QuorumLab::new(config(2, ClusterProfile::w2k(4)), RngFactory::new(2).stream("live"));
     for node in 0..2 {
         lab.boot(node, StartSwitches::default());
         lab.act(node, |it, step| it.disks.take(DATA_DISK, false, true, step));
@@ -316,7 +325,8 @@ fn a_disk_of_a_live_owner_is_not_to_be_had() {
 // cluster rule: quorum/renewal-fails
 #[test]
 fn a_bus_that_fails_ends_the_service_of_the_owner() {
-    let mut lab = QuorumLab::new(config(2, ClusterProfile::w2k(4)), Streams::new(2).stream("bus"));
+    let mut lab =
+        QuorumLab::new(config(2, ClusterProfile::w2k(4)), RngFactory::new(2).stream("bus"));
     assert_eq!(lab.form(0, StartSwitches::default()), Ok(()));
     lab.run(SimDuration::from_secs(10));
     lab.storage.broken = true;

@@ -6,12 +6,12 @@
 
 use super::super::Quorum;
 use crate::disks::DiskDriver;
-use crate::step::{Notice, Turn};
+use crate::step::{ClusterContext, Notice};
 use crate::unit_tests::devices::Storage;
 pub use crate::unit_tests::devices::Tear;
-use crate::unit_tests::lab::{Around, Lab, cluster, disk, millis};
+use crate::unit_tests::lab::{Harness, Lab, cluster, disk, millis};
 use crate::*;
-use winstorm_base::{SimDuration, SimTime, Stream};
+use winstorm_base::{RngStream, SimDuration, SimTime};
 
 pub const QUORUM_DISK: DiskId = DiskId(0);
 pub const DATA_DISK: DiskId = DiskId(1);
@@ -30,7 +30,7 @@ pub fn change(number: u32, size: usize) -> Vec<DbChange> {
 }
 
 #[derive(Debug)]
-pub enum Happening {
+pub enum QuorumLabEvent {
     /// A command reaches the bus.
     Command {
         ticket: Ticket,
@@ -39,7 +39,7 @@ pub enum Happening {
     },
     /// A command's result reaches the node.
     Scsi {
-        life: u32,
+        generation: u32,
         ticket: Ticket,
         result: ScsiResult,
     },
@@ -59,7 +59,7 @@ pub enum Happening {
 #[derive(Default)]
 pub struct Node {
     pub up: bool,
-    pub life: u32,
+    pub generation: u32,
     pub paused_until: Option<SimTime>,
     pub disks: DiskDriver,
     pub quorum: Quorum,
@@ -72,46 +72,51 @@ pub struct Node {
     armed: Option<SimTime>,
 }
 
-pub type QuorumLab = Lab<AroundQuorum>;
+pub type QuorumLab = Lab<QuorumHarness>;
 
 #[derive(Default)]
-pub struct AroundQuorum {
+pub struct QuorumHarness {
     pub nodes: Vec<Node>,
     pub storage: Storage,
 }
 
-impl Around for AroundQuorum {
-    type Later = (usize, Happening);
+impl Harness for QuorumHarness {
+    type Event = (usize, QuorumLabEvent);
 
-    fn happen(lab: &mut QuorumLab, (node, what): Self::Later) {
-        let current = lab.nodes[node].life;
+    fn handle_event(lab: &mut QuorumLab, (node, what): Self::Event) {
+        let current = lab.nodes[node].generation;
         let paused = lab.nodes[node].paused_until.filter(|until| *until > lab.now);
         match (what, paused) {
-            (Happening::Command { ticket, disk, command }, _) => {
+            (QuorumLabEvent::Command { ticket, disk, command }, _) => {
                 let result = lab.storage.command(node, disk, command);
                 let takes = match (command, result) {
                     (ScsiCommand::Reset, ScsiResult::Done) => 250,
                     (ScsiCommand::Mount { .. }, ScsiResult::Done) => 300,
                     _ => 1,
                 };
-                lab.after(millis(takes), (node, Happening::Scsi { life: current, ticket, result }));
+                lab.after(
+                    millis(takes),
+                    (node, QuorumLabEvent::Scsi { generation: current, ticket, result }),
+                );
             }
             (what, Some(until)) => lab.at(until, (node, what)),
-            (Happening::Scsi { life, .. } | Happening::File { life, .. }, _) if life != current => {
-            }
-            (Happening::Scsi { ticket, result, .. }, _) => {
+            (
+                QuorumLabEvent::Scsi { generation: life, .. } | QuorumLabEvent::File { life, .. },
+                _,
+            ) if life != current => {}
+            (QuorumLabEvent::Scsi { ticket, result, .. }, _) => {
                 lab.act(node, |it, step| match ticket.part {
                     Part::Disks => it.disks.scsi(ticket, result, step),
                     _ => it.quorum.scsi(ticket, result, &mut it.disks, step),
                 })
             }
-            (Happening::File { ticket, result, .. }, _) => {
+            (QuorumLabEvent::File { ticket, result, .. }, _) => {
                 lab.act(node, |it, step| it.quorum.file(ticket, result, &it.database, step));
             }
-            (Happening::Rpc { from, body }, _) => {
+            (QuorumLabEvent::Rpc { from, body }, _) => {
                 lab.act(node, |it, step| it.quorum.rpc(from, &body, step));
             }
-            (Happening::Deadline, _) => lab.act(node, |it, step| {
+            (QuorumLabEvent::Deadline, _) => lab.act(node, |it, step| {
                 it.armed = None;
                 it.disks.on_deadline(step);
                 it.quorum.on_deadline(&it.database, &mut it.disks, step);
@@ -121,7 +126,7 @@ impl Around for AroundQuorum {
 }
 
 impl QuorumLab {
-    pub fn new(config: ClusterConfig, chance: Stream) -> QuorumLab {
+    pub fn new(config: ClusterConfig, chance: RngStream) -> QuorumLab {
         let database = Database::initial(&config);
         let node = |_| Node {
             clusdb: Some(database.save()),
@@ -129,16 +134,17 @@ impl QuorumLab {
             ..Node::default()
         };
         let nodes = config.nodes.iter().map(node).collect();
-        let mut lab = Lab::of(AroundQuorum { nodes, storage: Storage::default() }, config, 0);
+        let mut lab =
+            Lab::with_harness(QuorumHarness { nodes, storage: Storage::default() }, config, 0);
         lab.chance = chance;
         lab
     }
 
     /// Starts the service on a node.
     pub fn boot(&mut self, node: usize, switches: StartSwitches) {
-        let it = &mut self.around.nodes[node];
+        let it = &mut self.harness.nodes[node];
         it.up = true;
-        it.life += 1;
+        it.generation += 1;
         it.formed = false;
         it.disks = DiskDriver::default();
         it.quorum = Quorum::default();
@@ -153,9 +159,9 @@ impl QuorumLab {
 
     /// Cuts the power to a node. Its reservations remain.
     pub fn crash(&mut self, node: usize) {
-        let it = &mut self.around.nodes[node];
+        let it = &mut self.harness.nodes[node];
         it.up = false;
-        it.life += 1;
+        it.generation += 1;
         self.storage.node_gone(node);
     }
 
@@ -170,7 +176,7 @@ impl QuorumLab {
     pub fn pause(&mut self, node: usize, span: SimDuration) {
         self.nodes[node].paused_until = Some(self.now + span);
         self.nodes[node].armed = None;
-        self.at(self.now + span, (node, Happening::Deadline));
+        self.at(self.now + span, (node, QuorumLabEvent::Deadline));
     }
 
     pub fn is_paused(&self, node: usize) -> bool {
@@ -178,7 +184,7 @@ impl QuorumLab {
     }
 
     /// Runs `act` on a node if it is up.
-    pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut Turn<'_>)) {
+    pub fn act(&mut self, node: usize, act: impl FnOnce(&mut Node, &mut ClusterContext<'_>)) {
         if !self.nodes[node].up {
             return;
         }
@@ -188,16 +194,16 @@ impl QuorumLab {
             act(it, step);
             while let Some(notice) = step.notices.pop_front() {
                 if let Notice::Rpc { to, body, .. } = notice {
-                    sent.push((usize::from(to.0) - 1, Happening::Rpc { from: me, body }));
+                    sent.push((usize::from(to.0) - 1, QuorumLabEvent::Rpc { from: me, body }));
                     continue;
                 }
                 it.notices.push((step.now.time, notice.clone()));
                 it.up &= !matches!(notice, Notice::Halt(_));
-                it.hear(notice, step);
+                it.on_notice(notice, step);
             }
             if !it.up {
                 it.disks.halt(step);
-                it.life += 1;
+                it.generation += 1;
                 around.storage.mounted.retain(|_, owner| *owner != node);
             }
         });
@@ -206,7 +212,7 @@ impl QuorumLab {
             match item {
                 ClusterOutput::Scsi { ticket, disk, command } => {
                     let delay = SimDuration::from_micros(self.chance.between(200, 3000));
-                    self.after(delay, (node, Happening::Command { ticket, disk, command }));
+                    self.after(delay, (node, QuorumLabEvent::Command { ticket, disk, command }));
                 }
                 ClusterOutput::File { ticket, place, path, operation } => {
                     let writes = self.storage.writes;
@@ -217,8 +223,8 @@ impl QuorumLab {
                     if !self.nodes[node].up {
                         break;
                     }
-                    let life = self.nodes[node].life;
-                    self.after(millis(2), (node, Happening::File { life, ticket, result }));
+                    let life = self.nodes[node].generation;
+                    self.after(millis(2), (node, QuorumLabEvent::File { life, ticket, result }));
                 }
                 _ => {}
             }
@@ -227,14 +233,14 @@ impl QuorumLab {
     }
 
     fn arm(&mut self, node: usize) {
-        let it = &mut self.around.nodes[node];
+        let it = &mut self.harness.nodes[node];
         let next = [it.disks.next_deadline(), it.quorum.next_deadline()];
         let next = next.into_iter().flatten().min();
         if let Some(at) = next
             && it.armed.is_none_or(|armed| armed > at || armed < self.now)
         {
             it.armed = Some(at);
-            self.at(at.max(self.now), (node, Happening::Deadline));
+            self.at(at.max(self.now), (node, QuorumLabEvent::Deadline));
         }
     }
 
@@ -247,7 +253,7 @@ impl QuorumLab {
     ) -> Option<Notice> {
         let until = self.now + span;
         loop {
-            let it = &mut self.around.nodes[node];
+            let it = &mut self.harness.nodes[node];
             if let Some(found) = it.notices.iter().position(|(_, n)| what(n)) {
                 return Some(it.notices.remove(found).1);
             }
@@ -289,13 +295,13 @@ impl QuorumLab {
 }
 
 impl Node {
-    fn hear(&mut self, notice: Notice, step: &mut Turn<'_>) {
+    fn on_notice(&mut self, notice: Notice, step: &mut ClusterContext<'_>) {
         match notice {
             Notice::TakeDisk { disk, skip_chkdsk, conditional_mount } => {
                 self.disks.take(disk, skip_chkdsk, conditional_mount, step);
             }
             Notice::GiveDisk { disk, orderly }
-                if self.quorum.before_give(disk, orderly, &self.database, step) =>
+                if self.quorum.prepare_release(disk, orderly, &self.database, step) =>
             {
                 self.disks.give(disk, orderly, step);
             }

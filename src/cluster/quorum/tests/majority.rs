@@ -5,12 +5,13 @@ use super::power::{Cluster, SWITCHES};
 use crate::step::Notice;
 use crate::{ClusterProfile, HaltReason, NodeId, NodeSet, QuorumKind, StartSwitches};
 use std::sync::Arc;
-use winstorm_base::{SimDuration, Streams, seeds};
+use winstorm_base::{RngFactory, SimDuration, seeds};
 
 fn cluster(nodes: u8, seed: u64) -> Cluster {
     let mut profile = ClusterProfile::w2k3(1);
     profile.quorum_log_max = 800;
-    let mut cluster = Cluster::new(nodes, profile.clone(), Streams::new(seed).stream("majority"));
+    let mut cluster =
+        Cluster::new(nodes, profile.clone(), RngFactory::new(seed).stream("majority"));
     let mut setup = config(nodes, profile);
     setup.quorum = QuorumKind::MajorityNodeSet;
     cluster.lab.config = Arc::new(setup);
@@ -40,7 +41,7 @@ fn half_of_the_nodes_form_nothing_unless_they_are_forced_to() {
 /// Another host's folder is enough to form. If that folder is lost, another node can form, and no
 /// regroup detects it.
 #[test]
-fn who_formed_with_folders_alone_stops_when_it_reaches_too_few() {
+fn node_formed_with_folders_alone_stops_when_it_reaches_too_few() {
     let mut three = cluster(3, 1);
     three.lab.storage.unreachable = vec![1];
     assert_eq!(three.form(0, SWITCHES), Ok(()));
@@ -70,7 +71,7 @@ fn of_two_that_form_at_once_one_wins_at_most() {
     let mut won = 0;
     for seed in seeds(200) {
         let mut five = cluster(5, seed);
-        let mut chance = Streams::new(seed).stream("two");
+        let mut chance = RngFactory::new(seed).stream("two");
         five.lab.storage.unreachable = (0..5).filter(|_| chance.below(5) == 0).collect();
         for node in 0..3 {
             five.lab.boot(node, SWITCHES);
@@ -93,7 +94,7 @@ fn of_two_that_form_at_once_one_wins_at_most() {
 /// suffice to recover.
 // cluster rule: quorum/replicas
 #[test]
-fn any_majority_of_replicas_tells_everything_that_was_logged() {
+fn any_majority_of_replicas_holds_everything_that_was_logged() {
     let story = |cluster: &mut Cluster| {
         cluster.form(0, SWITCHES).ok()?;
         for _ in 0..3 {
@@ -116,7 +117,7 @@ fn any_majority_of_replicas_tells_everything_that_was_logged() {
             cut.lab.storage.cut = Some((write, tear));
             let _ = story(&mut cut);
             cut.lab.blackout();
-            let must = cut.must;
+            let must = cut.must_survive;
             for (former, away) in [((away + 1) % 3, away), (away, (away + 2) % 3)] {
                 cut.lab.storage.unreachable = vec![away];
                 let when = format!("write {write}, {tear:?}, {former} without {away}");
@@ -160,7 +161,7 @@ fn hosts_come_and_go_and_the_newest_replica_is_read() {
         let (former, away) = ([0, 1, 2][round % 3], [2, 0, 1][round % 3]);
         three.lab.storage.unreachable = vec![away];
         assert_eq!(three.form(former, SWITCHES), Ok(()), "round {round}");
-        assert_eq!(three.state(former), Some(three.must), "round {round}");
+        assert_eq!(three.state(former), Some(three.must_survive), "round {round}");
         // The first coordinator writes far more than those after it.
         for _ in 0..if round == 0 { 30 } else { 2 } {
             three.commit(20).expect("two of three are there");

@@ -3,21 +3,21 @@
 
 use super::power::{Cluster, SWITCHES};
 use crate::quorum::log;
-use crate::quorum::log::{DatedRecord, LogCheckpoint, LogRecord};
+use crate::quorum::log::{LogCheckpoint, LogRecord, SequencedRecord};
 use crate::quorum::tests::around::Tear;
 use crate::step::Notice;
 use crate::wire::{QuorumFileOperation, QuorumFileResult};
 use crate::{ClusterProfile, NodeId, NodeSet, Part, Ticket};
 use proptest::prelude::*;
-use winstorm_base::{SimDuration, Streams, seeds};
+use winstorm_base::{RngFactory, SimDuration, seeds};
 
 /// Runs a random history of a three-node cluster.
 ///
 /// After every power cut some node forms. It must recover a state that once existed and is no older
 /// than the last one that must survive.
 fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
-    let mut chance = Streams::new(seed).stream("history");
-    let mut cluster = Cluster::new(3, profile.clone(), Streams::new(seed).stream("lab"));
+    let mut chance = RngFactory::new(seed).stream("history");
+    let mut cluster = Cluster::new(3, profile.clone(), RngFactory::new(seed).stream("lab"));
     let mut forms = 0;
     for _ in 0..12 {
         let tears = [Tear::Nothing, Tear::Half, Tear::Whole];
@@ -28,12 +28,12 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
             forms += 1;
             let state =
                 cluster.state(former).ok_or(format!("seed {seed}: a state that never was"))?;
-            if state < cluster.must {
-                return Err(format!("seed {seed}: state {state} of {}", cluster.must));
+            if state < cluster.must_survive {
+                return Err(format!("seed {seed}: state {state} of {}", cluster.must_survive));
             }
-            cluster.goes_on_from(state);
+            cluster.continue_from(state);
             while cluster.lab.storage.cut.is_some() {
-                let ended = live(&mut cluster, &mut chance).is_none();
+                let ended = random_event(&mut cluster, &mut chance).is_none();
                 if ended && cluster.lab.storage.cut.is_some() {
                     return Err(format!("seed {seed}: stuck"));
                 }
@@ -47,7 +47,7 @@ fn history(seed: u64, profile: &ClusterProfile) -> Result<u32, String> {
 }
 
 /// Applies a random event to the cluster. Returns `None` if the cluster has ended.
-fn live(cluster: &mut Cluster, chance: &mut winstorm_base::Stream) -> Option<()> {
+fn random_event(cluster: &mut Cluster, chance: &mut winstorm_base::RngStream) -> Option<()> {
     let up: Vec<usize> = cluster.up();
     let other = up.iter().copied().find(|node| *node != cluster.owner());
     let down = (0..3).find(|node| !up.contains(node));
@@ -72,7 +72,7 @@ fn small(mut profile: ClusterProfile) -> ClusterProfile {
 
 // cluster rule: log/node-down
 #[test]
-fn what_the_former_finds_is_what_was_written() {
+fn forming_node_recovers_what_was_written() {
     let profile = small(ClusterProfile::w2k(4));
     let forms = seeds(100).map(|seed| history(seed, &profile).expect("nothing is lost"));
     let forms: u32 = forms.sum();
@@ -95,7 +95,7 @@ fn a_full_log_that_drops_changes_is_found() {
     assert!((0..50).any(|seed| history(seed, &profile).is_err()));
 }
 
-fn entry() -> impl Strategy<Value = DatedRecord> {
+fn entry() -> impl Strategy<Value = SequencedRecord> {
     let checkpoint = (any::<u32>(), any::<bool>(), any::<Option<u32>>());
     let record = prop_oneof![
         (any::<u64>(), proptest::collection::vec(any::<u8>(), 0..40))
@@ -107,7 +107,7 @@ fn entry() -> impl Strategy<Value = DatedRecord> {
         any::<u8>().prop_map(|node| LogRecord::Owner(NodeId(node))),
         Just(LogRecord::New),
     ];
-    (any::<u64>(), any::<u64>(), record).prop_map(|(epoch, sequence, record)| DatedRecord {
+    (any::<u64>(), any::<u64>(), record).prop_map(|(epoch, sequence, record)| SequencedRecord {
         epoch,
         sequence,
         record,
@@ -149,7 +149,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_nobody_wrote_are_an_error_or_a_log(
+    fn arbitrary_bytes_are_an_error_or_a_log(
         bytes in proptest::collection::vec(any::<u8>(), 0..300),
         is_log in any::<bool>(),
     ) {
@@ -169,7 +169,7 @@ proptest! {
         message in proptest::collection::vec(any::<u8>(), 0..60),
     ) {
         let profile = ClusterProfile::nt40(service_pack);
-        let mut cluster = Cluster::new(2, profile, Streams::new(1).stream("bytes"));
+        let mut cluster = Cluster::new(2, profile, RngFactory::new(1).stream("bytes"));
         let mut written = log::header();
         let named = LogCheckpoint { number: 7, logging: true, checksum: None };
         log::put(1, 3, &LogRecord::Checkpoint(named), &mut written);
@@ -186,7 +186,7 @@ proptest! {
 /// The owner serves quorum files, and requests are resent to the next owner when the quorum moves.
 #[test]
 fn files_are_reached_from_every_node_wherever_the_quorum_is() {
-    let mut cluster = Cluster::new(3, ClusterProfile::w2k(4), Streams::new(1).stream("files"));
+    let mut cluster = Cluster::new(3, ClusterProfile::w2k(4), RngFactory::new(1).stream("files"));
     assert_eq!(cluster.form(0, SWITCHES), Ok(()));
     assert!(cluster.join(1) && cluster.join(2));
     let path = r"MSCS\{resource}\state.dat";

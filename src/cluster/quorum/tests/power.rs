@@ -5,10 +5,10 @@ use crate::quorum::{journal, log};
 use crate::step::Notice;
 use crate::wire::errors;
 use crate::{
-    BadLog, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
+    BadLogPolicy, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
 };
 use std::cell::Cell;
-use winstorm_base::{SimDuration, Stream, Streams};
+use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_registry::KeyPath;
 
 pub const SWITCHES: StartSwitches = StartSwitches {
@@ -28,9 +28,9 @@ pub struct Cluster {
     states: Vec<u64>,
     changes: u32,
     /// The number of changes that must survive any failure.
-    pub must: usize,
+    pub must_survive: usize,
     /// States that were logged but never applied: the digest and the number of changes before it.
-    doubt: Vec<(u64, usize)>,
+    in_doubt: Vec<(u64, usize)>,
     /// The update sequence number, which also advances for updates that do not change the database.
     sequence: u64,
     /// The membership epoch.
@@ -44,13 +44,13 @@ fn members(cluster: &Cluster) -> Vec<usize> {
 impl Cluster {
     /// Returns a cluster that node 0 has formed alone.
     fn formed(nodes: u8, profile: ClusterProfile, seed: u64) -> Option<Cluster> {
-        let chance = Streams::new(seed).stream("power");
+        let chance = RngFactory::new(seed).stream("power");
         let mut cluster = Cluster::new(nodes, profile, chance);
         cluster.form(0, SWITCHES).ok()?;
         Some(cluster)
     }
 
-    pub fn new(nodes: u8, profile: ClusterProfile, chance: Stream) -> Cluster {
+    pub fn new(nodes: u8, profile: ClusterProfile, chance: RngStream) -> Cluster {
         let lab = QuorumLab::new(config(nodes, profile), chance);
         let states = vec![lab.nodes[0].database.digest()];
         Cluster {
@@ -59,8 +59,8 @@ impl Cluster {
             owner: 0,
             states,
             changes: 0,
-            must: 0,
-            doubt: Vec::new(),
+            must_survive: 0,
+            in_doubt: Vec::new(),
             sequence: 0,
             epoch: 0,
         }
@@ -79,7 +79,7 @@ impl Cluster {
     /// Returns the index of the latest model state that matches a node's database.
     pub fn state(&self, node: usize) -> Option<usize> {
         let digest = self.lab.nodes[node].database.digest();
-        let doubtful = self.doubt.iter().find(|(doubt, _)| *doubt == digest).map(|(_, at)| *at);
+        let doubtful = self.in_doubt.iter().find(|(doubt, _)| *doubt == digest).map(|(_, at)| *at);
         self.states.iter().rposition(|state| *state == digest).or(doubtful)
     }
 
@@ -105,7 +105,7 @@ impl Cluster {
     }
 
     /// Continues from the state that the forming node recovered, discarding all later states.
-    pub fn goes_on_from(&mut self, state: usize) {
+    pub fn continue_from(&mut self, state: usize) {
         let former = self.lab.nodes[self.owner].database.digest();
         if self.states[state] != former {
             // An in-doubt change was recovered.
@@ -114,12 +114,12 @@ impl Cluster {
         } else {
             self.states.truncate(state + 1);
         }
-        self.must = self.states.len() - 1;
-        self.doubt.clear();
+        self.must_survive = self.states.len() - 1;
+        self.in_doubt.clear();
     }
 
     fn change_members(&mut self, all: NodeSet) -> bool {
-        self.epoch += u64::from(!all.covers(self.members));
+        self.epoch += u64::from(!all.is_superset(self.members));
         self.members = all;
         let (owner, epoch) = (NodeId(self.owner as u8 + 1), self.epoch);
         for node in members(self) {
@@ -149,7 +149,7 @@ impl Cluster {
             let sequence = self.sequence + 1;
             let mut next = self.lab.nodes[owner].database.clone();
             next.apply(&change(number, 30)).expect("it sets a value");
-            self.doubt.push((next.digest(), self.states.len() - 1));
+            self.in_doubt.push((next.digest(), self.states.len() - 1));
             self.lab.act(owner, |it, step| {
                 it.quorum.log(sequence, &change(number, 30), &it.database, step);
             });
@@ -232,14 +232,14 @@ impl Cluster {
             it.clusdb = Some(it.database.save());
         }
         if self.members.len() < self.lab.nodes.len() {
-            self.must = self.states.len() - 1;
+            self.must_survive = self.states.len() - 1;
         }
         Ok(())
     }
 }
 
 /// Runs a workload that exercises every quorum operation. Ends early if power fails.
-fn story(cluster: &mut Cluster) -> Option<()> {
+fn workload(cluster: &mut Cluster) -> Option<()> {
     for _ in 0..3 {
         cluster.commit(20).ok()?;
     }
@@ -278,15 +278,15 @@ fn small_log(mut profile: ClusterProfile) -> ClusterProfile {
 
 fn cut_everywhere(profile: &ClusterProfile, check: impl Fn(&mut Cluster, &str)) -> u32 {
     let mut whole = Cluster::formed(3, profile.clone(), 1).expect("it forms");
-    assert_eq!(story(&mut whole), Some(()), "{:?}", whole.lab.events(whole.owner));
+    assert_eq!(workload(&mut whole), Some(()), "{:?}", whole.lab.events(whole.owner));
     let writes = whole.lab.storage.writes;
     for write in 1..=writes {
         for tear in [Tear::Nothing, Tear::Half, Tear::Whole] {
-            let chance = Streams::new(1).stream("power");
+            let chance = RngFactory::new(1).stream("power");
             let mut cluster = Cluster::new(3, profile.clone(), chance);
             cluster.lab.storage.cut = Some((write, tear));
             if cluster.form(0, SWITCHES).is_ok() {
-                let _ = story(&mut cluster);
+                let _ = workload(&mut cluster);
             }
             if cluster.lab.storage.cut.is_some() {
                 cluster.lab.blackout();
@@ -306,7 +306,7 @@ fn a_power_cut_at_any_write_loses_nothing_that_was_logged() {
     let mine = if cfg!(debug_assertions) { &all[..3] } else { &all[..] };
     for &(profile, former) in mine {
         let writes = cut_everywhere(&small_log(profile.clone()), |cluster, when| {
-            let must = cluster.must;
+            let must = cluster.must_survive;
             assert_eq!(cluster.form(former, SWITCHES), Ok(()), "{when}");
             let state = cluster.state(former);
             let state = state.unwrap_or_else(|| panic!("a state that never was: {when}"));
@@ -334,7 +334,7 @@ fn a_power_cut_on_nt40_loses_what_the_articles_say() {
         // Node 0 has every change locally; node 2 was down for some.
         for former in [0, 2] {
             cut_everywhere(&profile, |cluster, when| {
-                let must = cluster.must;
+                let must = cluster.must_survive;
                 let before = cluster.lab.nodes[former].clusdb.clone();
                 match (cluster.form(former, SWITCHES), cluster.state(former)) {
                     (Ok(()), Some(state)) if state >= must => {}
@@ -385,7 +385,7 @@ fn a_missing_or_damaged_log_has_the_documented_end() {
     ];
     for (profile, reset, result, events) in cases {
         let what = format!("{:?} SP{} {reset}", profile.version, profile.service_pack);
-        let rebuilds = profile.bad_log == BadLog::Rebuild;
+        let rebuilds = profile.bad_log == BadLogPolicy::Rebuild;
         for damage in 0..3 {
             let mut cluster = ten_changes(profile.clone());
             let log = cluster.lab.storage.files.get_mut(&journal::LOG.to_ascii_lowercase());
@@ -694,7 +694,7 @@ fn a_change_that_is_applied_during_a_checkpoint_is_in_the_new_log() {
 
 /// The progress that the other nodes made after removing a paused node from the membership.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Slept {
+enum MissedProgress {
     /// The others made one change.
     Change,
     /// The others confirmed a change that was already in the log when they removed the node.
@@ -707,23 +707,25 @@ enum Slept {
 /// A node that resumes after the others made progress and died must halt, because continuing would
 /// lose their confirmed changes.
 #[test]
-fn who_slept_through_a_change_of_the_others_does_not_go_on_without_it() {
-    for slept in [Slept::Change, Slept::Confirmation, Slept::LessThanItHas] {
+fn node_that_missed_a_change_while_paused_halts() {
+    for slept in
+        [MissedProgress::Change, MissedProgress::Confirmation, MissedProgress::LessThanItHas]
+    {
         let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
         assert!(cluster.join(1) && cluster.join(2));
         cluster.commit(20).expect("there is room");
         let (sleeper, epoch) = (NodeSet::only(NodeId(2)), cluster.epoch);
         let others = cluster.members.without(sleeper);
-        if slept == Slept::Confirmation {
+        if slept == MissedProgress::Confirmation {
             cluster.members = others;
             cluster.commit(20).expect("there is room");
             cluster.members.insert(NodeId(2));
         }
         assert!(cluster.change_members(others));
         match slept {
-            Slept::Change => cluster.commit(20).expect("there is room"),
-            Slept::Confirmation => {}
-            Slept::LessThanItHas => cluster.lab.nodes[1].database.sequence += 10,
+            MissedProgress::Change => cluster.commit(20).expect("there is room"),
+            MissedProgress::Confirmation => {}
+            MissedProgress::LessThanItHas => cluster.lab.nodes[1].database.sequence += 10,
         }
         [0, 2].into_iter().for_each(|node| cluster.lab.crash(node));
         // The node's next regroup has the same epoch as that of the others.
@@ -739,7 +741,7 @@ fn who_slept_through_a_change_of_the_others_does_not_go_on_without_it() {
 /// A record from the survivor's own epoch was merely in flight and never confirmed, so the survivor
 /// continues.
 #[test]
-fn a_change_that_a_dead_owner_was_making_stops_nobody() {
+fn a_change_that_a_dead_owner_was_making_halts_no_node() {
     let mut cluster = Cluster::formed(4, ClusterProfile::w2k(4), 3).expect("it forms");
     assert!(cluster.join(1) && cluster.join(2));
     cluster.commit(20).expect("there is room");
@@ -763,7 +765,7 @@ fn a_change_that_a_dead_owner_was_making_stops_nobody() {
 
 /// A key was removed from the checkpoint list, and the quorum owner died before deleting its file.
 #[test]
-fn files_that_are_in_no_list_are_deleted_by_who_holds_the_quorum_next() {
+fn unlisted_files_are_deleted_by_the_next_quorum_owner() {
     for forms in [true, false] {
         let mut cluster = Cluster::formed(3, ClusterProfile::w2k(4), 3).expect("it forms");
         assert!(cluster.join(1));

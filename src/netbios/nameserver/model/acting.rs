@@ -2,30 +2,30 @@
 
 use super::ports;
 use super::wins::WinsPart;
-use crate::nameserver::{Effects, Scratch, Turned};
-use crate::nbt::model::{EVENTS, NbtNews};
+use crate::nameserver::{Effects, RecordTransition, Scratch};
+use crate::nbt::model::{EVENTS, NbtProtocolEvent};
 use crate::nbt::{NameState, NbtOutput};
-use crate::wins::model::WinsNews;
+use crate::wins::model::WinsProtocolEvent;
 use crate::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
 use winstorm_sim::net::{InterfaceId, PacketHeader};
-use winstorm_sim::{Adapter, Desk, HostNotice, LogEntry, NameIs, What};
+use winstorm_sim::{Adapter, HostContext, HostEventKind, HostNotice, LogEntry, VirtualNameStatus};
 use winstorm_wire::name_service::PORT;
 
 /// The `Effects` implementation for one address of a simulated host.
-pub(super) struct Acting<'a, 'd> {
-    pub(super) desk: &'a mut Desk<'d>,
+pub(super) struct SimulatedEffects<'a, 'd> {
+    pub(super) desk: &'a mut HostContext<'d>,
     /// The number and interface of an additional address, or `None` for the host's own.
-    pub(super) further: Option<(u16, InterfaceId)>,
+    pub(super) extra_address: Option<(u16, InterfaceId)>,
     /// The WINS service, if it runs at this address.
     pub(super) wins: Option<&'a mut WinsPart>,
-    pub(super) after: After,
+    pub(super) after: FollowUps,
 }
 
 /// The actions to perform after the state machines have returned.
 #[derive(Default)]
-pub(super) struct After {
+pub(super) struct FollowUps {
     /// The immediate results of the server's requests, to be passed back to it.
     pub(super) inputs: Vec<WinsInput<'static>>,
     /// Whether the server has crashed.
@@ -34,17 +34,19 @@ pub(super) struct After {
     pub(super) stopped: bool,
 }
 
-impl Acting<'_, '_> {
+impl SimulatedEffects<'_, '_> {
     /// Returns the adapter to send from. An additional address has only one; otherwise `choose`
     /// selects one of the host's own.
     #[inline]
-    fn way(&self, choose: impl FnOnce(&Desk<'_>) -> Adapter) -> Adapter {
-        self.further.map_or_else(|| choose(self.desk), |(_, at)| self.desk.place_of(at))
+    fn outgoing_adapter(&self, choose: impl FnOnce(&HostContext<'_>) -> Adapter) -> Adapter {
+        self.extra_address.map_or_else(|| choose(self.desk), |(_, at)| self.desk.adapter_of(at))
     }
 
     /// Returns the adapter that has the address `from`.
-    fn way_from(&self, from: Ipv4Addr) -> Adapter {
-        self.way(|desk| desk.adapters().find(|(.., own)| *own == from).unwrap_or(desk.adapter()))
+    fn adapter_with_address(&self, from: Ipv4Addr) -> Adapter {
+        self.outgoing_adapter(|desk| {
+            desk.adapters().find(|(.., own)| *own == from).unwrap_or(desk.adapter())
+        })
     }
 
     fn send_from(&mut self, way: Adapter, to: SocketAddrV4, bytes: &[u8]) {
@@ -53,7 +55,7 @@ impl Acting<'_, '_> {
     }
 }
 
-impl Effects for Acting<'_, '_> {
+impl Effects for SimulatedEffects<'_, '_> {
     #[inline]
     fn scratch(&mut self) -> &mut Scratch {
         self.desk.shared()
@@ -62,19 +64,23 @@ impl Effects for Acting<'_, '_> {
     fn netbt(&mut self, output: &NbtOutput, out: &Outbox<NbtOutput>) {
         match *output {
             NbtOutput::Send { to, bytes } => {
-                self.send_from(self.way(|desk| desk.way_to(*to.ip())), to, out.bytes(bytes));
+                self.send_from(
+                    self.outgoing_adapter(|desk| desk.adapter_toward(*to.ip())),
+                    to,
+                    out.bytes(bytes),
+                );
             }
             NbtOutput::SendFrom { from, to, bytes } => {
-                self.send_from(self.way_from(from), to, out.bytes(bytes))
+                self.send_from(self.adapter_with_address(from), to, out.bytes(bytes))
             }
             NbtOutput::Broadcast { from, bytes } => {
-                let way = self.way_from(from);
+                let way = self.adapter_with_address(from);
                 let to = SocketAddrV4::new(self.desk.broadcast_of(way.1), PORT);
                 self.send_from(way, to, out.bytes(bytes));
             }
             NbtOutput::Resolved { request, resolution, started, source, .. } => {
-                let addresses = self.desk.keep_addresses(resolution.addresses(out));
-                self.desk.tell_news(NbtNews::Resolved {
+                let addresses = self.desk.store_addresses(resolution.addresses(out));
+                self.desk.emit_event(NbtProtocolEvent::Resolved {
                     request,
                     started,
                     addresses,
@@ -84,17 +90,17 @@ impl Effects for Acting<'_, '_> {
             NbtOutput::Reply(ref reply) => self.desk.notify(HostNotice::NameReply(*reply.clone())),
             NbtOutput::NameState { name, kind, state, adapter } => {
                 let listens = state != NameState::Released;
-                match self.further {
+                match self.extra_address {
                     Some((number, interface)) => {
-                        let on = self.desk.place_of(interface).1;
+                        let on = self.desk.adapter_of(interface).1;
                         ports::listen(self.desk, on, &name, kind, listens);
                         let state = match state {
-                            NameState::Registering => NameIs::Asked,
-                            NameState::Registered { .. } => NameIs::Held,
-                            NameState::Conflict => NameIs::Refused,
-                            NameState::Released => NameIs::Gone,
+                            NameState::Registering => VirtualNameStatus::Registering,
+                            NameState::Registered { .. } => VirtualNameStatus::Held,
+                            NameState::Conflict => VirtualNameStatus::Refused,
+                            NameState::Released => VirtualNameStatus::Released,
                         };
-                        self.desk.notify(HostNotice::NameIs { number, name, state });
+                        self.desk.notify(HostNotice::NameStatusChanged { number, name, state });
                     }
                     None => {
                         for place in 0.. {
@@ -105,35 +111,40 @@ impl Effects for Acting<'_, '_> {
                         }
                     }
                 }
-                self.desk.tell_news(NbtNews::Name(name, state));
+                self.desk.emit_event(NbtProtocolEvent::Name(name, state));
             }
             NbtOutput::ServerSwitched { from, to } => {
-                self.desk.tell_news(NbtNews::ServerSwitched { from, to });
+                self.desk.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
             }
             NbtOutput::Event { id, name, from } => {
                 let entry = EVENTS.into_iter().find(|entry| entry.id == id);
                 let (name, peer, entry) = (Some(name), Some(from), entry.expect("all are listed"));
-                self.desk.tell(What::Logged(LogEntry { name, peer, is_rare: true, ..entry }));
+                self.desk.emit(HostEventKind::Logged(LogEntry {
+                    name,
+                    peer,
+                    is_rare: true,
+                    ..entry
+                }));
             }
-            NbtOutput::Stopped => self.after.stopped = self.further.is_none(),
+            NbtOutput::Stopped => self.after.stopped = self.extra_address.is_none(),
         }
     }
 
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
         let Some(wins) = &self.wins else { return };
-        self.send_from(self.way(|desk| wins.way_to(to, desk)), to, bytes);
+        self.send_from(self.outgoing_adapter(|desk| wins.reply_adapter(to, desk)), to, bytes);
     }
 
     fn multicast(&mut self, to: SocketAddrV4, ttl: u8, bytes: &[u8]) {
         // Simulated routers do not support multicast, so the packet is broadcast on the local
         // subnet.
-        let way = self.way(|desk| desk.adapter());
+        let way = self.outgoing_adapter(|desk| desk.adapter());
         let everybody = SocketAddrV4::new(self.desk.broadcast_of(way.1), to.port());
         let header = PacketHeader::udp(SocketAddrV4::new(way.2, to.port()), everybody);
         self.desk.send(way.0, &PacketHeader { ttl, ..header }, bytes);
     }
 
-    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<Turned>) {
+    fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         if let Some(wins) = &mut self.wins {
             wins.store.apply(op, out);
             wins.prints.follow(op, out);
@@ -151,13 +162,13 @@ impl Effects for Acting<'_, '_> {
         if let Some(wins) = &mut self.wins {
             wins.observed(observation, self.desk);
         }
-        self.desk.tell_news(WinsNews::Observed(*observation));
+        self.desk.emit_event(WinsProtocolEvent::Observed(*observation));
     }
 
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
         let Some(wins) = &mut self.wins else { return };
-        let local = match self.further {
-            Some((_, interface)) => self.desk.place_of(interface).2,
+        let local = match self.extra_address {
+            Some((_, interface)) => self.desk.adapter_of(interface).2,
             None => wins.pulls_from(*to.ip(), self.desk),
         };
         match self.desk.connect(local, to) {
@@ -196,6 +207,6 @@ impl Effects for Acting<'_, '_> {
     }
 
     fn queue_full(&mut self) {
-        self.desk.tell(What::QueueFull);
+        self.desk.emit(HostEventKind::QueueFull);
     }
 }

@@ -1,9 +1,9 @@
 //! The operations that programs, users and administrators perform on a simulated host's NetBT and
 //! WINS, and accessors for observers.
 
-use super::{At, Names, WinsPart};
+use super::{AddressSlot, NetbiosNameService, WinsPart};
 use crate::nameserver::{NbtInstall, WinsInstall, wins_keys};
-use crate::nbt::model::NbtNews;
+use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameUse, NbtClient, NbtInput, Role};
 use crate::wins::{OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
@@ -11,8 +11,10 @@ use std::sync::Arc;
 use winstorm_registry::Registry;
 use winstorm_registry::services::wins::WinsSettings;
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::{Desk, HardwareSpec, Host, HostId, HostNotice, Life, Service, World};
-use winstorm_wire::name_calls::LookupWay;
+use winstorm_sim::{
+    HardwareSpec, Host, HostContext, HostId, HostNotice, HostState, Service, World,
+};
+use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{ScopeId, Suffix};
 
 /// Installs NetBT, WINS or both on a host. `path` is the prefix of the host's RNG stream names.
@@ -29,7 +31,10 @@ pub fn install_names(
         WinsPart::new(install, path)
     });
     let install = netbt.map(Box::new);
-    world.add_service(id, Box::new(Names { install, wins, ..Names::default() }));
+    world.add_service(
+        id,
+        Box::new(NetbiosNameService { install, wins, ..NetbiosNameService::default() }),
+    );
 }
 
 /// Installs a cluster's WINS server on a node, where it starts as a resource. Must be called before
@@ -42,7 +47,7 @@ pub fn install_clustered_wins(
     sched: &mut Kernel,
 ) {
     world.add_hardware(id, hardware, path, sched);
-    world.with(id, sched, |names: &mut Names, desk| {
+    world.with(id, sched, |names: &mut NetbiosNameService, desk| {
         names.wins = Some(WinsPart::new(WinsInstall { clustered: true, ..install }, path));
         names.set_up(desk);
     });
@@ -66,7 +71,7 @@ pub trait NetbiosHostExt {
 
 impl NetbiosHostExt for Host {
     fn nbt(&self) -> Option<&NbtClient> {
-        self.service::<Names>()?.netbt()
+        self.service::<NetbiosNameService>()?.netbt()
     }
 
     fn netbios_scope(&self) -> ScopeId {
@@ -74,12 +79,12 @@ impl NetbiosHostExt for Host {
     }
 
     fn is_primary_controller(&self) -> bool {
-        let install = self.service::<Names>().and_then(|names| names.install.as_ref());
+        let install = self.service::<NetbiosNameService>().and_then(|names| names.install.as_ref());
         install.is_some_and(|install| install.identity.role == Role::PrimaryController)
     }
 
     fn wins(&self) -> Option<&WinsServer> {
-        self.service::<Names>()?.wins()
+        self.service::<NetbiosNameService>()?.wins()
     }
 }
 
@@ -87,7 +92,7 @@ impl NetbiosHostExt for Host {
 /// Extends [`World`] with the accessors of this protocol.
 pub trait NetbiosWorldExt {
     /// Passes an input from a program, service or user to a host's NetBT client.
-    fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);
+    fn send_netbt_input(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel);
 
     /// Sets a host's WINS servers manually. If `servers` is empty, the servers from the lease
     /// apply.
@@ -112,19 +117,19 @@ pub trait NetbiosWorldExt {
 }
 
 impl NetbiosWorldExt for World {
-    fn ask(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
+    fn send_netbt_input(&mut self, id: HostId, input: NbtInput<'_>, sched: &mut Kernel) {
         at_names(self, id, sched, |names, desk| match input {
             // A host without an address has no NetBT, so every lookup fails.
             NbtInput::Resolve { request, .. } if names.netbt().is_none() => {
                 let (started, addresses) = (desk.time(), (0, 0));
-                desk.tell_news(NbtNews::Resolved {
+                desk.emit_event(NbtProtocolEvent::Resolved {
                     request,
                     started,
                     addresses,
-                    way: LookupWay::DnsNotAsked,
+                    way: LookupOutcome::DnsNotAsked,
                 });
             }
-            input => names.tell_netbt(At::Own, input, desk),
+            input => names.handle_netbt(AddressSlot::Own, input, desk),
         });
     }
 
@@ -137,15 +142,15 @@ impl NetbiosWorldExt for World {
                 // servers.
                 Arc::make_mut(&mut install.config).node_type = None;
                 let config = install.config.clone();
-                names.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+                names.handle_netbt(AddressSlot::Own, NbtInput::Configure { config }, desk);
             }
-            names.take_settings(desk);
+            names.apply_settings(desk);
         });
     }
 
     fn switch_netbios_off(&mut self, id: HostId, sched: &mut Kernel) {
         at_names(self, id, sched, |names, desk| {
-            names.switch.by_hand = true;
+            names.switch.manually = true;
             names.follow_switch(desk);
         });
     }
@@ -161,7 +166,7 @@ impl NetbiosWorldExt for World {
                 false => (Role::BackupController, NbtInput::RemoveName { name }),
             };
             if std::mem::replace(&mut install.identity.role, role) != role {
-                names.tell_netbt(At::Own, input, desk);
+                names.handle_netbt(AddressSlot::Own, input, desk);
                 desk.notify(HostNotice::PrimaryController(primary));
             }
         });
@@ -171,14 +176,14 @@ impl NetbiosWorldExt for World {
         // Partners are configuration. They are stored in the registry, so that they outlive the
         // service and a cluster's checkpoints carry them to the other nodes.
         if let OperatorAction::SetPartners(partners) = &action {
-            let settings = self.with(id, sched, |names: &mut Names, _| {
+            let settings = self.with(id, sched, |names: &mut NetbiosNameService, _| {
                 let config = &mut names.wins.as_mut()?.install.config;
                 config.partners.clone_from(partners);
                 Some(wins_keys::settings_of(config))
             });
             if let Some(now) = settings.flatten() {
                 let change = |registry: &mut Registry| {
-                    let mut settings = WinsSettings::read(registry).is;
+                    let mut settings = WinsSettings::read(registry).settings;
                     (settings.pull_from, settings.push_to) = (now.pull_from, now.push_to);
                     // If the registry is full, it keeps the old partners.
                     let _ = settings.write(registry);
@@ -186,15 +191,17 @@ impl NetbiosWorldExt for World {
                 self.edit_registry(id, change, sched);
             }
         }
-        at_names(self, id, sched, |names, desk| names.tell_wins(WinsInput::Operator(action), desk));
+        at_names(self, id, sched, |names, desk| {
+            names.handle_wins(WinsInput::Operator(action), desk)
+        });
     }
 
     fn stop_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_names(self, id, sched, Names::stop_wins);
+        at_names(self, id, sched, NetbiosNameService::stop_wins);
     }
 
     fn start_service(&mut self, id: HostId, sched: &mut Kernel) {
-        at_names(self, id, sched, Names::start_wins);
+        at_names(self, id, sched, NetbiosNameService::start_wins);
     }
 }
 
@@ -202,9 +209,9 @@ fn at_names(
     world: &mut World,
     id: HostId,
     sched: &mut Kernel,
-    act: impl FnOnce(&mut Names, &mut Desk<'_>),
+    act: impl FnOnce(&mut NetbiosNameService, &mut HostContext<'_>),
 ) {
-    if world.host(id).life() == Life::On {
+    if world.host(id).state() == HostState::On {
         world.with(id, sched, act);
     }
 }

@@ -21,11 +21,11 @@ pub use wins::{DATABASE_FILE, ServiceStop};
 
 use super::netbt_keys::NetBtKeys;
 use super::{NameHost, NbtInstall};
-use crate::nbt::model::NbtNews;
+use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NbtClient, NbtConfig, NbtInput, OwnSubnet};
 use crate::wins::{WinsInput, WinsServer};
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
-use acting::Acting;
+use acting::SimulatedEffects;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use wins::WinsPart;
@@ -33,33 +33,33 @@ use winstorm_base::{SimTime, earliest};
 use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
 use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
-use winstorm_sim::{Death, Desk, Heard, Host, HostNotice, Life, Service};
+use winstorm_sim::{Host, HostContext, HostNotice, HostState, Received, Service, StopKind};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::{NamePacket, NodeType, Opcode, PORT};
 
 /// The service that runs NetBT, and WINS if it is installed, on a simulated host.
 #[derive(Debug, Default)]
-pub struct Names {
+pub struct NetbiosNameService {
     install: Option<Box<NbtInstall>>,
     /// NetBT's registry values at the time the host was set up.
     keys: Option<Box<NetBtKeys>>,
     /// The name servers, node type and scope supplied by the network. They apply where the host has
     /// no settings of its own.
-    learnt: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
+    from_lease: Option<Box<(Arc<[Ipv4Addr]>, Option<NodeType>, ScopeId)>>,
     switch: switching::NetbiosSwitch,
     own: NameHost,
-    further: Vec<Further>,
+    extra_addresses: Vec<ExtraAddress>,
     wins: Option<Box<WinsPart>>,
 }
 
 /// A cache of `(installed, derived)` configurations, so that hosts with the same lease options
 /// share one derived configuration.
 #[derive(Default)]
-struct Learnt(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
+struct LeaseConfigCache(Vec<(Arc<NbtConfig>, Arc<NbtConfig>)>);
 
 /// An additional address of the host, with its own NetBT.
 #[derive(Debug)]
-struct Further {
+struct ExtraAddress {
     number: u16,
     interface: InterfaceId,
     host: NameHost,
@@ -67,12 +67,12 @@ struct Further {
 
 /// Selects the host's own address, or an additional address by its index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum At {
+enum AddressSlot {
     Own,
-    Further(usize),
+    Extra(usize),
 }
 
-impl Names {
+impl NetbiosNameService {
     /// Returns the host's own NetBT client while the host is running.
     pub fn netbt(&self) -> Option<&NbtClient> {
         self.own.netbt()
@@ -81,7 +81,7 @@ impl Names {
     /// Returns the WINS server if it is running.
     #[inline]
     pub fn wins(&self) -> Option<&WinsServer> {
-        self.beside_wins().wins()
+        self.wins_name_host().wins()
     }
 
     /// Returns the reason why WINS is stopped, if its host is up and the service is not.
@@ -96,100 +96,102 @@ impl Names {
 
     /// Returns the `NameHost` in which the WINS server runs.
     #[inline]
-    fn beside_wins(&self) -> &NameHost {
-        match self.seat() {
-            At::Own => &self.own,
-            At::Further(place) => &self.further[place].host,
+    fn wins_name_host(&self) -> &NameHost {
+        match self.wins_slot() {
+            AddressSlot::Own => &self.own,
+            AddressSlot::Extra(place) => &self.extra_addresses[place].host,
         }
     }
 
-    fn beside_wins_mut(&mut self) -> &mut NameHost {
-        match self.seat() {
-            At::Own => &mut self.own,
-            At::Further(place) => &mut self.further[place].host,
+    fn wins_name_host_mut(&mut self) -> &mut NameHost {
+        match self.wins_slot() {
+            AddressSlot::Own => &mut self.own,
+            AddressSlot::Extra(place) => &mut self.extra_addresses[place].host,
         }
     }
 
     /// Returns the address at which the WINS server runs.
     #[inline]
-    fn seat(&self) -> At {
+    fn wins_slot(&self) -> AddressSlot {
         let place = self.wins.as_ref().and_then(|part| part.place.as_ref());
-        let seat = place.and_then(|p| self.further.iter().position(|f| f.interface == p.interface));
-        seat.map_or(At::Own, At::Further)
+        let seat = place
+            .and_then(|p| self.extra_addresses.iter().position(|f| f.interface == p.interface));
+        seat.map_or(AddressSlot::Own, AddressSlot::Extra)
     }
 
     /// Runs `input` on the state machines at one address, then performs the follow-up actions.
     fn act(
         &mut self,
-        at: At,
-        desk: &mut Desk<'_>,
-        input: impl FnOnce(&mut NameHost, winstorm_base::Now, &mut Acting<'_, '_>),
+        at: AddressSlot,
+        desk: &mut HostContext<'_>,
+        input: impl FnOnce(&mut NameHost, winstorm_base::Now, &mut SimulatedEffects<'_, '_>),
     ) {
         let now = desk.now();
-        let has_wins = self.wins.is_some() && at == self.seat();
+        let has_wins = self.wins.is_some() && at == self.wins_slot();
         let (host, further) = match at {
-            At::Own => (&mut self.own, None),
-            At::Further(place) => match self.further.get_mut(place) {
+            AddressSlot::Own => (&mut self.own, None),
+            AddressSlot::Extra(place) => match self.extra_addresses.get_mut(place) {
                 Some(further) => (&mut further.host, Some((further.number, further.interface))),
                 None => return,
             },
         };
         let wins = self.wins.as_deref_mut().filter(|_| has_wins);
-        let mut fx = Acting { desk, further, wins, after: Default::default() };
+        let mut fx =
+            SimulatedEffects { desk, extra_address: further, wins, after: Default::default() };
         input(host, now, &mut fx);
         let after = fx.after;
         if !after.inputs.is_empty() {
-            after.inputs.into_iter().for_each(|input| self.tell_wins(input, desk));
+            after.inputs.into_iter().for_each(|input| self.handle_wins(input, desk));
         }
         if after.failed {
-            return self.wins_fell(ServiceStop::Fault, desk);
+            return self.wins_crashed(ServiceStop::Fault, desk);
         }
         if has_wins {
             self.after_wins(desk);
         }
-        if after.stopped && desk.life() == Life::ShuttingDown {
+        if after.stopped && desk.host_state() == HostState::ShuttingDown {
             self.stop_wins(desk);
             desk.stopped();
         } else if after.stopped {
-            self.has_left(desk);
+            self.on_netbt_stopped(desk);
         }
     }
 
-    fn tell_netbt(&mut self, at: At, input: NbtInput<'_>, desk: &mut Desk<'_>) {
-        self.act(at, desk, |host, now, fx| host.tell_netbt(input, now, fx));
+    fn handle_netbt(&mut self, at: AddressSlot, input: NbtInput<'_>, desk: &mut HostContext<'_>) {
+        self.act(at, desk, |host, now, fx| host.handle_netbt(input, now, fx));
     }
 
-    fn tell_wins(&mut self, input: WinsInput<'_>, desk: &mut Desk<'_>) {
-        self.act(self.seat(), desk, |host, now, fx| host.tell_wins(input, now, fx));
+    fn handle_wins(&mut self, input: WinsInput<'_>, desk: &mut HostContext<'_>) {
+        self.act(self.wins_slot(), desk, |host, now, fx| host.handle_wins(input, now, fx));
     }
 
     /// Notifies NetBT if the host's address has changed. A paused host is notified when it resumes.
-    fn learn_address(&mut self, desk: &mut Desk<'_>) {
+    fn learn_address(&mut self, desk: &mut HostContext<'_>) {
         let address = desk.adapter().2;
         let knows = self.own.netbt().is_none_or(|netbt| netbt.address() == address);
         if let Some(install) = self.install.as_ref().filter(|_| !knows) {
             let servers = self.servers(&install.servers);
             let input = NbtInput::AddressChanged { address, servers: &servers };
-            self.tell_netbt(At::Own, input, desk);
+            self.handle_netbt(AddressSlot::Own, input, desk);
         }
     }
 
     /// Returns the configured name servers or, if there are none, those supplied by the network.
     fn servers(&self, set: &Arc<[Ipv4Addr]>) -> Arc<[Ipv4Addr]> {
-        let learnt = self.learnt.as_ref().filter(|_| set.is_empty());
+        let learnt = self.from_lease.as_ref().filter(|_| set.is_empty());
         learnt.map_or_else(|| set.clone(), |learnt| learnt.0.clone())
     }
 
     /// Returns `set` with the node type and scope supplied by the network, except where the host
     /// has its own.
-    fn config(&self, set: Arc<NbtConfig>, desk: &mut Desk<'_>) -> Arc<NbtConfig> {
-        let Some((_, node_type, scope)) = self.learnt.as_deref() else { return set };
+    fn config(&self, set: Arc<NbtConfig>, desk: &mut HostContext<'_>) -> Arc<NbtConfig> {
+        let Some((_, node_type, scope)) = self.from_lease.as_deref() else { return set };
         let node_type = if set.keeps_node_type { set.node_type } else { *node_type };
         let scope = if set.keeps_scope { &set.scope } else { scope };
         if (node_type, scope) == (set.node_type, &set.scope) {
             return set;
         }
-        let known = &mut desk.shared::<Learnt>().0;
+        let known = &mut desk.shared::<LeaseConfigCache>().0;
         let fits = |(of, made): &&(Arc<NbtConfig>, Arc<NbtConfig>)| {
             Arc::ptr_eq(of, &set) && made.node_type == node_type && made.scope == *scope
         };
@@ -203,30 +205,30 @@ impl Names {
     }
 
     /// Passes the currently effective servers, node type and scope to NetBT.
-    fn take_settings(&mut self, desk: &mut Desk<'_>) {
+    fn apply_settings(&mut self, desk: &mut HostContext<'_>) {
         let (Some(install), Some(netbt)) =
-            (&self.install, self.netbt().filter(|_| !self.switch.is_leaving))
+            (&self.install, self.netbt().filter(|_| !self.switch.is_stopping))
         else {
             return;
         };
         let (servers, from) = (self.servers(&install.servers), netbt.current_server());
         let config = self.config(netbt.config().clone(), desk);
         if !Arc::ptr_eq(&config, netbt.config()) {
-            self.tell_netbt(At::Own, NbtInput::Configure { config }, desk);
+            self.handle_netbt(AddressSlot::Own, NbtInput::Configure { config }, desk);
         }
-        self.tell_netbt(At::Own, NbtInput::SetServers { servers: &servers }, desk);
+        self.handle_netbt(AddressSlot::Own, NbtInput::SetServers { servers: &servers }, desk);
         let to = self.netbt().and_then(NbtClient::current_server);
         if let Some((from, to)) = from.zip(to).filter(|_| from != to) {
-            desk.tell_news(NbtNews::ServerSwitched { from, to });
+            desk.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
         } else if from != to {
-            desk.tell_news(NbtNews::HasServer(to.is_some()));
+            desk.emit_event(NbtProtocolEvent::HasServer(to.is_some()));
         }
     }
 
     /// Starts or stops receiving all broadcasts on a subnet, if the host is a proxy agent.
-    fn overhear(&self, on: SubnetId, wants: bool, desk: &mut Desk<'_>) {
+    fn sniff(&self, on: SubnetId, wants: bool, desk: &mut HostContext<'_>) {
         if self.netbt().is_some_and(|netbt| netbt.config().profile.proxy) {
-            desk.overhear(on, PORT, wants);
+            desk.sniff(on, PORT, wants);
         }
     }
 
@@ -246,53 +248,58 @@ impl Names {
     }
 
     /// Returns the index of the additional address with this number.
-    fn place_of(&self, number: u16) -> Option<usize> {
-        self.further.iter().position(|further| further.number == number)
+    fn extra_address_index(&self, number: u16) -> Option<usize> {
+        self.extra_addresses.iter().position(|further| further.number == number)
     }
 }
 
 /// Starts or stops listening for all names held at an address.
-fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut Desk<'_>) {
+fn listen(host: &NameHost, on: SubnetId, listens: bool, desk: &mut HostContext<'_>) {
     for own in host.netbt().into_iter().flat_map(NbtClient::owned_names) {
         ports::listen(desk, on, &own.name, own.kind, listens);
     }
 }
 
-impl Service for Names {
-    fn hears(&self, port: u16) -> bool {
+impl Service for NetbiosNameService {
+    fn listens_on(&self, port: u16) -> bool {
         port == PORT || port == DISCOVERY_PORT && self.wins.is_some()
     }
 
-    fn is_called(&self, name: &str) -> bool {
+    fn has_service_name(&self, name: &str) -> bool {
         name == WINS && self.is_clustered()
     }
 
-    fn datagram(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) -> Option<CpuWork> {
+    fn on_datagram(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) -> Option<CpuWork> {
         let (from, to, bytes) = (heard.from, *heard.to.ip(), heard.bytes);
         if heard.to.port() == DISCOVERY_PORT {
             if !heard.broadcast || desk.reaches_host(heard) {
-                self.tell_wins(WinsInput::Discovery { from, bytes }, desk);
+                self.handle_wins(WinsInput::Discovery { from, bytes }, desk);
             }
             return None;
         }
         let input = || NbtInput::Datagram { from, broadcast: heard.broadcast, bytes };
         if heard.broadcast {
             if desk.reaches_host(heard) {
-                self.tell_netbt(At::Own, input(), desk);
+                self.handle_netbt(AddressSlot::Own, input(), desk);
             }
-            for place in 0..self.further.len() {
-                if desk.reaches(heard, self.further[place].interface) {
-                    self.tell_netbt(At::Further(place), input(), desk);
+            for place in 0..self.extra_addresses.len() {
+                if desk.reaches(heard, self.extra_addresses[place].interface) {
+                    self.handle_netbt(AddressSlot::Extra(place), input(), desk);
                 }
             }
             return None;
         }
-        let is_at = |further: &Further| desk.place_of(further.interface).2 == to;
-        let at = self.further.iter().position(is_at).map_or(At::Own, At::Further);
-        let (first, runs) = (desk.adapter().2, at == self.seat() && self.wins().is_some());
-        let Some(part) = self.wins.as_mut().filter(|part| runs && part.hears(to, first)) else {
-            if at != At::Own || !self.is_for_stopped_server(bytes) {
-                self.tell_netbt(at, input(), desk);
+        let is_at = |further: &ExtraAddress| desk.adapter_of(further.interface).2 == to;
+        let at = self
+            .extra_addresses
+            .iter()
+            .position(is_at)
+            .map_or(AddressSlot::Own, AddressSlot::Extra);
+        let (first, runs) = (desk.adapter().2, at == self.wins_slot() && self.wins().is_some());
+        let Some(part) = self.wins.as_mut().filter(|part| runs && part.listens_at(to, first))
+        else {
+            if at != AddressSlot::Own || !self.is_for_stopped_server(bytes) {
+                self.handle_netbt(at, input(), desk);
             }
             return None;
         };
@@ -300,32 +307,39 @@ impl Service for Names {
         let waiting = desk.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
         let mut work = None;
         self.act(at, desk, |host, now, fx| {
-            work = host.arrives(from, bytes, waiting as u32, now, fx);
+            work = host.on_datagram(from, bytes, waiting as u32, now, fx);
         });
         work
     }
 
-    fn overheard(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
-        let Some((_, on, address)) = desk.heard_at(heard) else { return };
+    fn on_sniffed(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
+        let Some((_, on, address)) = desk.receiving_adapter(heard) else { return };
         let mask = desk.netmask_of(on);
         let subnet = OwnSubnet { network: address & mask, mask };
-        self.tell_netbt(
-            At::Own,
-            NbtInput::Overheard { from: heard.from, subnet, bytes: heard.bytes },
+        self.handle_netbt(
+            AddressSlot::Own,
+            NbtInput::Sniffed { from: heard.from, subnet, bytes: heard.bytes },
             desk,
         );
     }
 
-    fn served(&mut self, heard: &Heard<'_>, desk: &mut Desk<'_>) {
-        self.act(self.seat(), desk, |host, now, fx| host.serve(heard.from, heard.bytes, now, fx));
+    fn on_served(&mut self, heard: &Received<'_>, desk: &mut HostContext<'_>) {
+        self.act(self.wins_slot(), desk, |host, now, fx| {
+            host.serve(heard.from, heard.bytes, now, fx)
+        });
     }
 
-    fn refuses(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
+    fn refuses_connection(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
         let part = self.wins.as_ref().filter(|_| self.wins().is_some());
-        port == DISCOVERY_PORT && part.is_some_and(|part| !part.hears(at, host.address()))
+        port == DISCOVERY_PORT && part.is_some_and(|part| !part.listens_at(at, host.address()))
     }
 
-    fn stream(&mut self, stream: TcpStreamId, event: &StreamEvent, desk: &mut Desk<'_>) {
+    fn on_stream_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        desk: &mut HostContext<'_>,
+    ) {
         use StreamEvent::*;
         let Some(part) = &mut self.wins else { return };
         let stream = part.number_of(stream, event.is_last());
@@ -336,39 +350,39 @@ impl Service for Names {
             Data(bytes) => WinsInput::StreamData { stream, bytes },
             Closed | Reset | TimedOut => WinsInput::StreamClosed { stream },
         };
-        self.tell_wins(input, desk);
+        self.handle_wins(input, desk);
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
         let wins = self.wins.as_ref().map(|part| part.next_deadline());
         let mut next = earliest(&[self.own.next_deadline(), wins]);
-        for further in &self.further {
+        for further in &self.extra_addresses {
             next = earliest(&[next, further.host.next_deadline()]);
         }
         next
     }
 
-    fn on_deadline(&mut self, desk: &mut Desk<'_>) {
+    fn on_deadline(&mut self, desk: &mut HostContext<'_>) {
         self.wins_deadlines(desk);
-        self.act(At::Own, desk, |host, now, fx| host.on_deadline(now, fx));
-        for place in 0..self.further.len() {
-            self.act(At::Further(place), desk, |host, now, fx| host.on_deadline(now, fx));
+        self.act(AddressSlot::Own, desk, |host, now, fx| host.on_deadline(now, fx));
+        for place in 0..self.extra_addresses.len() {
+            self.act(AddressSlot::Extra(place), desk, |host, now, fx| host.on_deadline(now, fx));
         }
     }
 
-    fn set_up(&mut self, desk: &mut Desk<'_>) {
+    fn set_up(&mut self, desk: &mut HostContext<'_>) {
         self.keys = desk.registry().map(|registry| Box::new(NetBtKeys::read(registry)));
         if let Some(part) = &self.wins {
             // A new registry always has room for these values.
             desk.set_up_registry(|registry| {
-                let _ = super::wins_keys::complete(registry, &part.install.config);
+                let _ = super::wins_keys::write_setup_values(registry, &part.install.config);
             });
         }
     }
 
-    fn boot(&mut self, desk: &mut Desk<'_>) {
-        self.switch.has_left = self.is_switched_off();
-        if let Some(install) = self.install.as_ref().filter(|_| !self.switch.has_left) {
+    fn boot(&mut self, desk: &mut HostContext<'_>) {
+        self.switch.is_stopped = self.is_switched_off();
+        if let Some(install) = self.install.as_ref().filter(|_| !self.switch.is_stopped) {
             let addresses: Vec<Ipv4Addr> = desk.adapters().map(|(.., address)| address).collect();
             // Vary the first transaction ID so that two boots of a host do not repeat each other's
             // IDs.
@@ -376,69 +390,71 @@ impl Service for Names {
                 .wrapping_mul(0x9E37)
                 .wrapping_add((desk.boots() as u16).wrapping_mul(0x3D4D));
             let (config, servers) = match (&self.keys, desk.registry()) {
-                (Some(keys), Some(registry)) => keys.started(&NetBtKeys::read(registry), install),
+                (Some(keys), Some(registry)) => {
+                    keys.startup_config(&NetBtKeys::read(registry), install)
+                }
                 _ => (install.config.clone(), install.servers.clone()),
             };
             let (config, servers) = (self.config(config, desk), self.servers(&servers));
             let netbt = NbtClient::new(config, &install.identity, &addresses, servers, ids);
             self.own = NameHost::new(Some(netbt));
             for (_, on, _) in Vec::from_iter(desk.adapters()) {
-                self.overhear(on, true, desk);
+                self.sniff(on, true, desk);
             }
         }
-        self.start_wins_in_time(desk);
-        self.tell_netbt(At::Own, NbtInput::Boot, desk);
+        self.schedule_wins_start(desk);
+        self.handle_netbt(AddressSlot::Own, NbtInput::Boot, desk);
     }
 
-    fn stop(&mut self, desk: &mut Desk<'_>) -> bool {
+    fn stop(&mut self, desk: &mut HostContext<'_>) -> bool {
         if self.own.netbt().is_some() {
-            self.tell_netbt(At::Own, NbtInput::ShutDown, desk);
+            self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, desk);
             return false;
         }
         self.stop_wins(desk);
         true
     }
 
-    fn gone(&mut self, _how: Death, desk: &mut Desk<'_>) {
-        self.close_ears(desk);
-        (self.switch.is_leaving, self.switch.has_left) = (false, false);
+    fn on_host_down(&mut self, _how: StopKind, desk: &mut HostContext<'_>) {
+        self.cancel_subscriptions(desk);
+        (self.switch.is_stopping, self.switch.is_stopped) = (false, false);
         if let Some(place) = self.wins.as_ref().and_then(|part| part.place.as_ref()) {
             // Closing the database would write to it, which a dead host cannot do.
-            place.lease.give_up();
+            place.lease.release();
         }
-        self.wins_gone(desk);
+        self.discard_wins(desk);
         if let Some(part) = &mut self.wins {
             part.place = None;
         }
-        for further in std::mem::take(&mut self.further) {
-            listen(&further.host, desk.place_of(further.interface).1, false, desk);
+        for further in std::mem::take(&mut self.extra_addresses) {
+            listen(&further.host, desk.adapter_of(further.interface).1, false, desk);
         }
         self.own = NameHost::default();
     }
 
-    fn resumed(&mut self, desk: &mut Desk<'_>) {
+    fn resumed(&mut self, desk: &mut HostContext<'_>) {
         self.learn_address(desk);
     }
 
-    fn disk_has_room(&mut self, desk: &mut Desk<'_>) {
+    fn disk_has_room(&mut self, desk: &mut HostContext<'_>) {
         if self.wins_stopped().is_some() {
             self.start_wins(desk);
         }
     }
 
-    fn moved(&mut self, from: SubnetId, desk: &mut Desk<'_>) {
+    fn moved(&mut self, from: SubnetId, desk: &mut HostContext<'_>) {
         let runs_wins = self.wins().is_some();
         for (on, listens) in [(from, false), (desk.adapter().1, true)] {
             listen(&self.own, on, listens, desk);
-            self.overhear(on, listens, desk);
+            self.sniff(on, listens, desk);
             ports::listen_for_servers(desk, on, listens && runs_wins);
         }
-        if matches!(desk.life(), Life::On | Life::ShuttingDown) {
+        if matches!(desk.host_state(), HostState::On | HostState::ShuttingDown) {
             self.learn_address(desk);
         }
     }
 
-    fn notice(&mut self, notice: &HostNotice, desk: &mut Desk<'_>) {
+    fn notice(&mut self, notice: &HostNotice, desk: &mut HostContext<'_>) {
         match *notice {
             HostNotice::AddressUp { number, interface, has_names } => {
                 // Give each client of a host a different first transaction ID.
@@ -446,35 +462,45 @@ impl Service for Names {
                     (desk.host().0 as u16).wrapping_mul(0x9E37) ^ (number.wrapping_mul(0x3D4D) | 1);
                 let ids = ids.wrapping_add((desk.time().0 >> 20) as u16);
                 let own = self.own.netbt().filter(|_| has_names);
-                let netbt = own.map(|own| own.for_address(desk.place_of(interface).2, ids));
-                self.further.push(Further { number, interface, host: NameHost::new(netbt) });
-                self.tell_netbt(At::Further(self.further.len() - 1), NbtInput::Boot, desk);
+                let netbt = own.map(|own| own.for_address(desk.adapter_of(interface).2, ids));
+                self.extra_addresses.push(ExtraAddress {
+                    number,
+                    interface,
+                    host: NameHost::new(netbt),
+                });
+                self.handle_netbt(
+                    AddressSlot::Extra(self.extra_addresses.len() - 1),
+                    NbtInput::Boot,
+                    desk,
+                );
             }
             HostNotice::AddressDown { number, .. } => {
-                let Some(place) = self.place_of(number) else { return };
+                let Some(place) = self.extra_address_index(number) else { return };
                 // Any remaining names are dropped without being released.
-                let gone = self.further.remove(place);
-                listen(&gone.host, desk.place_of(gone.interface).1, false, desk);
+                let gone = self.extra_addresses.remove(place);
+                listen(&gone.host, desk.adapter_of(gone.interface).1, false, desk);
             }
             HostNotice::Name { number, name, wanted } => {
-                let Some(place) = self.place_of(number) else { return };
+                let Some(place) = self.extra_address_index(number) else { return };
                 let input = match wanted {
                     true => NbtInput::AddName { name, kind: crate::nbt::NameUse::Unique },
                     false => NbtInput::RemoveName { name },
                 };
-                self.tell_netbt(At::Further(place), input, desk);
+                self.handle_netbt(AddressSlot::Extra(place), input, desk);
             }
-            HostNotice::NameCall(call) => self.called(call, desk),
+            HostNotice::NameCall(call) => self.handle_call(call, desk),
             HostNotice::Network { ref name_servers, node_type, ref scope, netbios_off, .. } => {
-                self.learnt = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
+                self.from_lease = Some(Box::new((name_servers.clone(), node_type, scope.clone())));
                 self.switch.by_lease = netbios_off;
                 self.follow_switch(desk);
-                self.take_settings(desk);
+                self.apply_settings(desk);
             }
-            HostNotice::Run(ref name, Some(ref place)) if self.is_called(name) => {
+            HostNotice::Run(ref name, Some(ref place)) if self.has_service_name(name) => {
                 self.run_wins(place.clone(), desk);
             }
-            HostNotice::Halt(ref name, how) if self.is_called(name) => self.halt_wins(how, desk),
+            HostNotice::Halt(ref name, how) if self.has_service_name(name) => {
+                self.halt_wins(how, desk)
+            }
             _ => {}
         }
     }

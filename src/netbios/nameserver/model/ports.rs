@@ -3,46 +3,51 @@
 use crate::nbt::NameUse;
 use crate::wire::discovery::PORT as DISCOVERY_PORT;
 use winstorm_sim::net::SubnetId;
-use winstorm_sim::{Addressees, Desk, Ear, World};
+use winstorm_sim::{Addressees, HostContext, Subscription, World};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_service::{PORT, peek_is_of_member, peek_name};
+use winstorm_wire::name_service::{PORT, peek_is_group_claim, peek_name};
 
 /// The key under which all WINS servers subscribe to the announcement port.
 const SERVERS: [u8; 16] = [0; 16];
 
 /// Registers the broadcast routing of the name service ports with `world`.
 pub fn open_ports(world: &mut World) {
-    world.open_port(PORT, about);
+    world.open_port(PORT, broadcast_addressees);
     world.open_port(DISCOVERY_PORT, |_| Addressees::All(SERVERS));
 }
 
 /// Starts or stops a host's subscription to broadcasts about `name` on a subnet.
 pub(super) fn listen(
-    desk: &mut Desk<'_>,
+    desk: &mut HostContext<'_>,
     on: SubnetId,
     name: &NetbiosName,
     kind: NameUse,
     listens: bool,
 ) {
     let ear = match kind {
-        _ if !listens => Ear::Deaf,
-        NameUse::Group => Ear::Member,
-        NameUse::Unique => Ear::Alone,
+        _ if !listens => Subscription::Unsubscribed,
+        NameUse::Group => Subscription::Member,
+        NameUse::Unique => Subscription::Exclusive,
     };
     desk.listen(on, PORT, *name.as_bytes(), ear);
 }
 
 /// Starts or stops the subscription of the host's WINS server to announcements.
-pub(super) fn listen_for_servers(desk: &mut Desk<'_>, on: SubnetId, listens: bool) {
-    desk.listen(on, DISCOVERY_PORT, SERVERS, if listens { Ear::Alone } else { Ear::Deaf });
+pub(super) fn listen_for_servers(desk: &mut HostContext<'_>, on: SubnetId, listens: bool) {
+    desk.listen(
+        on,
+        DISCOVERY_PORT,
+        SERVERS,
+        if listens { Subscription::Exclusive } else { Subscription::Unsubscribed },
+    );
 }
 
 /// Returns the recipients of a name service broadcast, based on the name that it refers to.
-fn about(payload: &[u8]) -> Addressees {
+fn broadcast_addressees(payload: &[u8]) -> Addressees {
     match peek_name(payload) {
         // Group members ignore other members joining and leaving (RFC 1002 5.1.1.5).
-        Some(name) if peek_is_of_member(payload) => Addressees::Alone(*name.as_bytes()),
+        Some(name) if peek_is_group_claim(payload) => Addressees::Exclusive(*name.as_bytes()),
         Some(name) => Addressees::All(*name.as_bytes()),
-        None => Addressees::Nobody,
+        None => Addressees::NoHosts,
     }
 }

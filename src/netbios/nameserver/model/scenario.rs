@@ -12,29 +12,29 @@ use crate::nbt::model::promised::NameHoldersExt;
 use crate::nbt::model::reading::{
     check_client_edit, needs_netbt, new_client, read_client, read_domain, read_domains,
 };
-use crate::nbt::model::remarks::remarks_on_clients;
+use crate::nbt::model::remarks::warn_about_clients;
 use crate::nbt::model::words::{CLIENT, DOMAIN};
 use crate::wins::model::explain::server_lines;
 use crate::wins::model::plan::{WinsPlanExt, wins_install};
-use crate::wins::model::reading::{new_server, read_server};
+use crate::wins::model::reading::{add_wins_server, read_wins_server};
 use crate::wins::model::registry::check_server_edit;
-use crate::wins::model::remarks::remarks_on_servers;
+use crate::wins::model::remarks::warn_about_wins_servers;
 use crate::wins::model::words::SERVER;
 use std::sync::Arc;
 use winstorm_registry::services::{netbt, wins};
 use winstorm_scenario::document::{Span, Table, text_node};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Brought, key};
-use winstorm_scenario::metrics::definition::Needs;
+use winstorm_scenario::grammar::{ContributedKeys, key};
+use winstorm_scenario::metrics::definition::MetricRequirement;
 use winstorm_scenario::{
-    Build, Explained, FaultPlan, HostRef, IdleService, IfOwn, Plan, Protocol, RawWorld, ReadPass,
-    Setup, Sort, Values, Words, WorldPlan, host_row,
+    Describer, EntityKind, ExplainSections, FaultPlan, HostRef, IdleService, KeywordMatch, Plan,
+    PlanBuilder, Plugin, ReadPass, RegistryValues, Setup, WorldBuilder, WorldPlan, host_row,
 };
 use winstorm_wire::NameError;
 
 /// The plugin for the parts that NetBT and WINS share.
-pub static NAMES: Protocol = Protocol {
-    other_words: &[
+pub static NAMES: Plugin = Plugin {
+    aliases: &[
         (
             &[
                 "dns",
@@ -87,31 +87,31 @@ pub static NAMES: Protocol = Protocol {
         (&["interval", "repeat", "repeats", "frequency", "each", "period"], &["pull_interval"]),
     ],
     setup: Some(&NameSetup),
-    checks: &[|build| remarks_on_clients(build), |build| remarks_on_servers(build)],
-    ..Protocol::NOTHING
+    checks: &[|build| warn_about_clients(build), |build| warn_about_wins_servers(build)],
+    ..Plugin::EMPTY
 };
 
-static KEYS: &[Brought] = &[
-    Brought {
+static KEYS: &[ContributedKeys] = &[
+    ContributedKeys {
         to: "a scenario",
-        behind: "router",
+        after: "router",
         keys: &[key(
             "domain",
             Named("domain", &Either(&[BareName, Table(&DOMAIN)])),
             "Domains, workgroups.",
         )],
     },
-    Brought {
+    ContributedKeys {
         to: "a host",
-        behind: "on",
+        after: "on",
         keys: &[
             key("nbt", Either(&[Switch, Table(&CLIENT)]), "NetBIOS over TCP/IP. Default: on."),
             key("wins", Either(&[Switch, Table(&SERVER)]), "The WINS service. Default: none."),
         ],
     },
-    Brought {
+    ContributedKeys {
         to: "a host",
-        behind: "computer",
+        after: "computer",
         keys: &[
             key("names", List(&Text), "Unique names it registers too, such as SQL{n}#20."),
             key(
@@ -130,48 +130,54 @@ const SERVERS: [&str; 2] = ["wins-servers", "wins servers"];
 struct NameSetup;
 
 impl Setup for NameSetup {
-    fn keys(&self) -> &'static [Brought] {
+    fn keys(&self) -> &'static [ContributedKeys] {
         KEYS
     }
 
-    fn sort_of(&self, table: &str) -> Option<Sort> {
-        (table == "domain").then_some(Sort::Ground)
+    fn entity_kind_of(&self, table: &str) -> Option<EntityKind> {
+        (table == "domain").then_some(EntityKind::HostContainer)
     }
 
-    fn sets_apart(&self, host: &Table) -> bool {
+    fn configures_individually(&self, host: &Table) -> bool {
         host.is_on("wins") || host.get("wins").is_some_and(|node| node.table().is_some())
     }
 
-    fn read_host(&self, build: &mut Build<'_>, host: HostRef, entry: &Table, number: &str) {
-        let (runs_wins, group) = (self.sets_apart(entry), build.plan.hosts[host.index()].group);
+    fn read_host(&self, build: &mut PlanBuilder<'_>, host: HostRef, entry: &Table, number: &str) {
+        let (runs_wins, group) =
+            (self.configures_individually(entry), build.plan.hosts[host.index()].group);
         if runs_wins {
-            new_server(build, host, entry);
+            add_wins_server(build, host, entry);
         }
         new_client(build, host, entry, number);
         let is_client = !runs_wins && build.plan.nbt_of(host).is_some();
         build.plan.groups[group.index()].are_clients |= is_client;
     }
 
-    fn read(&self, build: &mut Build<'_>, pass: ReadPass) {
+    fn read(&self, build: &mut PlanBuilder<'_>, pass: ReadPass) {
         match pass {
-            ReadPass::Ground => read_domains(build),
-            ReadPass::Joined => {}
+            ReadPass::BeforeHosts => read_domains(build),
+            ReadPass::AfterHosts => {}
             ReadPass::Settings => {
                 for (host, table) in build.first_hosts() {
                     read_client(build, host, table.inner("nbt"));
                     let Some(mut wins) = build.plan.own_wins(host).cloned() else { continue };
-                    read_server(build, [host; 2], &mut wins, table.inner("wins"));
+                    read_wins_server(build, [host; 2], &mut wins, table.inner("wins"));
                     build.plan.set_part_of_group(host, wins);
                 }
             }
         }
     }
 
-    fn sets(&self, _: &WorldPlan) -> &'static [&'static str] {
+    fn host_selectors(&self, _: &WorldPlan) -> &'static [&'static str] {
         &[SERVERS[0], "domain NAME"]
     }
 
-    fn select(&self, build: &mut Build<'_>, text: &str, span: Span) -> IfOwn<Vec<HostRef>> {
+    fn select(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        text: &str,
+        span: Span,
+    ) -> KeywordMatch<Vec<HostRef>> {
         if SERVERS.contains(&text) {
             let all = build.plan.host_refs();
             return Some(Some(all.filter(|&host| build.plan.own_wins(host).is_some()).collect()));
@@ -180,12 +186,12 @@ impl Setup for NameSetup {
         Some(domain.map(|domain| build.plan.members_of(domain).collect()))
     }
 
-    fn may_mean(&self, text: &str, sort: Sort) -> bool {
-        SERVERS.contains(&text) && matches!(sort, Sort::Host | Sort::Joined)
+    fn may_refer_to(&self, text: &str, sort: EntityKind) -> bool {
+        SERVERS.contains(&text) && matches!(sort, EntityKind::Host | EntityKind::HostComposite)
     }
 
-    fn check_workers(&self, build: &mut Build<'_>, hosts: &[HostRef], span: Span) {
-        if let Some(&mute) = hosts.iter().find(|&&host| !build.plan.finds_names(host)) {
+    fn check_workload_hosts(&self, build: &mut PlanBuilder<'_>, hosts: &[HostRef], span: Span) {
+        if let Some(&mute) = hosts.iter().find(|&&host| !build.plan.can_resolve_names(host)) {
             needs_netbt(build, mute, span);
         }
     }
@@ -202,61 +208,76 @@ impl Setup for NameSetup {
         idle
     }
 
-    fn check_edit(&self, build: &mut Build<'_>, hosts: &[HostRef], written: &Values<'_>) {
+    fn check_edit(
+        &self,
+        build: &mut PlanBuilder<'_>,
+        hosts: &[HostRef],
+        written: &RegistryValues<'_>,
+    ) {
         check_client_edit(build, hosts, written);
         check_server_edit(build, hosts, written);
     }
 
-    fn measured(&self, plan: &WorldPlan, word: &str, _: Option<&str>) -> Option<Vec<String>> {
+    fn placeholder_values(
+        &self,
+        plan: &WorldPlan,
+        word: &str,
+        _: Option<&str>,
+    ) -> Option<Vec<String>> {
         (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
     }
 
-    fn lacks(&self, plan: &Plan, needs: Needs, faults: &[&FaultPlan]) -> Option<&'static str> {
+    fn missing_for_metric(
+        &self,
+        plan: &Plan,
+        needs: MetricRequirement,
+        faults: &[&FaultPlan],
+    ) -> Option<&'static str> {
         let servers = plan.wins_servers().count();
         let heals = faults.iter().any(|fault| fault.length().is_some());
         // A dynamic target may turn out to be a server.
         let mut hit = faults.iter().flat_map(|fault| &fault.what.hosts).flat_map(|all| &all.hosts);
         let hits_server = hit.any(|&host| plan.server_on(host).is_some());
         let (there, why) = match needs {
-            Needs::Nothing
-            | Needs::LookUps
-            | Needs::Withholding
-            | Needs::Exceeding
-            | Needs::Zones
-            | Needs::Change
-            | Needs::Lists
-            | Needs::ListRequests => return None,
-            Needs::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
-            Needs::Server => (servers > 0, "no host runs WINS"),
-            Needs::ServerHit => (hits_server, "that fault hits no WINS server"),
-            Needs::HealAndTwoServers if servers > 1 => {
+            MetricRequirement::Nothing
+            | MetricRequirement::LookUps
+            | MetricRequirement::Withholding
+            | MetricRequirement::Exceeding
+            | MetricRequirement::Zones
+            | MetricRequirement::Change
+            | MetricRequirement::Lists
+            | MetricRequirement::ListRequests => return None,
+            MetricRequirement::Clients => (plan.has_nbt(), "no host has NetBIOS over TCP/IP"),
+            MetricRequirement::Server => (servers > 0, "no host runs WINS"),
+            MetricRequirement::ServerHit => (hits_server, "that fault hits no WINS server"),
+            MetricRequirement::HealAndTwoServers if servers > 1 => {
                 (heals, "that fault never ends: give it `lasts`")
             }
-            Needs::TwoServers | Needs::HealAndTwoServers => {
+            MetricRequirement::TwoServers | MetricRequirement::HealAndTwoServers => {
                 (servers > 1, "it takes two WINS servers")
             }
         };
         (!there).then_some(why)
     }
 
-    fn explain(&self, plan: &Plan, said: &mut Explained) {
-        let (words, mut servers) = (&Words { plan }, Vec::new());
+    fn explain(&self, plan: &Plan, said: &mut ExplainSections) {
+        let (words, mut servers) = (&Describer { plan }, Vec::new());
         for (host, hosts) in plan.by_group() {
             if let Some(wins) = plan.own_wins(host) {
                 let lines =
                     [server_lines(words, wins), client_lines(words, host, "its client has")];
                 servers.push(host_row(plan, host, lines.concat()));
             } else {
-                let lines = said.of_hosts.entry(hosts[0].group).or_default();
+                let lines = said.host_lines.entry(hosts[0].group).or_default();
                 lines.extend(client_lines(words, host, ""));
                 lines.extend(more_names(words, host, hosts.len()));
             }
         }
         said.before_hosts.extend([("domains", domains(plan)), ("WINS servers", servers)]);
-        said.needs_code_page |= plan.has_national_names();
+        said.needs_code_page |= plan.has_non_ascii_names();
     }
 
-    fn install(&self, raw: &mut RawWorld<'_>) -> Result<(), NameError> {
+    fn install(&self, raw: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         let plan = raw.plan;
         open_ports(raw.world);
         for (first, hosts) in plan.by_group() {

@@ -1,44 +1,44 @@
 //! Switches NetBIOS over TCP/IP off and on while the host is running, either manually or through
 //! its DHCP lease (KB313314).
 
-use super::{At, Names, listen};
+use super::{AddressSlot, NetbiosNameService, listen};
 use crate::nameserver::NameHost;
-use crate::nbt::model::NbtNews;
+use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameState, NbtInput};
-use winstorm_sim::{Desk, HostNotice, Life, Service};
-use winstorm_wire::name_calls::{LookupWay, NameCall, NameReply};
+use winstorm_sim::{HostContext, HostNotice, HostState, Service};
+use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 
 /// The reasons why NetBIOS is switched off, and the progress of switching it off.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct NetbiosSwitch {
-    pub by_hand: bool,
+    pub manually: bool,
     pub by_lease: bool,
     /// Whether NetBT is releasing its names because it was switched off.
-    pub is_leaving: bool,
+    pub is_stopping: bool,
     /// Whether NetBT has finished releasing its names, or never started.
-    pub has_left: bool,
+    pub is_stopped: bool,
 }
 
-impl Names {
+impl NetbiosNameService {
     /// Returns whether NetBIOS is switched off. It is never off on a host with a WINS server.
     pub(super) fn is_switched_off(&self) -> bool {
-        (self.switch.by_hand || self.switch.by_lease) && self.wins.is_none()
+        (self.switch.manually || self.switch.by_lease) && self.wins.is_none()
     }
 
     /// Starts or stops NetBT to match the switch.
-    pub(super) fn follow_switch(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn follow_switch(&mut self, desk: &mut HostContext<'_>) {
         match (self.is_switched_off(), self.netbt()) {
-            _ if self.switch.is_leaving || desk.life() != Life::On => {}
+            _ if self.switch.is_stopping || desk.host_state() != HostState::On => {}
             (true, Some(netbt)) => {
-                netbt
-                    .owned_names()
-                    .for_each(|own| desk.tell_news(NbtNews::Name(own.name, NameState::Released)));
-                self.close_ears(desk);
-                self.switch.is_leaving = true;
+                netbt.owned_names().for_each(|own| {
+                    desk.emit_event(NbtProtocolEvent::Name(own.name, NameState::Released))
+                });
+                self.cancel_subscriptions(desk);
+                self.switch.is_stopping = true;
                 desk.notify(HostNotice::Netbios(false));
-                self.tell_netbt(At::Own, NbtInput::ShutDown, desk);
+                self.handle_netbt(AddressSlot::Own, NbtInput::ShutDown, desk);
             }
-            (false, None) if self.switch.has_left => {
+            (false, None) if self.switch.is_stopped => {
                 self.boot(desk);
                 desk.notify(HostNotice::Netbios(true));
             }
@@ -47,33 +47,33 @@ impl Names {
     }
 
     /// Discards the NetBT client once it has released its names on a host that keeps running.
-    pub(super) fn has_left(&mut self, desk: &mut Desk<'_>) {
-        (self.own, self.switch.is_leaving, self.switch.has_left) =
+    pub(super) fn on_netbt_stopped(&mut self, desk: &mut HostContext<'_>) {
+        (self.own, self.switch.is_stopping, self.switch.is_stopped) =
             (NameHost::default(), false, true);
         self.follow_switch(desk);
     }
 
     /// Cancels all broadcast subscriptions of the host's own NetBT.
-    pub(super) fn close_ears(&self, desk: &mut Desk<'_>) {
+    pub(super) fn cancel_subscriptions(&self, desk: &mut HostContext<'_>) {
         for (_, on, _) in Vec::from_iter(desk.adapters()) {
             listen(&self.own, on, false, desk);
-            self.overhear(on, false, desk);
+            self.sniff(on, false, desk);
         }
     }
 
     /// Handles a call from another service, even if NetBT is not running.
-    pub(super) fn called(&mut self, call: NameCall, desk: &mut Desk<'_>) {
+    pub(super) fn handle_call(&mut self, call: NameCall, desk: &mut HostContext<'_>) {
         match call {
             NameCall::LookUp { request, .. } if self.netbt().is_none() => {
                 let nothing = NameReply::LookedUp {
                     request,
                     addresses: Vec::new(),
-                    way: LookupWay::DnsNotAsked,
+                    way: LookupOutcome::DnsNotAsked,
                 };
                 desk.notify(HostNotice::NameReply(nothing));
             }
             NameCall::Settings if self.is_switched_off() => desk.notify(HostNotice::Netbios(false)),
-            _ => self.tell_netbt(At::Own, NbtInput::Call(call), desk),
+            _ => self.handle_netbt(AddressSlot::Own, NbtInput::Call(call), desk),
         }
     }
 }

@@ -29,7 +29,7 @@ const REWRITTEN_MAX: usize = 16;
 #[derive(Debug, Default)]
 pub struct TableStore {
     /// The name table while the server is not running.
-    resting: NameTable,
+    closed_table: NameTable,
     maxima: BTreeMap<Owner, VersionId>,
     reserve: VersionId,
     records: u64,
@@ -64,17 +64,17 @@ impl TableStore {
                     .map(|()| u64::from_be_bytes(number))
             });
             counted = numbers.collect::<Result<Vec<_>, _>>()?.into_iter().min().unwrap_or(0);
-            file.move_pages(FileShape(self.records).read_at_start(), 0)?;
+            file.charge_page_io(FileShape(self.records).read_at_start(), 0)?;
         }
         (0..FileShape::SYNCS_AT_START).try_for_each(|_| file.sync_data())?;
-        let mut table = std::mem::take(&mut self.resting);
+        let mut table = std::mem::take(&mut self.closed_table);
         self.rewritten.clear();
         let open = std::mem::take(&mut self.undo);
-        self.take_back(&open, &mut table);
+        self.roll_back(&open, &mut table);
         while self.commits > counted
             && let Some(commit) = self.in_flight.pop()
         {
-            self.take_back(&commit, &mut table);
+            self.roll_back(&commit, &mut table);
             self.commits -= 1;
         }
         (self.records, self.changed, self.file) = (table.len() as u64, 0, Some(file));
@@ -85,7 +85,7 @@ impl TableStore {
         })
     }
 
-    fn take_back(&mut self, undo: &Outbox<StoreOp>, table: &mut NameTable) {
+    fn roll_back(&mut self, undo: &Outbox<StoreOp>, table: &mut NameTable) {
         for op in undo.items.iter().rev() {
             match *op {
                 StoreOp::Put { record } => {
@@ -96,14 +96,14 @@ impl TableStore {
                         NameRecord::decode_key(undo.bytes(key)).expect("it was one");
                     table.remove(&name, &scope);
                 }
-                _ => _ = self.set_number(op),
+                _ => _ = self.apply_metadata(op),
             }
         }
     }
 
     /// Applies an operation on the owner maxima or the version reserve and returns its inverse.
     /// Returns `None` for an operation on a record.
-    fn set_number(&mut self, op: &StoreOp) -> Option<StoreOp> {
+    fn apply_metadata(&mut self, op: &StoreOp) -> Option<StoreOp> {
         let (owner, old) = match *op {
             StoreOp::Put { .. } | StoreOp::Delete { .. } => return None,
             StoreOp::ReserveVersions { upto } => {
@@ -122,7 +122,7 @@ impl TableStore {
     /// Records a [`WinsOutput::Store`].
     pub fn apply(&mut self, op: &StoreOp) {
         self.records -= u64::from(matches!(op, StoreOp::Delete { .. }));
-        let undo = self.set_number(op);
+        let undo = self.apply_metadata(op);
         self.undo.items.extend(undo);
     }
 
@@ -162,8 +162,8 @@ impl TableStore {
         if shape.bytes() > file.len()? {
             file.set_len(shape.bytes())?;
         }
-        let (read, written) = shape.moved_by(self.changed);
-        file.move_pages(read, written - (MARKS - 1))?;
+        let (read, written) = shape.page_io(self.changed);
+        file.charge_page_io(read, written - (MARKS - 1))?;
         let mut page = [0; PAGE_BYTES];
         page[..8].copy_from_slice(&(self.commits + 1).to_be_bytes());
         (1..MARKS).try_for_each(|mark| file.write(mark * PAGE_BYTES as u64, &page))?;
@@ -182,7 +182,7 @@ impl TableStore {
 
     /// Closes the database after the server has ended, taking its final name table.
     pub fn close(&mut self, table: NameTable) {
-        self.resting = table;
+        self.closed_table = table;
         // Unless its host has died, `redb` shrinks the file on close, and its next commit often
         // grows it again.
         if let Some(file) = self.file.take() {
@@ -224,7 +224,7 @@ impl FileShape {
     }
 
     /// Returns the number of pages `(read, written)` when `changed` records change.
-    fn moved_by(self, changed: u64) -> (u64, u64) {
+    fn page_io(self, changed: u64) -> (u64, u64) {
         // A host's three names are adjacent, but a neighbouring page is usually written too.
         let k = u128::from((changed.saturating_sub(1) * 4 / 5).max(1));
         // k random writes hit n (1 - exp(-k / n)) of n pages. This integer approximation is within

@@ -7,11 +7,11 @@
 //! elsewhere (Q152705). A clustered server has a single address, which moves between nodes.
 
 use super::store::SimulatedStore;
-use super::{At, Names, ports};
+use super::{AddressSlot, NetbiosNameService, ports};
 use crate::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
-use crate::wins::model::{PrintFollower, WinsNews};
+use crate::wins::model::{FingerprintTracker, WinsProtocolEvent};
 use crate::wins::{
-    About, CommitMode, Observation, RecordPool, StreamId, WinsConfig, WinsEvent, WinsInput,
+    CommitMode, EventSubject, Observation, RecordPool, StreamId, WinsConfig, WinsEvent, WinsInput,
     WinsProfile, WinsServer,
 };
 use crate::wire::replication::PORT as REPLICATION_PORT;
@@ -21,7 +21,9 @@ use winstorm_base::SimTime;
 use winstorm_registry::services::wins::{SERVICE as WINS, WinsSettings};
 use winstorm_sim::disk::Drive;
 use winstorm_sim::net::TcpStreamId;
-use winstorm_sim::{Adapter, Death, Desk, HostNotice, LogEntry, ServicePlace, What};
+use winstorm_sim::{
+    Adapter, HostContext, HostEventKind, HostNotice, LogEntry, ServicePlacement, StopKind,
+};
 use winstorm_wire::NetbiosName;
 
 /// The path of the database on the host's disk, with the same file name as on Windows.
@@ -45,7 +47,7 @@ pub(super) struct WinsPart {
     pub(super) store: SimulatedStore,
     pub(super) stopped: Option<ServiceStop>,
     /// The service's cluster resources, if it is clustered and this node owns it.
-    pub(super) place: Option<ServicePlace>,
+    pub(super) place: Option<ServicePlacement>,
     /// When the disk completes the commit in progress.
     written_at: SimTime,
     /// When the next lazy commit starts.
@@ -57,12 +59,12 @@ pub(super) struct WinsPart {
     pub(super) outgoing: BTreeMap<StreamId, TcpStreamId>,
     /// The clients whose last request went to an adapter other than the first, with that adapter's
     /// address.
-    asked_beside: BTreeMap<SocketAddrV4, Ipv4Addr>,
-    pub(super) prints: PrintFollower,
+    reply_adapters: BTreeMap<SocketAddrV4, Ipv4Addr>,
+    pub(super) prints: FingerprintTracker,
     /// The names whose records may have changed, each with whether the record is new.
     touched: Vec<(NetbiosName, bool)>,
     /// Whether the last observation was a record's change of state.
-    has_turned: bool,
+    last_was_state_change: bool,
     /// The profile of the running server, or of the one that ran last.
     profile: WinsProfile,
 }
@@ -78,10 +80,10 @@ impl WinsPart {
             commit_at: SimTime::MAX,
             start_at: SimTime::MAX,
             outgoing: BTreeMap::new(),
-            asked_beside: BTreeMap::new(),
-            prints: PrintFollower::default(),
+            reply_adapters: BTreeMap::new(),
+            prints: FingerprintTracker::default(),
             touched: Vec::new(),
-            has_turned: false,
+            last_was_state_change: false,
             profile: install.config.profile.clone(),
             install,
         })
@@ -93,7 +95,7 @@ impl WinsPart {
 
     /// Returns whether the server receives packets sent to the host's address `at`. `first` is the
     /// address of the first adapter.
-    pub(super) fn hears(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
+    pub(super) fn listens_at(&self, at: Ipv4Addr, first: Ipv4Addr) -> bool {
         self.place.is_some() || at == first || !self.profile.serves_first_adapter
     }
 
@@ -101,23 +103,24 @@ impl WinsPart {
     /// expects the response from there.
     pub(super) fn note_asked_adapter(&mut self, from: SocketAddrV4, to: Ipv4Addr, first: Ipv4Addr) {
         if to != first && self.place.is_none() {
-            self.asked_beside.insert(from, to);
-        } else if !self.asked_beside.is_empty() {
-            self.asked_beside.remove(&from);
+            self.reply_adapters.insert(from, to);
+        } else if !self.reply_adapters.is_empty() {
+            self.reply_adapters.remove(&from);
         }
     }
 
     /// Returns the adapter from which a response to `to` is sent.
-    pub(super) fn way_to(&self, to: SocketAddrV4, desk: &Desk<'_>) -> Adapter {
-        let asked = self.asked_beside.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
+    pub(super) fn reply_adapter(&self, to: SocketAddrV4, desk: &HostContext<'_>) -> Adapter {
+        let asked =
+            self.reply_adapters.get(&to).filter(|_| !self.profile.answers_from_first_adapter);
         let asked = asked.and_then(|&asked| desk.adapters().find(|(.., own)| *own == asked));
         asked.unwrap_or_else(|| desk.adapter())
     }
 
     /// Returns the local address from which the service connects to `partner`.
-    pub(super) fn pulls_from(&self, partner: Ipv4Addr, desk: &Desk<'_>) -> Ipv4Addr {
+    pub(super) fn pulls_from(&self, partner: Ipv4Addr, desk: &HostContext<'_>) -> Ipv4Addr {
         match self.profile.pulls_by_route {
-            true => desk.way_to(partner).2,
+            true => desk.adapter_toward(partner).2,
             false => desk.adapter().2,
         }
     }
@@ -140,9 +143,9 @@ impl WinsPart {
         }
     }
 
-    pub(super) fn observed(&mut self, observation: &Observation, desk: &mut Desk<'_>) {
+    pub(super) fn observed(&mut self, observation: &Observation, desk: &mut HostContext<'_>) {
         let turns = matches!(observation, Observation::State { .. });
-        let has_turned = std::mem::replace(&mut self.has_turned, turns);
+        let has_turned = std::mem::replace(&mut self.last_was_state_change, turns);
         let is_last = |name| self.touched.last().is_some_and(|last| last.0 == name);
         match *observation {
             // Both observations describe the same change.
@@ -161,33 +164,37 @@ impl WinsPart {
         }
     }
 
-    fn log(&self, event: WinsEvent, about: About, desk: &mut Desk<'_>) {
+    fn log(&self, event: WinsEvent, about: EventSubject, desk: &mut HostContext<'_>) {
         if let Some(id) = event.number(self.profile.version) {
-            let About { name, peer } = about;
-            desk.tell(What::Logged(LogEntry { name, peer, ..LogEntry::new(id, event.words()) }));
+            let EventSubject { name, peer } = about;
+            desk.emit(HostEventKind::Logged(LogEntry {
+                name,
+                peer,
+                ..LogEntry::new(id, event.words())
+            }));
         }
     }
 
     /// Returns the drive that holds the database.
-    fn drive<'a>(&'a self, desk: &'a Desk<'_>) -> Option<Drive<'a>> {
+    fn drive<'a>(&'a self, desk: &'a HostContext<'_>) -> Option<Drive<'a>> {
         desk.drive(self.place.as_ref(), DATABASE_FILE)
     }
 
     /// Submits pending writes to the device. Returns their completion time, or `None` if there were
     /// none.
-    fn submit(&self, desk: &Desk<'_>) -> Option<SimTime> {
+    fn submit(&self, desk: &HostContext<'_>) -> Option<SimTime> {
         self.drive(desk)?.submit(desk.time())
     }
 
     /// Returns the service's current configuration: the installed one with any later registry
     /// changes applied.
-    fn config(&self, address: Ipv4Addr, desk: &Desk<'_>) -> WinsConfig {
+    fn config(&self, address: Ipv4Addr, desk: &HostContext<'_>) -> WinsConfig {
         let mut config = self.install.config.clone();
         config.address = address;
         if let Some(registry) = desk.registry() {
             let plain = self.install.plain_profile.clone();
             let installed = std::mem::replace(&mut config.profile, plain);
-            wins_keys::take_over(&mut config, &WinsSettings::read(registry).is);
+            wins_keys::apply_registry(&mut config, &WinsSettings::read(registry).settings);
             if installed.validate().is_ok() && config.profile.validate().is_err() {
                 // The registry has values that the service rejects, so keep the installed profile.
                 config.profile = installed;
@@ -198,15 +205,15 @@ impl WinsPart {
 }
 
 /// Database handling.
-impl Names {
+impl NetbiosNameService {
     /// Reports the records that the server has just changed, and schedules a commit.
-    pub(super) fn after_wins(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn after_wins(&mut self, desk: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         if let Some(difference) = part.prints.take_difference() {
-            desk.tell_news(WinsNews::Changed(difference));
+            desk.emit_event(WinsProtocolEvent::Changed(difference));
         }
         for (name, is_new) in part.touched.drain(..) {
-            desk.tell_news(WinsNews::Record { name, is_new });
+            desk.emit_event(WinsProtocolEvent::Record { name, is_new });
         }
         self.commit_soon(desk);
     }
@@ -215,8 +222,8 @@ impl Names {
     ///
     /// The commit is immediate in strict mode, and when no version IDs are available, because
     /// nothing can be registered until the reserve is durable.
-    fn commit_soon(&mut self, desk: &mut Desk<'_>) {
-        let host = self.beside_wins();
+    fn commit_soon(&mut self, desk: &mut HostContext<'_>) {
+        let host = self.wins_name_host();
         let Some(wins) = host.wins().filter(|_| host.is_dirty() && !host.is_committing()) else {
             return;
         };
@@ -230,16 +237,16 @@ impl Names {
         }
     }
 
-    fn commit(&mut self, desk: &mut Desk<'_>) {
+    fn commit(&mut self, desk: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         if let Err(error) = part.store.commit() {
             return self.wins_failed(&error.to_string(), desk);
         }
         part.written_at = part.submit(desk).unwrap_or(desk.time());
-        self.beside_wins_mut().commit();
+        self.wins_name_host_mut().commit();
     }
 
-    pub(super) fn wins_deadlines(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn wins_deadlines(&mut self, desk: &mut HostContext<'_>) {
         let now = desk.time();
         let Some(part) = &mut self.wins else { return };
         if part.written_at <= now {
@@ -249,14 +256,14 @@ impl Names {
                 // Drop the history of writes that a fault can no longer affect.
                 drive.settle(desk.time());
             }
-            desk.tell_news(WinsNews::Committed);
-            self.act(self.seat(), desk, |host, now, fx| host.made_durable(false, now, fx));
+            desk.emit_event(WinsProtocolEvent::Committed);
+            self.act(self.wins_slot(), desk, |host, now, fx| host.made_durable(false, now, fx));
         }
         let Some(part) = &mut self.wins else { return };
         if part.commit_at <= now {
             part.commit_at = SimTime::MAX;
-            let host = self.beside_wins_mut();
-            host.calm_down();
+            let host = self.wins_name_host_mut();
+            host.reset_burst_gate();
             if host.is_dirty() && !host.is_committing() {
                 self.commit(desk);
             }
@@ -268,18 +275,18 @@ impl Names {
     }
 
     /// Stops the service because its database cannot be written (Q134958). The host stays up.
-    fn wins_failed(&mut self, why: &str, desk: &mut Desk<'_>) {
+    fn wins_failed(&mut self, why: &str, desk: &mut HostContext<'_>) {
         if let Some(part) = &self.wins {
-            part.log(WinsEvent::DatabaseError, About::SERVER, desk);
+            part.log(WinsEvent::DatabaseError, EventSubject::SERVER, desk);
         }
-        self.wins_fell(ServiceStop::Database(why.to_string()), desk);
+        self.wins_crashed(ServiceStop::Database(why.to_string()), desk);
     }
 }
 
 /// Startup and shutdown.
-impl Names {
+impl NetbiosNameService {
     /// Starts the service immediately or after its configured delay.
-    pub(super) fn start_wins_in_time(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn schedule_wins_start(&mut self, desk: &mut HostContext<'_>) {
         match &mut self.wins {
             Some(part) if !part.install.starts_after.is_zero() => {
                 part.start_at = desk.time() + part.install.starts_after;
@@ -289,16 +296,16 @@ impl Names {
     }
 
     /// Starts the service, unless it is already running or is clustered and not owned by this node.
-    pub(super) fn start_wins(&mut self, desk: &mut Desk<'_>) {
-        let (seat, runs) = (self.seat(), self.wins().is_some());
+    pub(super) fn start_wins(&mut self, desk: &mut HostContext<'_>) {
+        let (seat, runs) = (self.wins_slot(), self.wins().is_some());
         let Some(part) = &mut self.wins else { return };
         part.start_at = SimTime::MAX;
         if runs || part.install.clustered && part.place.is_none() {
             return;
         }
         let address = match seat {
-            At::Own => desk.adapter().2,
-            At::Further(place) => desk.place_of(self.further[place].interface).2,
+            AddressSlot::Own => desk.adapter().2,
+            AddressSlot::Extra(place) => desk.adapter_of(self.extra_addresses[place].interface).2,
         };
         part.stopped = None;
         let Some(file) = part.drive(desk).map(Drive::open) else { return };
@@ -315,7 +322,7 @@ impl Names {
         let is_new = loaded.records.is_empty();
         let config = part.config(address, desk);
         part.profile = config.profile.clone();
-        let chance = desk.streams().stream(&format!("{}/{}", part.path, desk.boots()));
+        let chance = desk.rng_factory().stream(&format!("{}/{}", part.path, desk.boots()));
         let has_partners = !config.partners.is_empty();
         let mut wins = WinsServer::new(config, chance);
         // Sharing only pays off with partners: a record that only one server has is smaller without
@@ -323,28 +330,28 @@ impl Names {
         if has_partners {
             wins.share_records(desk.shared::<RecordPool>());
         }
-        wins.tell_undo();
+        wins.enable_undo();
         wins.load(loaded);
         let first = if is_new { part.install.first_start.clone() } else { Vec::new() };
-        self.beside_wins_mut().install(wins);
+        self.wins_name_host_mut().install(wins);
         desk.accept_streams(REPLICATION_PORT);
         ports::listen_for_servers(desk, desk.adapter().1, true);
-        desk.tell_news(WinsNews::Up);
-        self.tell_wins(WinsInput::Start, desk);
-        first.into_iter().for_each(|action| self.tell_wins(WinsInput::Operator(action), desk));
+        desk.emit_event(WinsProtocolEvent::Up);
+        self.handle_wins(WinsInput::Start, desk);
+        first.into_iter().for_each(|action| self.handle_wins(WinsInput::Operator(action), desk));
     }
 
     /// Stops the service gracefully, writing its uncommitted changes to the disk.
-    pub(super) fn stop_wins(&mut self, desk: &mut Desk<'_>) {
+    pub(super) fn stop_wins(&mut self, desk: &mut HostContext<'_>) {
         if self.wins().is_none() {
             return;
         }
-        self.tell_wins(WinsInput::Stop, desk);
+        self.handle_wins(WinsInput::Stop, desk);
         let Some(part) = &mut self.wins else { return };
         if let Err(error) = part.store.commit() {
             return self.wins_failed(&error.to_string(), desk);
         }
-        self.wins_gone(desk);
+        self.discard_wins(desk);
         if let Some(part) = &self.wins {
             part.submit(desk);
             part.drive(desk).into_iter().for_each(Drive::close);
@@ -352,54 +359,54 @@ impl Names {
     }
 
     /// Handles an unexpected exit of the service. The host stays up.
-    pub(super) fn wins_fell(&mut self, why: ServiceStop, desk: &mut Desk<'_>) {
-        self.wins_gone(desk);
+    pub(super) fn wins_crashed(&mut self, why: ServiceStop, desk: &mut HostContext<'_>) {
+        self.discard_wins(desk);
         let Some(part) = &mut self.wins else { return };
         part.stopped = Some(why);
         if part.place.is_some() {
-            desk.notify(HostNotice::Fell(WINS.into()));
+            desk.notify(HostNotice::NotRunning(WINS.into()));
         }
     }
 
     /// Discards everything that the service held in memory.
-    pub(super) fn wins_gone(&mut self, desk: &mut Desk<'_>) {
-        let server = self.beside_wins_mut().remove_server();
+    pub(super) fn discard_wins(&mut self, desk: &mut HostContext<'_>) {
+        let server = self.wins_name_host_mut().remove_server();
         let Some(part) = &mut self.wins else { return };
         (part.prints, part.touched) = Default::default();
         part.outgoing.clear();
-        part.asked_beside.clear();
+        part.reply_adapters.clear();
         (part.written_at, part.commit_at) = (SimTime::MAX, SimTime::MAX);
         part.start_at = SimTime::MAX;
         if let Some(server) = server {
             part.store.close(server.into_names());
             desk.end_work();
             ports::listen_for_servers(desk, desk.adapter().1, false);
-            desk.tell_news(WinsNews::Down);
+            desk.emit_event(WinsProtocolEvent::Down);
         }
     }
 
     /// Starts a cluster's server on this node.
-    pub(super) fn run_wins(&mut self, place: ServicePlace, desk: &mut Desk<'_>) {
+    pub(super) fn run_wins(&mut self, place: ServicePlacement, desk: &mut HostContext<'_>) {
         let Some(part) = &mut self.wins else { return };
         part.place = Some(place);
         self.start_wins(desk);
         desk.notify(match self.wins().is_some() {
-            true => HostNotice::Runs(WINS.into()),
-            false => HostNotice::Fell(WINS.into()),
+            true => HostNotice::Running(WINS.into()),
+            false => HostNotice::NotRunning(WINS.into()),
         });
     }
 
     /// Stops a cluster's server on this node, gracefully or abruptly.
-    pub(super) fn halt_wins(&mut self, how: Death, desk: &mut Desk<'_>) {
-        if how == Death::ShutDown {
+    pub(super) fn halt_wins(&mut self, how: StopKind, desk: &mut HostContext<'_>) {
+        if how == StopKind::ShutDown {
             self.stop_wins(desk);
-            desk.notify(HostNotice::Fell(WINS.into()));
+            desk.notify(HostNotice::NotRunning(WINS.into()));
         } else if self.wins().is_some() {
             // Close the drive so that no further write reaches the database.
             if let Some(part) = &self.wins {
                 part.drive(desk).into_iter().for_each(Drive::close);
             }
-            self.wins_gone(desk);
+            self.discard_wins(desk);
         }
         if let Some(part) = &mut self.wins {
             part.place = None;

@@ -7,9 +7,9 @@
 use super::table::{FileServer, Lmhosts};
 use crate::nbt::cache::CacheEntry;
 use crate::nbt::client::NbtClient;
-use crate::nbt::errands::{FileReading, StatusPurpose};
+use crate::nbt::errands::{LmhostsScan, StatusPurpose};
 use crate::nbt::query::QueryPhase;
-use crate::nbt::types::{Answered, NbtOutput, Resolution};
+use crate::nbt::types::{AnswerSource, NbtOutput, Resolution};
 use winstorm_base::{Outbox, SimTime};
 use winstorm_wire::NetbiosName;
 
@@ -22,7 +22,7 @@ impl NbtClient {
     pub(in crate::nbt) fn preloaded(&self, name: NetbiosName) -> Option<CacheEntry> {
         let was_read = |server| {
             Some(
-                self.errands
+                self.pending
                     .as_ref()
                     .is_some_and(|errands| errands.preloaded_from.contains(&(server, true))),
             )
@@ -34,9 +34,10 @@ impl NbtClient {
     /// yet in `tried`.
     pub(in crate::nbt) fn preload(&mut self, tried: Vec<(FileServer, bool)>, now: SimTime) {
         let Some(file) = self.lmhosts() else { return };
-        let reading = FileReading { query: None, tried };
-        let next = file.untried(&self.config.profile, &|server| reading.reaches(server));
-        if let Some(errands) = &mut self.errands {
+        let reading = LmhostsScan { query: None, tried };
+        let next =
+            file.first_untried_server(&self.config.profile, &|server| reading.is_reachable(server));
+        if let Some(errands) = &mut self.pending {
             errands.preloaded_from.clone_from(&reading.tried);
         }
         if let Some((name, address)) = next {
@@ -60,14 +61,14 @@ impl NbtClient {
         (query.phase, query.id) = (QueryPhase::File, id);
         // Windows checks the timer once per period, so up to two periods pass (Q314053).
         query.timer = now + self.config.profile.lmhosts_timeout * 2;
-        self.read_on(FileReading { query: Some(id), tried: Vec::new() }, now, out);
+        self.continue_lmhosts_scan(LmhostsScan { query: Some(id), tried: Vec::new() }, now, out);
         true
     }
 
     /// Continues searching LMHOSTS until there is a result or an untried server is reached.
-    pub(in crate::nbt) fn read_on(
+    pub(in crate::nbt) fn continue_lmhosts_scan(
         &mut self,
-        reading: FileReading,
+        reading: LmhostsScan,
         now: SimTime,
         out: &mut Outbox<NbtOutput>,
     ) {
@@ -76,10 +77,10 @@ impl NbtClient {
             self.queries.iter().position(|query| query.phase == QueryPhase::File && query.id == id);
         let Some((index, file)) = index.zip(self.lmhosts()) else { return };
         match file.search(self.queries[index].name, &self.config.profile, &|server| {
-            reading.reaches(server)
+            reading.is_reachable(server)
         }) {
-            Ok(Some(entry)) => self.finish_with(index, entry, Answered::Lmhosts, now, out),
-            Ok(None) => self.finish(index, Resolution::NotFound, Answered::Lmhosts, now, out),
+            Ok(Some(entry)) => self.finish_with(index, entry, AnswerSource::Lmhosts, now, out),
+            Ok(None) => self.finish(index, Resolution::NotFound, AnswerSource::Lmhosts, now, out),
             Err((name, address)) => {
                 _ = self.ask_status(StatusPurpose::File(reading), name, address, now)
             }

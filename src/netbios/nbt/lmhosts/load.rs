@@ -22,13 +22,13 @@ pub struct LmhostsFile {
 
 /// An invalid line that was left out of a table.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LmhostsFlaw {
+pub struct LmhostsLineError {
     /// The name of the file that contains the line.
     pub file: String,
     /// The line number, counted from 1.
     pub line: u32,
     /// A description of the problem.
-    pub what: String,
+    pub message: String,
 }
 
 impl Lmhosts {
@@ -40,10 +40,10 @@ impl Lmhosts {
     pub fn load(
         file: &LmhostsFile,
         open: impl FnMut(&str) -> Result<LmhostsFile, String>,
-    ) -> (Lmhosts, Vec<LmhostsFlaw>) {
+    ) -> (Lmhosts, Vec<LmhostsLineError>) {
         let mut loader = LmhostsLoader {
             open,
-            within: Vec::new(),
+            include_stack: Vec::new(),
             files: 1,
             lines: 0,
             preloaded: BTreeMap::new(),
@@ -56,24 +56,24 @@ impl Lmhosts {
 struct LmhostsLoader<F> {
     open: F,
     /// The stack of files being read, outermost first.
-    within: Vec<String>,
+    include_stack: Vec<String>,
     files: usize,
     /// Total number of lines read from all files.
     lines: usize,
     /// The `#PRE` mappings read so far.
     preloaded: BTreeMap<NetbiosName, Ipv4Addr>,
-    flaws: Vec<LmhostsFlaw>,
+    flaws: Vec<LmhostsLineError>,
 }
 
 impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
     fn table(&mut self, file: &LmhostsFile) -> Lmhosts {
-        let flaw = |line, what| LmhostsFlaw { file: file.name.clone(), line, what };
+        let flaw = |line, what| LmhostsLineError { file: file.name.clone(), line, message: what };
         let lines = read_lines(&file.text).unwrap_or_else(|error| {
-            self.flaws.push(flaw(error.line, error.mistake.to_string()));
+            self.flaws.push(flaw(error.line, error.kind.to_string()));
             Vec::new()
         });
         self.lines += lines.len();
-        self.within.push(file.name.clone());
+        self.include_stack.push(file.name.clone());
         let (mut parts, mut block) = (Vec::new(), None);
         for (line, read) in lines {
             let read = read.map_err(|skip| skip.reason());
@@ -82,7 +82,7 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
             }
         }
         self.flaws.extend(block.map(|(line, _)| flaw(line, "no #END_ALTERNATE follows".into())));
-        self.within.pop();
+        self.include_stack.pop();
         Lmhosts(parts)
     }
 
@@ -140,8 +140,8 @@ impl<F: FnMut(&str) -> Result<LmhostsFile, String>> LmhostsLoader<F> {
         }
         self.files += 1;
         let file = (self.open)(path)?;
-        if let Some(first) = self.within.iter().position(|name| *name == file.name) {
-            let round = self.within[first..].join("` includes `");
+        if let Some(first) = self.include_stack.iter().position(|name| *name == file.name) {
+            let round = self.include_stack[first..].join("` includes `");
             return Err(format!("the includes loop: `{round}` includes `{}`", file.name));
         }
         Ok(self.table(&file))

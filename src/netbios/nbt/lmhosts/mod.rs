@@ -12,5 +12,5 @@ mod load;
 mod run;
 pub(super) mod table;
 
-pub use load::{LmhostsFile, LmhostsFlaw};
+pub use load::{LmhostsFile, LmhostsLineError};
 pub use table::Lmhosts;

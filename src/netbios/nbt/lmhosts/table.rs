@@ -26,11 +26,11 @@ pub(in crate::nbt) type FileServer = (NetbiosName, Ipv4Addr);
 
 /// A callback that returns whether a server is reachable, or `None` if the server has not been
 /// tried yet.
-type Reaches<'a> = &'a dyn Fn(FileServer) -> Option<bool>;
+type Reachability<'a> = &'a dyn Fn(FileServer) -> Option<bool>;
 
 /// The outcome of a walk, which breaks with `None` when enough has been found, or with a server
 /// that must be tried first.
-type Walked = ControlFlow<Option<FileServer>>;
+type WalkFlow = ControlFlow<Option<FileServer>>;
 
 impl Lmhosts {
     /// Returns every mapping, including those in all alternates.
@@ -44,7 +44,11 @@ impl Lmhosts {
     }
 
     /// Returns the first server that must be tried before the whole file can be read.
-    pub(super) fn untried(&self, profile: &NbtProfile, reaches: Reaches<'_>) -> Option<FileServer> {
+    pub(super) fn first_untried_server(
+        &self,
+        profile: &NbtProfile,
+        reaches: Reachability<'_>,
+    ) -> Option<FileServer> {
         self.walk(profile.reads_all_alternates, reaches, &mut |_| Continue(())).break_value()?
     }
 
@@ -53,7 +57,7 @@ impl Lmhosts {
         &self,
         name: NetbiosName,
         profile: &NbtProfile,
-        reaches: Reaches<'_>,
+        reaches: Reachability<'_>,
     ) -> Option<CacheEntry> {
         let (mut found, mut room) = (MatchingLines::default(), profile.preloads_max);
         let is_preloaded = Suffix::OF_COMPUTER.contains(&name.suffix());
@@ -78,10 +82,10 @@ impl Lmhosts {
         &self,
         name: NetbiosName,
         profile: &NbtProfile,
-        reaches: Reaches<'_>,
+        reaches: Reachability<'_>,
     ) -> Result<Option<CacheEntry>, FileServer> {
         let mut found = MatchingLines::default();
-        let any_suffix = !name.suffix().is_of_domain();
+        let any_suffix = !name.suffix().is_domain_suffix();
         let end = self.walk(profile.reads_all_alternates, reaches, &mut |run| {
             let is_all =
                 run.mentioning(name).any(|(line, _)| found.take(line, name, any_suffix, profile));
@@ -93,9 +97,9 @@ impl Lmhosts {
     fn walk(
         &self,
         all_alternates: bool,
-        reaches: Reaches<'_>,
-        visit: &mut dyn FnMut(&MappingRun) -> Walked,
-    ) -> Walked {
+        reaches: Reachability<'_>,
+        visit: &mut dyn FnMut(&MappingRun) -> WalkFlow,
+    ) -> WalkFlow {
         for part in &self.0 {
             let files = match part {
                 LmhostsPart::Mappings(run) => {

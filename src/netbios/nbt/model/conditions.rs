@@ -1,10 +1,10 @@
 //! Conditions on names and lookups, as seen by clients.
 
-use super::reading::read_askers;
+use super::reading::querying_hosts;
 use super::targets::{held_name, lookup_target};
-use super::witness::NbtWitness;
-use super::words::{ASKED_NAME, WHO_ASKS};
-use super::{NbtNews, has_all_names};
+use super::witness::NbtOracle;
+use super::words::{QUERIED_NAME, QUERYING_HOSTS};
+use super::{NbtProtocolEvent, has_all_names};
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::nbt::NameState;
 use crate::wins::model::explain::describe_server;
@@ -13,52 +13,53 @@ use crate::wins::model::reading::wins_host;
 use winstorm_base::{Odds, SimDuration};
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{
-    Amount, Build, Condition, Each, Ended, HostRef, How, Tally, View, Word, amounts, hosts_by_name,
-    odd_one, table_word, values, word,
+    Amount, CompletedLookup, Condition, ConditionEvaluation, HostRef, Keyword, PerHostCondition,
+    PlanBuilder, Tally, View, amounts, first_mismatch, hosts_by_name, keyword, table_keyword,
+    values,
 };
-use winstorm_sim::What;
+use winstorm_sim::HostEventKind;
 use winstorm_wire::NetbiosName;
 
 /// The shortest allowed window, because each window is counted separately.
 const SECOND: SimDuration = SimDuration::from_secs(1);
 
 /// The NetBT conditions, most frequently used first.
-pub static CONDITIONS: &[Word<Condition>] = &[
-    table_word(
+pub static CONDITIONS: &[Keyword<Condition>] = &[
+    table_keyword(
         key("hosts_resolve", Table(&HOSTS_RESOLVE), RESOLVE_DOC),
         "Whoever looks for the machine finds it where it is now.",
         |build, table| {
             let target = table.get("name").and_then(|n| lookup_target(build, n));
             let address = table.get("address").and_then(|n| build.address_of(n)).map(|(a, _)| a);
-            let (hosts, name) = (read_askers(build, table), target?.name);
+            let (hosts, name) = (querying_hosts(build, table), target?.name);
             let server = build.plan.virtual_server_named(&name);
             let address =
                 address.or(server.map(|it| build.plan.virtual_servers()[it.index()].address));
             let right = address.map(|address| address.to_string());
             let right = right.unwrap_or("the address its holder then has".to_string());
-            let says = format!("{} resolve {name} to {right}", build.words().hosts(&hosts));
-            Some(by_lookups(says, hosts, Some(name), move |ended| match address {
+            let says = format!("{} resolve {name} to {right}", build.describer().hosts(&hosts));
+            Some(lookup_condition(says, hosts, Some(name), move |ended| match address {
                 Some(address) => ended.found.first() == Some(&address),
                 None => ended.lookup.answer == LookupResult::Right,
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("lookup_success", Table(&LOOKUP_SUCCESS), "Share of look-ups that succeed."),
         "What users would call \"the network works\": nearly every time somebody looks for something, it is found.",
         |build, table| {
-            let hosts = read_askers(build, table);
+            let hosts = querying_hosts(build, table);
             let at_least = table.parse("at_least", values::odds)?;
             let window: Option<SimDuration> = table.parse("window", values::interval);
             if let Some(node) = table.get("window").filter(|_| window.is_some_and(|w| w < SECOND)) {
-                build.mistake(node.span, "a window is a second long at least");
+                build.report_error(node.span, "a window is a second long at least");
                 return None;
             }
             let each = window.map_or(String::new(), |w| format!(", in each {}", amounts::time(w)));
-            let (share, who) = (amounts::odds(at_least), build.words().hosts(&hosts));
+            let (share, who) = (amounts::odds(at_least), build.describer().hosts(&hosts));
             let says = format!("at least {share} of look-ups by {who} succeed{each}");
             let tally = Tally {
                 hosts,
@@ -74,42 +75,42 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 is_final: at_least.numerator >= at_least.denominator,
                 none: "no look-up that could succeed ended in that time",
             };
-            Some(Condition::new(says, Vec::new(), How::Tally(tally)))
+            Some(Condition::new(says, Vec::new(), ConditionEvaluation::Tally(tally)))
         },
     ),
-    table_word(
+    table_keyword(
         key("lookup_time", Table(&LOOKUP_TIME), "How long look-ups take, whatever they come to."),
         "How long people stare at an hourglass before a folder opens, or an error appears.",
         |build, table| {
             let name = table.optional("name", |node| Some(lookup_target(build, node)?.name))?;
             let within = build.bounds(table, "the time of a look-up", table.start());
-            let hosts = read_askers(build, table);
+            let hosts = querying_hosts(build, table);
             let what = name.map_or("look-ups".into(), |name| format!("look-ups of {name}"));
-            let who = build.words().hosts(&hosts);
-            let says = format!("{what} by {who} take {}", within.in_words(", ", amounts::time));
-            Some(by_lookups(says, hosts, name, move |ended| {
+            let who = build.describer().hosts(&hosts);
+            let says = format!("{what} by {who} take {}", within.describe(", ", amounts::time));
+            Some(lookup_condition(says, hosts, name, move |ended| {
                 within.holds(ended.lookup.ended.since(ended.lookup.started))
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("stale_answers", Table(&ANSWERS), STALE_DOC),
         "The server still remembers where the machine was last week.",
         |build, table| {
             let limited =
                 |answer| (matches!(answer, LookupResult::Stale | LookupResult::Ghost), true);
-            answers(build, table, "are out of date", limited)
+            answer_limit(build, table, "are out of date", limited)
         },
     ),
-    table_word(
+    table_keyword(
         key("wrong_answers", Table(&ANSWERS), "Answers with an address never right."),
         "Somebody is sent to a machine that never had this name.",
         |build, table| {
             let limited = |answer| (answer == LookupResult::Wrong, true);
-            answers(build, table, "were never right", limited)
+            answer_limit(build, table, "were never right", limited)
         },
     ),
-    word(
+    keyword(
         key("one_holder", Either(NAME_OR_ALL), "No two live hosts hold a unique name."),
         "\"A duplicate name exists on the network\" appears on nobody's screen.",
         |build, entry| {
@@ -118,12 +119,14 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 None => None,
             };
             let what = name.map_or("a unique name".to_string(), |n| n.to_string());
-            let concerns = move |what: &What| match what.news() {
-                Some(NbtNews::Name(changed, _)) => name.is_none_or(|name| name == *changed),
-                _ => matches!(what, What::Down(_) | What::Moved),
+            let concerns = move |what: &HostEventKind| match what.protocol_event() {
+                Some(NbtProtocolEvent::Name(changed, _)) => {
+                    name.is_none_or(|name| name == *changed)
+                }
+                _ => matches!(what, HostEventKind::Down(_) | HostEventKind::Moved),
             };
             let now = move |view: &View<'_>| {
-                let held = &view.seen::<NbtWitness>()?.held;
+                let held = &view.seen::<NbtOracle>()?.held;
                 match name {
                     // The condition does not apply while the name has no owner.
                     Some(name) if held.of(&name).is_empty() => None,
@@ -133,7 +136,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             };
             let says = format!("no two live hosts hold {what}");
             Some(Condition::level(says, Vec::new(), concerns, now, move |view| {
-                let held = &view.seen::<NbtWitness>()?.held;
+                let held = &view.seen::<NbtOracle>()?.held;
                 let mut names =
                     held.shared_names().filter(|own| name.is_none_or(|name| name == **own));
                 let name = names.find(|name| held.is_contested(name, view.world))?;
@@ -141,27 +144,31 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("current_server", Table(&CURRENT_SERVER), "The server hosts use."),
         "Which of its WINS servers a machine turns to at present; after an outage that may be the second one.",
         |build, table| {
-            let hosts = read_askers(build, table);
+            let hosts = querying_hosts(build, table);
             let server = table.get("server").and_then(|n| wins_host(build, n))?;
             let (who, which) =
-                (build.words().hosts(&hosts), describe_server(&build.words(), server));
+                (build.describer().hosts(&hosts), describe_server(&build.describer(), server));
             let wanted = build.plan.server_address(server);
             let used = |host: HostRef, view: &View<'_>| {
                 view.world.host(host.id()).nbt().and_then(|nbt| nbt.current_server())
             };
-            let concerns = |what: &What| {
+            let concerns = |what: &HostEventKind| {
                 let turns = matches!(
-                    what.news(),
-                    Some(NbtNews::ServerSwitched { .. } | NbtNews::HasServer(_))
+                    what.protocol_event(),
+                    Some(NbtProtocolEvent::ServerSwitched { .. } | NbtProtocolEvent::HasServer(_))
                 );
-                turns || matches!(what, What::Moved | What::Up | What::Down(_))
+                turns
+                    || matches!(
+                        what,
+                        HostEventKind::Moved | HostEventKind::Up | HostEventKind::Down(_)
+                    )
             };
             let holds = move |host, view: &View<'_>| used(host, view) == Some(wanted);
-            Some(of_each(
+            Some(per_host_condition(
                 format!("{who} use {which}"),
                 hosts,
                 ALL,
@@ -177,28 +184,31 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             ))
         },
     ),
-    table_word(
+    table_keyword(
         key("registered", Table(&REGISTERED), "Share of hosts with all names registered."),
         "How many machines have come up properly after they were switched on.",
         |build, table| {
-            let hosts = read_askers(build, table);
+            let hosts = querying_hosts(build, table);
             let at_least = table.parse("at_least", values::odds).unwrap_or(ALL);
-            let (share, who) = (amounts::odds(at_least), build.words().hosts(&hosts));
+            let (share, who) = (amounts::odds(at_least), build.describer().hosts(&hosts));
             let says = format!("at least {share} of {who} are on with all names registered");
-            let concerns = |what: &What| {
-                matches!(what.news(), Some(NbtNews::Name(..)))
-                    || matches!(what, What::Up | What::Down(_) | What::Moved)
+            let concerns = |what: &HostEventKind| {
+                matches!(what.protocol_event(), Some(NbtProtocolEvent::Name(..)))
+                    || matches!(
+                        what,
+                        HostEventKind::Up | HostEventKind::Down(_) | HostEventKind::Moved
+                    )
             };
             let all = hosts.clone();
             let holds = |host, view: &View<'_>| has_all_names(host, view.world);
-            Some(of_each(says, hosts, at_least, concerns, holds, move |host, view| {
+            Some(per_host_condition(says, hosts, at_least, concerns, holds, move |host, view| {
                 let there = all.iter().filter(|host| has_all_names(**host, view.world)).count();
-                let first = lacks_names(host, view);
+                let first = describe_missing_names(host, view);
                 format!("{there} of {} have all their names, {first}", all.len())
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("answer", Table(&ANSWER), "What look-ups of a name are answered."),
         "The very list of addresses that a client gets, such as the domain controllers of a logon.",
         answer,
@@ -213,21 +223,21 @@ const ALL: Odds = Odds { numerator: 1, denominator: 1 };
 static HOSTS_RESOLVE: Spec = spec(
     "a resolution",
     &[
-        ASKED_NAME,
-        WHO_ASKS,
+        QUERIED_NAME,
+        QUERYING_HOSTS,
         key("address", HostOrAddress, "Default: the address its holder has at that moment."),
     ],
 );
 static LOOKUP_SUCCESS: Spec = spec(
     "a success rate",
     &[
-        must("at_least", Odds, "The share."),
+        required_key("at_least", Odds, "The share."),
         key(
             "window",
             Interval,
             "In each window of this length; half of them may not be without look-ups. Default: the whole period.",
         ),
-        WHO_ASKS,
+        QUERYING_HOSTS,
     ],
 );
 static LOOKUP_TIME: Spec = spec(
@@ -236,16 +246,19 @@ static LOOKUP_TIME: Spec = spec(
         key("at_most", Duration, "Not more than this."),
         key("at_least", Duration, "Not less."),
         key("name", Text, "A host, or a NetBIOS name with its suffix. Default: any."),
-        WHO_ASKS,
+        QUERYING_HOSTS,
     ],
 );
 static ANSWERS: Spec = spec(
     "a limit on answers",
-    &[must("at_most", Amount, "How many, or which share of all look-ups."), WHO_ASKS],
+    &[required_key("at_most", Amount, "How many, or which share of all look-ups."), QUERYING_HOSTS],
 );
 static CURRENT_SERVER: Spec = spec(
     "a server in use",
-    &[must("hosts", Hosts, "Which hosts."), must("server", Ref("WINS server"), "The server.")],
+    &[
+        required_key("hosts", Hosts, "Which hosts."),
+        required_key("server", Ref("WINS server"), "The server."),
+    ],
 );
 static REGISTERED: Spec = spec(
     "a share of hosts",
@@ -257,8 +270,8 @@ static REGISTERED: Spec = spec(
 static ANSWER: Spec = spec(
     "an answer",
     &[
-        ASKED_NAME,
-        WHO_ASKS,
+        QUERIED_NAME,
+        QUERYING_HOSTS,
         key("contains", List(&HostOrAddress), "Among the answer."),
         key("lacks", List(&HostOrAddress), "Not in the answer."),
         key("starts_with", List(&HostOrAddress), "The answer begins so."),
@@ -268,52 +281,58 @@ static ANSWER: Spec = spec(
 
 /// Builds a condition that is evaluated on each lookup by `hosts`, restricted to `name` if one is
 /// given.
-fn by_lookups(
+fn lookup_condition(
     says: String,
     hosts: Vec<HostRef>,
     name: Option<NetbiosName>,
-    holds: impl Fn(&Ended<'_>) -> bool + Send + Sync + 'static,
+    holds: impl Fn(&CompletedLookup<'_>) -> bool + Send + Sync + 'static,
 ) -> Condition {
     Condition::new(
         says,
         Vec::new(),
-        How::Lookup(Box::new(move |ended| {
+        ConditionEvaluation::Lookup(Box::new(move |ended| {
             let asked = name.is_none_or(|name| name == ended.name);
-            (asked && HostRef(ended.lookup.client).place_in(&hosts).is_some()).then(|| holds(ended))
+            (asked && HostRef(ended.lookup.client).index_in(&hosts).is_some()).then(|| holds(ended))
         })),
     )
 }
 
 /// Builds a condition that requires `holds` to be true for at least a given share of `hosts`.
-fn of_each(
+fn per_host_condition(
     says: String,
     hosts: Vec<HostRef>,
     at_least: Odds,
-    concerns: fn(&What) -> bool,
+    concerns: fn(&HostEventKind) -> bool,
     holds: impl Fn(HostRef, &View<'_>) -> bool + Copy + Send + Sync + 'static,
     found: impl Fn(HostRef, &View<'_>) -> String + Send + Sync + 'static,
 ) -> Condition {
     let all = hosts.clone();
     let found = Box::new(move |view: &View<'_>| {
-        Some(found(odd_one(&all, |host| holds(host, view))?, view))
+        Some(found(first_mismatch(&all, |host| holds(host, view))?, view))
     });
-    let each = Each { hosts: hosts.clone(), at_least, concerns, holds: Box::new(holds), found };
-    Condition::new(says, hosts, How::Each(each))
+    let each = PerHostCondition {
+        hosts: hosts.clone(),
+        at_least,
+        concerns,
+        holds: Box::new(holds),
+        found,
+    };
+    Condition::new(says, hosts, ConditionEvaluation::Each(each))
 }
 
 /// Builds a condition that limits the number or share of answers of one kind.
-fn answers(
-    build: &mut Build<'_>,
+fn answer_limit(
+    build: &mut PlanBuilder<'_>,
     table: &Table,
     are: &str,
     counts: fn(LookupResult) -> (bool, bool),
 ) -> Option<Condition> {
-    let hosts = read_askers(build, table);
+    let hosts = querying_hosts(build, table);
     let at_most = match table.count("at_most") {
         Some(n) => Amount::Count(n),
         None => table.parse("at_most", values::amount)?,
     };
-    let (most, who) = (amounts::amount(at_most), build.words().hosts(&hosts));
+    let (most, who) = (amounts::amount(at_most), build.describer().hosts(&hosts));
     let says = format!("{most} answers to {who} {are}");
     let tally = Tally {
         hosts,
@@ -332,29 +351,29 @@ fn answers(
         },
         none: "no look-up ended in that time",
     };
-    Some(Condition::new(says, Vec::new(), How::Tally(tally)))
+    Some(Condition::new(says, Vec::new(), ConditionEvaluation::Tally(tally)))
 }
 
-fn answer(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn answer(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let name = table.get("name").and_then(|n| lookup_target(build, n));
     let contains = build.addresses_of(table.items("contains"));
     let lacks = build.addresses_of(table.items("lacks"));
     let starts_with = build.addresses_of(table.items("starts_with"));
     let count = table.count("count").and_then(|n| usize::try_from(n).ok());
-    let hosts = read_askers(build, table);
+    let hosts = querying_hosts(build, table);
     let said = ["contains", "lacks", "starts_with", "count"];
     if !said.iter().any(|key| table.get(key).is_some()) {
         let message = "nothing is said about the answer";
         build.out.refuse(table.start(), message, format!("add one of: {}", said.join(", ")));
     }
-    let (name, words) = (name?.name, build.words());
+    let (name, words) = (name?.name, build.describer());
     let lists = [("begins with", &starts_with), ("has", &contains), ("lacks", &lacks)];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
     let lists = lists.map(|(what, list)| format!("{what} {}", words.addresses(list)));
     let counts = count.map(|count| format!("counts {}", amounts::plural(count, "address")));
     let parts: Vec<String> = lists.chain(counts).collect();
     let says = format!("the answer for {name} to {} {}", words.hosts(&hosts), parts.join(", "));
-    Some(by_lookups(says, hosts, Some(name), move |Ended { found, .. }| {
+    Some(lookup_condition(says, hosts, Some(name), move |CompletedLookup { found, .. }| {
         contains.iter().all(|a| found.contains(a))
             && !lacks.iter().any(|a| found.contains(a))
             && found.starts_with(&starts_with)
@@ -362,7 +381,7 @@ fn answer(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     }))
 }
 
-fn lacks_names(host: HostRef, view: &View<'_>) -> String {
+fn describe_missing_names(host: HostRef, view: &View<'_>) -> String {
     let name = view.plan.name_of(host);
     let there = view.world.host(host.id());
     let Some(nbt) = there.nbt().filter(|_| there.is_up()) else {

@@ -1,19 +1,19 @@
 //! Steps that change who is the primary controller of a domain.
 
 use super::plan::NbtPlanExt;
-use super::promised::Given;
-use super::steps::mute;
+use super::promised::NameAssignment;
+use super::steps::netbios_unavailable;
 use super::truth::connects;
 use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::Role;
 use winstorm_scenario::document::Item;
 use winstorm_scenario::grammar::Kind::Ref;
 use winstorm_scenario::grammar::key;
-use winstorm_scenario::{Build, HostRef, Step, Word, word};
+use winstorm_scenario::{HostRef, Keyword, PlanBuilder, Step, keyword};
 use winstorm_sim::World;
 use winstorm_wire::Suffix;
 
-pub(super) const PROMOTE: Word<Step> = word(
+pub(super) const PROMOTE: Keyword<Step> = keyword(
     key("promote", Ref("host"), "A backup controller becomes the primary one."),
     "An administrator promotes it in Server Manager. The primary becomes a backup, unless it is off, stands \
      still or is out of reach: then it comes back as a second primary.",
@@ -22,9 +22,10 @@ pub(super) const PROMOTE: Word<Step> = word(
         let members = build.plan.members_of(build.plan.nbt_of(host)?.domain?);
         let others = Vec::from_iter(members.filter(|&other| other != host));
         let name = build.plan.identity(host).ok()?.domain.with_suffix(Suffix::DOMAIN_MASTER);
-        let says = format!("{} becomes the primary controller", build.words().host(host));
+        let says = format!("{} becomes the primary controller", build.describer().host(host));
         let why = |host, world: &World| {
-            mute(host, world).or(is_primary(host, world).then_some("is the primary already"))
+            netbios_unavailable(host, world)
+                .or(is_primary(host, world).then_some("is the primary already"))
         };
         let step = Step::at_each(&[host], says, why, move |host, stage| {
             for &other in &others {
@@ -35,18 +36,19 @@ pub(super) const PROMOTE: Word<Step> = word(
             }
             stage.world.set_primary_controller(host.id(), true, stage.sched);
         });
-        Some(step.tells(Given(name, false, Ok(host))))
+        Some(step.with_fact(NameAssignment(name, false, Ok(host))))
     },
 );
 
-pub(super) const DEMOTE: Word<Step> = word(
+pub(super) const DEMOTE: Keyword<Step> = keyword(
     key("demote", Ref("host"), "A primary controller becomes a backup."),
     "The old primary is back from repair, and another has its place.",
     |build, entry| {
         let host = controller(build, &entry.node)?;
-        let says = format!("{} becomes a backup controller", build.words().host(host));
+        let says = format!("{} becomes a backup controller", build.describer().host(host));
         let why = |host, world: &World| {
-            mute(host, world).or((!is_primary(host, world)).then_some("is a backup already"))
+            netbios_unavailable(host, world)
+                .or((!is_primary(host, world)).then_some("is a backup already"))
         };
         Some(Step::at_each(&[host], says, why, |host, stage| {
             stage.world.set_primary_controller(host.id(), false, stage.sched);
@@ -59,7 +61,7 @@ fn is_primary(host: HostRef, world: &World) -> bool {
 }
 
 /// Resolves the host of a step, and reports an error unless it is a domain controller.
-fn controller(build: &mut Build<'_>, node: &Item) -> Option<HostRef> {
+fn controller(build: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
     let host = build.host(node)?;
     let role = build.plan.nbt_of(host).map(|nbt| nbt.role);
     if matches!(role, Some(Role::BackupController | Role::PrimaryController)) {

@@ -5,15 +5,15 @@ use super::promised::LookupTarget;
 use crate::nbt::{NameUse, Role};
 use crate::wins::model::explain::describe_server;
 use winstorm_scenario::amounts::plural;
-use winstorm_scenario::{Cells, HostRef, Words, WorldPlan, changes};
+use winstorm_scenario::{Cells, Describer, HostRef, WorldPlan, changes};
 
-pub fn describe_targets(words: &Words<'_>, targets: &[LookupTarget]) -> String {
+pub fn describe_targets(words: &Describer<'_>, targets: &[LookupTarget]) -> String {
     let hosts: Vec<HostRef> = targets.iter().filter_map(|t| t.host).collect();
     let bare = targets.iter().filter(|t| t.host.is_none());
     let mut names: Vec<String> =
-        bare.clone().take(Words::LISTED).map(|t| t.name.to_string()).collect();
-    if bare.clone().count() > Words::LISTED {
-        names.push(format!("{} more names", bare.count() - Words::LISTED));
+        bare.clone().take(Describer::LISTED).map(|t| t.name.to_string()).collect();
+    if bare.clone().count() > Describer::LISTED {
+        names.push(format!("{} more names", bare.count() - Describer::LISTED));
     }
     if !hosts.is_empty() {
         names.insert(0, words.hosts(&hosts));
@@ -34,7 +34,7 @@ pub fn domains(plan: &WorldPlan) -> Vec<Cells> {
 
 /// Describes the configuration of a host's client, line by line. `whose` prefixes the changed
 /// parameters.
-pub fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String> {
+pub fn client_lines(words: &Describer<'_>, host: HostRef, whose: &str) -> Vec<String> {
     match words.plan.nbt_of(host) {
         Some(nbt) => {
             [client(words, host, nbt)].into_iter().chain(changes(whose, &nbt.changed)).collect()
@@ -43,7 +43,7 @@ pub fn client_lines(words: &Words<'_>, host: HostRef, whose: &str) -> Vec<String
     }
 }
 
-fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
+fn client(words: &Describer<'_>, host: HostRef, nbt: &NbtPlan) -> String {
     let mut text = format!("{:?}-node", nbt.node_type);
     if !nbt.config().keeps_node_type && words.plan.hosts[host.index()].address.is_unspecified() {
         text.push_str(" unless its lease says otherwise");
@@ -83,7 +83,7 @@ fn client(words: &Words<'_>, host: HostRef, nbt: &NbtPlan) -> String {
 }
 
 /// Describes the additional names of the first host of an entry, or returns `None` if it has none.
-pub fn more_names(words: &Words<'_>, host: HostRef, count: usize) -> Option<String> {
+pub fn more_names(words: &Describer<'_>, host: HostRef, count: usize) -> Option<String> {
     let more = words.plan.identity(host).ok()?;
     let mut names = Vec::from_iter(more.user.map(|user| format!("user {user}")));
     for (name, kind) in &more.extra {

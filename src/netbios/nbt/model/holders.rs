@@ -3,7 +3,7 @@
 
 use crate::nameserver::model::asked::NetbiosHostExt;
 use std::collections::BTreeMap;
-use winstorm_base::NameNumbers;
+use winstorm_base::NameInterner;
 use winstorm_scenario::HostRef;
 use winstorm_sim::World;
 use winstorm_sim::net::SubnetId;
@@ -11,18 +11,18 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// An index of the live hosts that hold each registered unique name.
 #[derive(Debug, Default)]
-pub struct HoldersOfNames {
-    numbers: NameNumbers,
+pub struct UniqueNameHolders {
+    numbers: NameInterner,
     /// The longest-standing holder of each name, by name number. Nearly every name has only one
     /// holder and needs no list.
     first: Vec<Option<HostRef>>,
     /// All holders of the names that have more than one.
     several: BTreeMap<NetbiosName, Vec<HostRef>>,
     /// The numbers of the names that each host holds, by host index.
-    by: Vec<Vec<u32>>,
+    by_host: Vec<Vec<u32>>,
 }
 
-impl HoldersOfNames {
+impl UniqueNameHolders {
     /// Returns the hosts that hold `name`.
     pub fn of(&self, name: &NetbiosName) -> &[HostRef] {
         let number = || self.numbers.find(name.as_bytes());
@@ -36,7 +36,12 @@ impl HoldersOfNames {
 
     /// Returns the names that `host` holds.
     pub fn names_of(&self, host: HostRef) -> Vec<NetbiosName> {
-        self.by.get(host.index()).into_iter().flatten().map(|&it| self.name(it as usize)).collect()
+        self.by_host
+            .get(host.index())
+            .into_iter()
+            .flatten()
+            .map(|&it| self.name(it as usize))
+            .collect()
     }
 
     /// Returns every name that has a holder.
@@ -51,13 +56,13 @@ impl HoldersOfNames {
 
     /// Records that `host` holds `name`.
     pub fn hold(&mut self, host: HostRef, name: NetbiosName) {
-        let number = self.numbers.number(name.as_bytes());
+        let number = self.numbers.intern(name.as_bytes());
         self.first.resize(self.numbers.names().len(), None);
-        self.by.resize_with(self.by.len().max(host.index() + 1), Vec::new);
-        if self.by[host.index()].contains(&(number as u32)) {
+        self.by_host.resize_with(self.by_host.len().max(host.index() + 1), Vec::new);
+        if self.by_host[host.index()].contains(&(number as u32)) {
             return;
         }
-        self.by[host.index()].push(number as u32);
+        self.by_host[host.index()].push(number as u32);
         let first = *self.first[number].get_or_insert(host);
         if first != host {
             self.several.entry(name).or_insert_with(|| vec![first]).push(host);
@@ -65,10 +70,10 @@ impl HoldersOfNames {
     }
 
     /// Records that `host` no longer holds `name`.
-    pub fn let_go(&mut self, host: HostRef, name: NetbiosName) {
+    pub fn release(&mut self, host: HostRef, name: NetbiosName) {
         let Some(number) = self.numbers.find(name.as_bytes()) else { return };
         let holds = |own: &&mut Vec<u32>| own.contains(&(number as u32));
-        let Some(own) = self.by.get_mut(host.index()).filter(holds) else { return };
+        let Some(own) = self.by_host.get_mut(host.index()).filter(holds) else { return };
         own.retain(|&own| own as usize != number);
         self.first[number] = None;
         if let Some(mut others) = self.several.remove(&name) {

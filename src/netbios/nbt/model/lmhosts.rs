@@ -5,19 +5,19 @@
 //! paths are case-insensitive, so each is also tried in lower case.
 
 use crate::nbt::{Lmhosts, LmhostsFile};
-use crate::wire::lmhosts::{letters_of, misread};
+use crate::wire::lmhosts::{decode_text, lint_line};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use winstorm_scenario::Build;
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::PlanBuilder;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, text_node};
 
 /// Maximum number of errors shown for one table. A file of the wrong kind has an error in every
 /// line.
-const FLAWS_SHOWN: usize = 10;
+const ERRORS_SHOWN: usize = 10;
 
 /// Loads the table given by `node`, which is either a file path or a list of lines.
-pub(super) fn client_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
+pub(super) fn client_lmhosts(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Arc<Lmhosts>> {
     let main = match node.text() {
         Some(path) => LmhostsFile { name: path.to_string(), text: build.read_file(node, "")? },
         None => {
@@ -25,27 +25,31 @@ pub(super) fn client_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<Arc<L
             LmhostsFile { name: String::new(), text: lines.join("\n").into_bytes() }
         }
     };
-    let mut texts = BTreeMap::from([(main.name.clone(), letters_of(&main.text).into_owned())]);
+    let mut texts = BTreeMap::from([(main.name.clone(), decode_text(&main.text).into_owned())]);
     let (table, flaws) = Lmhosts::load(&main, |path| {
         let file = included_file(build, path, node.span)?;
-        texts.insert(file.name.clone(), letters_of(&file.text).into_owned());
+        texts.insert(file.name.clone(), decode_text(&file.text).into_owned());
         Ok(file)
     });
-    for flaw in flaws.into_iter().take(FLAWS_SHOWN) {
+    for flaw in flaws.into_iter().take(ERRORS_SHOWN) {
         let text = texts[&flaw.file].lines().nth(flaw.line as usize - 1).unwrap_or("");
-        build.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.what));
+        build.out.add(at_line(node, &flaw.file, (flaw.line, text), flaw.message));
     }
     for (file, text) in &texts {
         let lines = (1..).zip(text.lines());
-        let doubts = lines.filter_map(|line| Some((line, misread(line.1.trim(), true)?)));
-        for (line, what) in doubts.take(FLAWS_SHOWN) {
-            build.out.remark(at_line(node, file, line, what));
+        let doubts = lines.filter_map(|line| Some((line, lint_line(line.1.trim(), true)?)));
+        for (line, what) in doubts.take(ERRORS_SHOWN) {
+            build.out.warn(at_line(node, file, line, what));
         }
     }
     Some(Arc::new(table))
 }
 
-fn included_file(build: &mut Build<'_>, path: &str, span: Span) -> Result<LmhostsFile, String> {
+fn included_file(
+    build: &mut PlanBuilder<'_>,
+    path: &str,
+    span: Span,
+) -> Result<LmhostsFile, String> {
     let is_name = |part: &&str| !matches!(*part, "" | "." | "..") && !part.ends_with(':');
     let parts = Vec::from_iter(path.split(['\\', '/']).filter(is_name));
     let mut places = vec![parts.join("/"), parts.last().copied().unwrap_or(path).to_string()];
@@ -60,9 +64,9 @@ fn included_file(build: &mut Build<'_>, path: &str, span: Span) -> Result<Lmhost
 
 /// Creates a diagnostic for a line of `file`, or for an item of the scenario's inline list if
 /// `file` is empty.
-fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Mistake {
+fn at_line(node: &Item, file: &str, (number, text): (u32, &str), what: String) -> Diagnostic {
     match file {
-        "" => Mistake::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),
-        _ => Mistake::new(node.span, what).in_line(file, number, text),
+        "" => Diagnostic::new(node.items().get(number as usize - 1).unwrap_or(node).span, what),
+        _ => Diagnostic::new(node.span, what).in_line(file, number, text),
     }
 }

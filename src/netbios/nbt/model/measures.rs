@@ -1,15 +1,15 @@
 //! Metrics of NetBT client activity other than lookups.
 
-use super::NbtNews;
+use super::NbtProtocolEvent;
 use super::plan::NbtPlanExt;
 use crate::nbt::NameState;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::definition::{Definition, measures};
+use winstorm_scenario::metrics::definition::{MetricDefinition, measures};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Counts, Heading, Readings, Watcher};
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Readings};
 use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{Happening, News, What};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 
 measures! {
     REGISTER_TIME = each "client.register_time", "s", Less, Clients,
@@ -26,11 +26,11 @@ measures! {
 /// The event that ends a host's wait for its names: either all are registered, or the run has
 /// ended.
 #[derive(Clone, Debug)]
-pub(super) struct WaitIsOver;
+pub(super) struct RegistrationWaitEnded;
 
-impl News for WaitIsOver {}
+impl ProtocolEvent for RegistrationWaitEnded {}
 
-struct ClientMeasures {
+struct NbtClientCollector {
     plan: Arc<Plan>,
     /// The boot time of each host that is still waiting for its names, by host index.
     booted: Vec<Option<SimTime>>,
@@ -38,39 +38,41 @@ struct ClientMeasures {
     counts: Counts,
 }
 
-pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     plan.host_refs().find_map(|host| plan.nbt_of(host))?;
-    Some(Box::new(ClientMeasures {
+    Some(Box::new(NbtClientCollector {
         plan: plan.clone(),
         booted: vec![None; plan.hosts.len()],
         register_time: Distribution::default(),
-        counts: Counts::of(MEASURES, Definition::is_counter),
+        counts: Counts::of(MEASURES, MetricDefinition::is_counter),
     }))
 }
 
-impl Watcher for ClientMeasures {
-    fn happened(&mut self, Happening { at, host, what }: &Happening<'_>) -> Option<String> {
+impl Collector for NbtClientCollector {
+    fn on_event(&mut self, HostEvent { at, host, kind: what }: &HostEvent<'_>) -> Option<String> {
         let host = HostRef(host.0);
-        if matches!(what, What::Up) && self.plan.nbt_of(host).is_some() {
+        if matches!(what, HostEventKind::Up) && self.plan.nbt_of(host).is_some() {
             self.booted[host.index()] = Some(*at);
-        } else if matches!(what, What::Down(_)) || what.news::<WaitIsOver>().is_some() {
+        } else if matches!(what, HostEventKind::Down(_))
+            || what.protocol_event::<RegistrationWaitEnded>().is_some()
+        {
             self.register_time.record_duration(at.since(self.booted[host.index()].take()?));
         }
-        let counted = match what.news()? {
-            NbtNews::Name(_, NameState::Registered { .. }) => &NAMES_REGISTERED,
-            NbtNews::Name(_, NameState::Conflict) => &NAMES_IN_CONFLICT,
-            NbtNews::ServerSwitched { .. } => &SERVER_SWITCHES,
-            NbtNews::Name(..)
-            | NbtNews::HasServer(_)
-            | NbtNews::Asks(..)
-            | NbtNews::Resolved { .. } => return None,
+        let counted = match what.protocol_event()? {
+            NbtProtocolEvent::Name(_, NameState::Registered { .. }) => &NAMES_REGISTERED,
+            NbtProtocolEvent::Name(_, NameState::Conflict) => &NAMES_IN_CONFLICT,
+            NbtProtocolEvent::ServerSwitched { .. } => &SERVER_SWITCHES,
+            NbtProtocolEvent::Name(..)
+            | NbtProtocolEvent::HasServer(_)
+            | NbtProtocolEvent::LookupStarted(..)
+            | NbtProtocolEvent::Resolved { .. } => return None,
         };
         self.counts.add(counted, 1);
         None
     }
 
     fn end(&mut self, _: SimTime, out: &mut Readings) {
-        let time = REGISTER_TIME.of(&[], &self.register_time);
-        out.under(Heading::Clients).extend(time.into_iter().chain(self.counts.measures(&[])));
+        let time = REGISTER_TIME.summarize(&[], &self.register_time);
+        out.under(Heading::Clients).extend(time.into_iter().chain(self.counts.metrics(&[])));
     }
 }

@@ -27,33 +27,33 @@ pub mod words;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::nbt::NameState;
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{HostRef, Protocol, Watching};
+use winstorm_scenario::{HostRef, Instrumentation, Plugin};
 use winstorm_sim::World;
 
-pub use news::{EVENTS, NbtNews};
-pub use steps::mute;
+pub use news::{EVENTS, NbtProtocolEvent};
+pub use steps::netbios_unavailable;
 
 /// The NetBT plugin.
-pub static NBT: Protocol = Protocol {
+pub static NBT: Plugin = Plugin {
     steps: steps::STEPS,
     workloads: lookups::WORKLOADS,
     probes: lookups::PROBES,
     conditions: conditions::CONDITIONS,
-    watching: Watching {
-        witness: witness::witness,
-        watcher: measures::watcher,
-        measures: &[(Heading::Clients, measures::MEASURES)],
+    instrumentation: Instrumentation {
+        oracle: witness::oracle,
+        collector: measures::collector,
+        metrics: &[(Heading::Clients, measures::MEASURES)],
         ranks: &[("client.", Rank::First(80))],
         charts: &[],
         events: || EVENTS.to_vec(),
-        rules: None,
-        narrator: narrator::narrator,
+        builtin_invariants: None,
+        formatter: narrator::formatter,
         packet: packets::packet,
         state: state::state,
-        rule_books: rules::BOOKS,
+        invariant_sets: rules::INVARIANT_SETS,
         lane: state::lane,
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };
 
 /// Returns whether `host` has at least one name and all of its names are registered.

@@ -1,26 +1,26 @@
 //! Formats the NetBT events of a host as text.
 
-use super::NbtNews;
+use super::NbtProtocolEvent;
 use crate::nbt::{NameState, Registrar};
 use std::sync::Arc;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
-use winstorm_scenario::{Narrator, Plan, Saying, machine_at};
-use winstorm_sim::{Happening, World};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, World};
 
-struct NbtNarrator(Arc<Plan>);
+struct NbtFormatter(Arc<Plan>);
 
-pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
-    Some(Box::new(NbtNarrator(plan.clone())))
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
+    Some(Box::new(NbtFormatter(plan.clone())))
 }
 
-impl Narrator for NbtNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
-        let who = |address| machine_at(&self.0, world, address);
-        let (kind, says, name) = match *happening.what.news()? {
-            NbtNews::Asks(_, target) => {
+impl EventFormatter for NbtFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let who = |address| host_name_at(&self.0, world, address);
+        let (kind, says, name) = match *happening.kind.protocol_event()? {
+            NbtProtocolEvent::LookupStarted(_, target) => {
                 (Routine, format!("looks {} up", target.name), Some(target.name))
             }
-            NbtNews::Name(name, state) => {
+            NbtProtocolEvent::Name(name, state) => {
                 let (kind, says) = match state {
                     NameState::Registering => (Routine, format!("claims {name}")),
                     NameState::Registered { by: Registrar::Wins(server) } => {
@@ -37,13 +37,15 @@ impl Narrator for NbtNarrator {
                 };
                 (kind, says, Some(name))
             }
-            NbtNews::HasServer(true) => (Change, "is given a WINS server".into(), None),
-            NbtNews::HasServer(false) => (Change, "has no WINS server any more".into(), None),
-            NbtNews::ServerSwitched { from, to } => {
+            NbtProtocolEvent::HasServer(true) => (Change, "is given a WINS server".into(), None),
+            NbtProtocolEvent::HasServer(false) => {
+                (Change, "has no WINS server any more".into(), None)
+            }
+            NbtProtocolEvent::ServerSwitched { from, to } => {
                 (Decision, format!("turns from the server {} to {}", who(from), who(to)), None)
             }
             // This event is reported later, once it is known whether the answer is correct.
-            NbtNews::Resolved { .. } => return None,
+            NbtProtocolEvent::Resolved { .. } => return None,
         };
         Some((kind, says, name.iter().map(ToString::to_string).collect()))
     }

@@ -4,9 +4,9 @@ use super::promised::LookupTarget;
 use crate::nbt::NameState;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_sim::{LogEntry, News};
+use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::LookupWay;
+use winstorm_wire::name_calls::LookupOutcome;
 
 /// The event log entries that NetBT can write (Q120752).
 pub const EVENTS: [LogEntry; 2] = [
@@ -16,20 +16,20 @@ pub const EVENTS: [LogEntry; 2] = [
 
 /// An event that concerns a host's names or lookups.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub enum NbtNews {
+pub enum NbtProtocolEvent {
     /// A lookup with this request number has started.
-    Asks(u32, LookupTarget),
+    LookupStarted(u32, LookupTarget),
     /// A lookup has completed.
     Resolved {
         /// The request number.
         request: u32,
         /// When the lookup started.
         started: SimTime,
-        /// A range of [`winstorm_sim::Happenings::addresses`], which is empty if the name was not
+        /// A range of [`winstorm_sim::HostEvents::addresses`], which is empty if the name was not
         /// found.
         addresses: (u32, u32),
         /// The source of the answer.
-        way: LookupWay,
+        way: LookupOutcome,
     },
     /// A local name has changed to this state.
     Name(NetbiosName, NameState),
@@ -44,4 +44,4 @@ pub enum NbtNews {
     },
 }
 
-impl News for NbtNews {}
+impl ProtocolEvent for NbtProtocolEvent {}

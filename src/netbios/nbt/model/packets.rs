@@ -1,13 +1,13 @@
 //! Describes name service packets as text (RFC 1002 4.2).
 
-use winstorm_base::figures::some_of;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::hash_bytes;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::PacketHeader;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT, Rcode, TYPE_NBSTAT};
 
-pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     // Check both ports, because a DNS server queries from its own port, which is the lower one.
     let packet = [header.source, header.destination]
         .iter()
@@ -15,7 +15,9 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
         .then(|| NamePacket::decode(payload).ok())??;
     let name = packet.name().map_or("a name".into(), |(name, _)| name.to_string());
     let record = packet.answer.as_ref().or(packet.additional.as_ref());
-    let at = some_of(record.iter().flat_map(|record| record.entries()).map(|entry| entry.address));
+    let at = abbreviate_list(
+        record.iter().flat_map(|record| record.entries()).map(|entry| entry.address),
+    );
     let ttl = record.map_or(0, |record| record.ttl);
     let rr_type = packet.question.as_ref().map(|it| it.rr_type).or(record.map(|it| it.rr_type));
     let is_response = packet.flags.is_response();
@@ -52,5 +54,9 @@ pub(super) fn packet(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<
     let asker = if is_response { header.destination } else { header.source };
     let transaction = hash_bytes(format!("{asker} {}", packet.id).as_bytes());
     let about = packet.name().map(|_| name).into_iter().collect();
-    Some(PacketWords { about, transaction: Some(transaction), ..PacketWords::new(label, says) })
+    Some(PacketDescription {
+        about,
+        transaction: Some(transaction),
+        ..PacketDescription::new(label, says)
+    })
 }

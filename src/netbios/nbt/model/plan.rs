@@ -6,7 +6,7 @@ use crate::nbt::{Identity, Lmhosts, NameUse, NamedService, NbtConfig, NbtProfile
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::index_type;
-use winstorm_scenario::{Changed, HostRef, WorldPlan};
+use winstorm_scenario::{HostRef, ParameterOverride, WorldPlan};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NameError, NetbiosName, ScopeId, Suffix};
 
@@ -55,7 +55,7 @@ pub struct NbtPlan {
     /// The version's profile with the scenario's overrides applied.
     pub profile: NbtProfile,
     /// The profile parameters that the scenario overrides, in file order.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ParameterOverride>,
     /// The settings that would apply if the host's registry were empty.
     pub plain: PlainNbt,
 }
@@ -104,7 +104,7 @@ pub struct PlainNbt {
 
 /// The names that a host registers in addition to the usual ones.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct MoreNames {
+pub struct AdditionalNames {
     /// The user who logs on at boot, whose name is registered with suffix `<03>`.
     pub user: Option<NetbiosName>,
     /// The names of additional services.
@@ -120,7 +120,7 @@ pub trait NbtPlanExt {
     fn nbt_of(&self, host: HostRef) -> Option<&NbtPlan>;
 
     /// Returns whether `host` can look up names through NetBT or DNS.
-    fn finds_names(&self, host: HostRef) -> bool;
+    fn can_resolve_names(&self, host: HostRef) -> bool;
 
     /// Whether a host registers its names with a server.
     fn uses_wins(&self, host: HostRef) -> bool;
@@ -153,7 +153,7 @@ impl NbtPlanExt for WorldPlan {
         self.part_of_group(host)
     }
 
-    fn finds_names(&self, host: HostRef) -> bool {
+    fn can_resolve_names(&self, host: HostRef) -> bool {
         self.nbt_of(host).is_some() || self.part_of_group::<ResolverHook>(host).is_some()
     }
 
@@ -178,7 +178,7 @@ impl NbtPlanExt for WorldPlan {
         let nbt = self.nbt_of(host);
         let domain = self.domain_name(nbt.and_then(|nbt| nbt.domain));
         let role = nbt.map(|nbt| nbt.role).unwrap_or_default();
-        let more: MoreNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
+        let more: AdditionalNames = self.parts.of().get(host.index()).cloned().unwrap_or_default();
         let plain = Identity::new(&self.hosts[host.index()].computer, domain, role)?;
         let services = nbt.iter().flat_map(|nbt| &nbt.services);
         Ok(Identity {

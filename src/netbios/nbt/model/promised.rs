@@ -27,7 +27,7 @@ pub struct LookupTarget {
 }
 
 /// A plan fact: the names that a step, workload or probe looks up.
-pub struct NamesAsked(pub Vec<LookupTarget>);
+pub struct LookedUpNames(pub Vec<LookupTarget>);
 
 /// A plan fact that assigns a name: the name, whether it is a group name, and either the host that
 /// claims it (`Ok`) or the address to which it is mapped manually (`Err`).
@@ -35,15 +35,15 @@ pub struct NamesAsked(pub Vec<LookupTarget>);
 /// Steps declare this as a fact. Services that claim names while running add it to the parts of the
 /// plan.
 #[derive(Debug)]
-pub struct Given(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
+pub struct NameAssignment(pub NetbiosName, pub bool, pub Result<HostRef, Ipv4Addr>);
 
 /// A plan part that makes a name refer to a host, at whatever address, without being in that host's
 /// name table.
 #[derive(Debug)]
-pub struct AliasOf(pub NetbiosName, pub HostRef);
+pub struct NetbiosAlias(pub NetbiosName, pub HostRef);
 
 /// A plan fact: a step deletes the record of this name or releases the name.
-pub struct GivenUp(pub NetbiosName);
+pub struct NameWithdrawal(pub NetbiosName);
 
 /// The possible holders of one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -61,29 +61,29 @@ pub struct Holders {
 
 impl Holders {
     /// Returns whether the name never has a holder.
-    pub fn is_nobody(&self) -> bool {
+    pub fn is_never_held(&self) -> bool {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
     /// Returns whether a lookup of `name` requires a live holder, which is the case for group names
     /// and domain names.
-    pub fn is_provided(&self, name: &NetbiosName) -> bool {
-        self.group || name.suffix().is_of_domain()
+    pub fn requires_live_holder(&self, name: &NetbiosName) -> bool {
+        self.group || name.suffix().is_domain_suffix()
     }
 }
 
 /// A callback that receives a name, whether it is a group name, and a possible holder: a host, or
 /// an address with the time from which it applies.
-type Tell<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)>) + 'a;
+type HolderVisitor<'a> = dyn FnMut(NetbiosName, bool, Result<HostRef, (Ipv4Addr, SimTime)>) + 'a;
 
 /// Extends [`Plan`] with the accessors of this protocol.
 pub trait NameHoldersExt {
     /// Returns every lookup target in the scenario.
-    fn names_asked(&self) -> impl Iterator<Item = &LookupTarget>;
+    fn looked_up_names(&self) -> impl Iterator<Item = &LookupTarget>;
 
     /// Returns whether any name in the scenario has a character whose encoding depends on the code
     /// page.
-    fn has_national_names(&self) -> bool;
+    fn has_non_ascii_names(&self) -> bool;
 
     /// Returns the possible holders of each of `names`.
     fn holders(&self, names: &BTreeSet<NetbiosName>) -> BTreeMap<NetbiosName, Holders>;
@@ -92,19 +92,19 @@ pub trait NameHoldersExt {
     /// is.
     fn held_names(&self) -> BTreeSet<NetbiosName>;
 
-    fn tell_holders(&self, tell: &mut Tell<'_>);
+    fn visit_holders(&self, tell: &mut HolderVisitor<'_>);
 }
 
 impl NameHoldersExt for Plan {
-    fn names_asked(&self) -> impl Iterator<Item = &LookupTarget> {
-        self.facts::<NamesAsked>().flat_map(|(_, looked_up)| &looked_up.0)
+    fn looked_up_names(&self) -> impl Iterator<Item = &LookupTarget> {
+        self.facts::<LookedUpNames>().flat_map(|(_, looked_up)| &looked_up.0)
     }
 
-    fn has_national_names(&self) -> bool {
+    fn has_non_ascii_names(&self) -> bool {
         let national = |name: &NetbiosName| !name.base().is_ascii();
-        let mut found = self.names_asked().any(|target| national(&target.name));
+        let mut found = self.looked_up_names().any(|target| national(&target.name));
         if !found {
-            self.tell_holders(&mut |name, _, _| found |= national(&name));
+            self.visit_holders(&mut |name, _, _| found |= national(&name));
         }
         found
     }
@@ -115,7 +115,7 @@ impl NameHoldersExt for Plan {
         if names.is_empty() {
             return found;
         }
-        self.tell_holders(&mut |name, group, holder| {
+        self.visit_holders(&mut |name, group, holder| {
             let Some(holders) = found.get_mut(&name) else { return };
             holders.group |= group;
             match holder {
@@ -124,10 +124,10 @@ impl NameHoldersExt for Plan {
                 Err((address, from)) => holders.addresses.push((address, from, SimTime::MAX)),
             }
         });
-        for AliasOf(name, host) in self.parts.of() {
+        for NetbiosAlias(name, host) in self.parts.of() {
             found.entry(*name).and_modify(|holders| holders.aliased.push(*host));
         }
-        for (at, GivenUp(name)) in self.facts() {
+        for (at, NameWithdrawal(name)) in self.facts() {
             // A manually assigned address is no longer expected once its record is deleted or the
             // name is released.
             let holders = found.get_mut(name).map(|holders| &mut holders.addresses);
@@ -142,13 +142,13 @@ impl NameHoldersExt for Plan {
 
     fn held_names(&self) -> BTreeSet<NetbiosName> {
         let mut all = BTreeSet::new();
-        self.tell_holders(&mut |name, _, _| {
+        self.visit_holders(&mut |name, _, _| {
             all.insert(name);
         });
         all
     }
 
-    fn tell_holders(&self, tell: &mut Tell<'_>) {
+    fn visit_holders(&self, tell: &mut HolderVisitor<'_>) {
         let booted: BTreeSet<HostRef> =
             self.facts::<Boots>().flat_map(|(_, boots)| boots.0.iter().copied()).collect();
         for (host, plan) in (0u32..).map(HostRef).zip(&self.hosts) {
@@ -161,7 +161,8 @@ impl NameHoldersExt for Plan {
             }
         }
         for file in self.by_group().filter_map(|(host, _)| self.nbt_of(host)?.lmhosts.as_ref()) {
-            for line in file.mappings().iter().filter(|line| !line.name.suffix().is_of_domain()) {
+            for line in file.mappings().iter().filter(|line| !line.name.suffix().is_domain_suffix())
+            {
                 let at = Err((line.address, SimTime::ZERO));
                 let suffixes =
                     if line.exact { &[line.name.suffix()][..] } else { &Suffix::OF_COMPUTER };
@@ -175,14 +176,14 @@ impl NameHoldersExt for Plan {
         }
         for server in self.wins_servers() {
             let Some(wins) = self.wins_of(server) else { continue };
-            let mappings = wins.statics.iter().flat_map(|one| self.names_given(server, one));
+            let mappings = wins.statics.iter().flat_map(|one| self.mapped_names(server, one));
             let files = wins.static_files.iter().flat_map(|file| self.names_in(server, file));
-            for Given(name, group, by) in mappings.chain(files) {
+            for NameAssignment(name, group, by) in mappings.chain(files) {
                 tell(name, group, by.map_err(|address| (address, SimTime::ZERO)));
             }
         }
         let by_services = self.parts.of().iter().map(|given| (SimTime::ZERO, given));
-        for (at, Given(name, group, by)) in by_services.chain(self.facts()) {
+        for (at, NameAssignment(name, group, by)) in by_services.chain(self.facts()) {
             tell(*name, *group, by.map_err(|address| (address, at)));
         }
     }

@@ -1,7 +1,7 @@
 //! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
 
 use super::lmhosts::client_lmhosts;
-use super::plan::{DomainPlan, DomainRef, MoreNames, NbtPlan, NbtPlanExt, PlainNbt};
+use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
 use super::words::{PARAMETERS, in_scope};
 use crate::nameserver::netbt_keys::{key_of, set_netbt};
 use crate::nbt::{NameUse, NamedService, NbtProfile, Role};
@@ -11,25 +11,27 @@ use std::net::Ipv4Addr;
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt;
 use winstorm_registry::services::netbt::{NetBtParameters, NetBtSettings};
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::{Setting, set_parameters};
 use winstorm_scenario::{
-    Build, Changed, HostProfile, HostRef, STAYS, SaidIn, Values, in_capitals, known_key, values,
+    HostProfile, HostRef, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin,
+    RegistryValues, known_key, netbios_uppercase, values,
 };
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{ScopeId, Suffix, WrittenName};
+use winstorm_wire::{ParsedName, ScopeId, Suffix};
 
-pub fn read_domains(build: &mut Build<'_>) {
+pub fn read_domains(build: &mut PlanBuilder<'_>) {
     for entry in build.named("domain") {
-        let netbios = in_capitals(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
+        let netbios =
+            netbios_uppercase(entry.node.or_key("name").and_then(Item::text).unwrap_or(""));
         let (name, workgroup) = (entry.key.clone(), entry.node.keys().is_on("workgroup"));
         build.plan.parts.of_mut().push(DomainPlan { name, netbios, workgroup });
     }
 }
 
 /// Resolves the domain that `node` names.
-pub fn read_domain(build: &mut Build<'_>, node: &Item) -> Option<DomainRef> {
+pub fn read_domain(build: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainRef> {
     let names = Vec::from_iter(build.plan.domains().iter().map(|domain| domain.name.clone()));
     let none = "the scenario declares none: write [domain] and below it: corp = \"CORP\"";
     build.one_of(node, "domain", &names, none).map(DomainRef)
@@ -37,7 +39,7 @@ pub fn read_domain(build: &mut Build<'_>, node: &Item) -> Option<DomainRef> {
 
 /// Gives a new host the default client of its version, unless NetBT is disabled, and records its
 /// additional names.
-pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &str) {
+pub fn new_client(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table, number: &str) {
     if table.switch("nbt") != Some(false) && build.plan.nbt_of(host).is_none() {
         let fresh = fresh_client(build.plan.group_of(host).profile, table.text("profile"));
         build.plan.set_part_of_group(host, fresh);
@@ -48,8 +50,8 @@ pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &
     let mut name = |node: &Item, suffix| {
         // An empty name has already been reported.
         let text = Some(node.text()?.replace("{n}", number)).filter(|t| !t.trim().is_empty())?;
-        let written = text.parse::<WrittenName>().map(|name| name.or(suffix));
-        written.map_err(|error| build.mistake(node.span, error.to_string())).ok()
+        let written = text.parse::<ParsedName>().map(|name| name.with_default_suffix(suffix));
+        written.map_err(|error| build.report_error(node.span, error.to_string())).ok()
     };
     let user = user.and_then(|node| name(node, Suffix::MESSENGER));
     let mut extra = Vec::new();
@@ -57,11 +59,11 @@ pub fn new_client(build: &mut Build<'_>, host: HostRef, table: &Table, number: &
         let names = table.items(key).iter().filter_map(|node| name(node, Suffix::SERVER));
         extra.extend(names.map(|name| (name, kind)));
     }
-    build.plan.parts.of_mut().push(MoreNames { user, extra });
+    build.plan.parts.of_mut().push(AdditionalNames { user, extra });
 }
 
 /// Configures the client of a host and of the other hosts in its group.
-pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
+pub fn read_client(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let own = build.plan.hosts[host.index()].address;
     let runs_wins = build.plan.own_wins(host).is_some();
     let Some(mut nbt) = build.plan.nbt_of(host).cloned() else { return };
@@ -69,7 +71,7 @@ pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
     for node in table.items("servers") {
         let Some((address, server)) = build.address_of(node) else { continue };
         if nbt.server_addresses.contains(&address) {
-            build.mistake(node.span, "this server is listed twice");
+            build.report_error(node.span, "this server is listed twice");
             continue;
         }
         if let Some(server) = server {
@@ -128,7 +130,7 @@ pub fn read_client(build: &mut Build<'_>, host: HostRef, table: &Table) {
 /// Applies the timeouts, retry counts and switches in the host's registry files to `plan`. Returns
 /// the node type and the servers that the registry sets, if any.
 pub(super) fn client_from_registry(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     host: HostRef,
     plan: &mut NbtPlan,
     table: &Table,
@@ -137,9 +139,9 @@ pub(super) fn client_from_registry(
     let registry = &said.registry;
     let key = known_key(netbt::PARAMETERS);
     let reading = NetBtSettings::read(registry);
-    build.unusable(SaidIn::Host(host), &reading.mistakes);
-    build.unread(&said, &netbt::READS);
-    let NetBtSettings { parameters, servers, scope } = reading.is;
+    build.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
+    build.warn_unread_values(&said, &netbt::READS);
+    let NetBtSettings { parameters, servers, scope } = reading.settings;
     (plan.scope, plan.registry_sets_type) = (scope, parameters.node_type.is_some());
     for name in NetBtParameters::NAMES {
         let (Some(scenario_key), Some(value)) = (key_of(name), registry.get(&key, name)) else {
@@ -147,14 +149,16 @@ pub(super) fn client_from_registry(
         };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == scenario_key) {
             let message = format!("`{scenario_key}` goes before `{name}` of the host's registry");
-            build.out.remark(Mistake::new(entry.key_span, message));
+            build.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
             if let Err(allowed) = set_netbt(&mut plan.profile, name, number) {
                 let message = format!("`{name}` is {number}");
-                let mistake = build.at_value(SaidIn::Host(host), &key, name, message);
+                let mistake =
+                    build.registry_diagnostic(RegistryOrigin::Host(host), &key, name, message);
                 build.out.add(mistake.hint(allowed));
             }
-            plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });
+            plan.changed
+                .push(ParameterOverride { key: name.to_string(), value: number.to_string() });
         }
     }
     let node_type =
@@ -164,11 +168,15 @@ pub(super) fn client_from_registry(
 
 /// Warns about values that a step writes to the registries of `hosts` and that NetBT would reject
 /// or ignore.
-pub fn check_client_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
+pub fn check_client_edit(
+    build: &mut PlanBuilder<'_>,
+    hosts: &[HostRef],
+    said: &RegistryValues<'_>,
+) {
     let (origin, written) = (said.origin, &said.registry);
     if let Some(nbt) = hosts.iter().find_map(|&host| build.plan.nbt_of(host).cloned()) {
-        build.unusable(origin, &NetBtSettings::read(written).mistakes);
-        build.unread(said, &netbt::READS);
+        build.warn_unusable_values(origin, &NetBtSettings::read(written).diagnostics);
+        build.warn_unread_values(said, &netbt::READS);
         let key = known_key(netbt::PARAMETERS);
         for name in NetBtParameters::NAMES {
             let Some(number) = written.get(&key, name).and_then(Value::as_dword) else {
@@ -177,15 +185,16 @@ pub fn check_client_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values
             let Err(allowed) = set_netbt(&mut nbt.profile.clone(), name, number) else {
                 continue;
             };
-            let remark = build.at_value(origin, &key, name, format!("`{name}` is {number}"));
-            build.out.remark(remark.hint(allowed).note(STAYS));
+            let remark =
+                build.registry_diagnostic(origin, &key, name, format!("`{name}` is {number}"));
+            build.out.warn(remark.hint(allowed).note(KEEPS_OLD_VALUE));
         }
     }
 }
 
-fn read_suffix(build: &mut Build<'_>, node: &Item) -> Option<Suffix> {
+fn read_suffix(build: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
     let text = node.text()?;
-    let suffix = Suffix::written(text);
+    let suffix = Suffix::from_hex(text);
     if suffix.is_none() {
         build.out.refuse(
             node.span,
@@ -198,7 +207,7 @@ fn read_suffix(build: &mut Build<'_>, node: &Item) -> Option<Suffix> {
 
 /// Reads the `scope` key of `table`. Returns the scope and the phrase that follows the name in a
 /// description.
-pub fn scope_of_name(build: &mut Build<'_>, table: &Table) -> (ScopeId, String) {
+pub fn scope_of_name(build: &mut PlanBuilder<'_>, table: &Table) -> (ScopeId, String) {
     let scope =
         table.get("scope").and_then(|node| build.netbios_scope(node, false)).unwrap_or_default();
     let words = in_scope(&scope);
@@ -206,15 +215,15 @@ pub fn scope_of_name(build: &mut Build<'_>, table: &Table) -> (ScopeId, String) 
 }
 
 /// Reports an error if `host` has no NetBT client.
-pub fn needs_netbt(build: &mut Build<'_>, host: HostRef, span: Span) {
+pub fn needs_netbt(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) {
     if build.plan.nbt_of(host).is_none() {
         let name = build.plan.hosts[host.index()].name.clone();
-        build.mistake(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
+        build.report_error(span, format!("host `{name}` has no NetBIOS over TCP/IP"));
     }
 }
 
 /// Resolves the hosts that `node` names, and reports an error for each that has no NetBT client.
-pub fn netbt_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
+pub fn netbt_hosts(build: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     let hosts = build.host_set(node);
     hosts.iter().for_each(|&host| needs_netbt(build, host, node.span));
     hosts
@@ -222,11 +231,11 @@ pub fn netbt_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
 
 /// Returns the hosts of a condition. The default is every client that can resolve names or, if
 /// there is none, every other host that can.
-pub fn read_askers(build: &mut Build<'_>, table: &Table) -> Vec<HostRef> {
+pub fn querying_hosts(build: &mut PlanBuilder<'_>, table: &Table) -> Vec<HostRef> {
     if let Some(node) = table.get("hosts") {
         return build.host_set(node);
     }
-    let all = build.plan.host_refs().filter(|&host| build.plan.finds_names(host));
+    let all = build.plan.host_refs().filter(|&host| build.plan.can_resolve_names(host));
     let (clients, servers): (Vec<_>, _) = all.partition(|&h| build.plan.group_of(h).are_clients);
     if clients.is_empty() { servers } else { clients }
 }

@@ -3,7 +3,7 @@
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::AskingProgram;
+use winstorm_wire::name_calls::CallerKind;
 
 /// A resolver that decides whether and when a lookup uses NetBIOS.
 ///
@@ -25,7 +25,7 @@ pub struct LookupRequest {
     /// The name to resolve.
     pub name: NetbiosName,
     /// The kind of program that asks.
-    pub program: AskingProgram,
+    pub program: CallerKind,
     /// Whether cached answers may be used; if not, the cache is flushed first.
     pub use_cache: bool,
 }

@@ -4,46 +4,46 @@
 //! network neither lost nor delayed a packet during the claim, and the host that should have
 //! responded was running throughout.
 
-use super::NbtNews;
+use super::NbtProtocolEvent;
 use super::plan::NbtPlanExt;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, NbtClient, Registrar};
-use crate::wins::model::WinsNews;
-use crate::wins::model::now::{serving, waiting};
+use crate::wins::model::WinsProtocolEvent;
+use crate::wins::model::now::{current_host, queue_length};
 use crate::wins::model::plan::WinsPlanExt;
 use crate::wins::{Observation, RequestKind};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_scenario::{NamedRule, Referee, Refereed, RuleBook};
-use winstorm_sim::{Happening, HostId, Life, What};
+use winstorm_scenario::{Invariant, InvariantChecker, InvariantContext, InvariantSet};
+use winstorm_sim::{HostEvent, HostEventKind, HostId, HostState};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// RFC 1002 5.1.1.5.
-const UNIQUE_ON_SUBNET: NamedRule = NamedRule {
+const UNIQUE_ON_SUBNET: Invariant = Invariant {
     name: "unique-on-subnet",
-    says: "no host wins a name by broadcast that a neighbour holds",
+    description: "no host wins a name by broadcast that a neighbour holds",
 };
 /// Q155501.
-const SERVERS_FIRST: NamedRule = NamedRule {
+const SERVERS_FIRST: Invariant = Invariant {
     name: "servers-first",
-    says: "no H-node starts with broadcasts while one of its WINS servers would answer",
+    description: "no H-node starts with broadcasts while one of its WINS servers would answer",
 };
 /// RFC 1002 5.1.2.1.
-const GRANTED_ONLY: NamedRule = NamedRule {
+const GRANTED_ONLY: Invariant = Invariant {
     name: "granted-only",
-    says: "no host uses a name that its WINS server has denied it",
+    description: "no host uses a name that its WINS server has denied it",
 };
 
-pub(super) static BOOKS: &[RuleBook] = &[RuleBook {
-    rules: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[InvariantSet {
+    invariants: &[UNIQUE_ON_SUBNET, SERVERS_FIRST, GRANTED_ONLY],
     apply_to: |plan| plan.has_nbt(),
-    referee: || Box::<ClaimReferee>::default(),
+    new_checker: || Box::<ClaimChecker>::default(),
 }];
 
 #[derive(Default)]
-struct ClaimReferee {
+struct ClaimChecker {
     /// The claims in progress, by name and claimant.
     claims: BTreeMap<NetbiosName, BTreeMap<HostId, OpenClaim>>,
     /// The time since which each host has held each name. Released names are not removed.
@@ -60,35 +60,41 @@ struct OpenClaim {
     mishaps: u64,
     /// The servers that have received a request for the name since the claim began, and whether
     /// each has granted it.
-    heard_by: BTreeMap<HostId, bool>,
+    received_by: BTreeMap<HostId, bool>,
 }
 
-impl Referee for ClaimReferee {
-    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
-        let &Happening { at, host, what } = happening;
-        match (what, what.news()) {
-            (What::Up | What::Paused(_) | What::Moved | What::QueueFull, _)
-            | (_, Some(WinsNews::Up)) => {
+impl InvariantChecker for ClaimChecker {
+    fn on_event(&mut self, happening: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = happening;
+        match (what, what.protocol_event()) {
+            (
+                HostEventKind::Up
+                | HostEventKind::Paused(_)
+                | HostEventKind::Moved
+                | HostEventKind::QueueFull,
+                _,
+            )
+            | (_, Some(WinsProtocolEvent::Up)) => {
                 self.steady_since.insert(host, at);
             }
-            (What::Down(_), _) => _ = self.first_claims.remove(&host),
-            (_, Some(WinsNews::Observed(seen))) => self.at_server(host, seen),
+            (HostEventKind::Down(_), _) => _ = self.first_claims.remove(&host),
+            (_, Some(WinsProtocolEvent::Observed(seen))) => self.at_server(host, seen),
             _ => {}
         }
-        let Some(&NbtNews::Name(name, state)) = what.news() else { return };
+        let Some(&NbtProtocolEvent::Name(name, state)) = what.protocol_event() else { return };
         let Some(nbt) = run.world.host(host).nbt() else { return };
         let claims = self.claims.entry(name).or_default();
         match (state, claims.remove(&host)) {
-            (NameState::Registering, _) if is_judged(name, nbt) => {
-                let mishaps = run.world.net.mishaps();
-                claims.insert(host, OpenClaim { began: at, mishaps, heard_by: BTreeMap::new() });
+            (NameState::Registering, _) if is_checked(name, nbt) => {
+                let mishaps = run.world.net.disturbance_count();
+                claims.insert(host, OpenClaim { began: at, mishaps, received_by: BTreeMap::new() });
                 self.first_claims.entry(host).or_insert(at);
             }
             (NameState::Registered { by }, Some(claim)) => {
                 let won = WonClaim { at, host, name, nbt, claim };
-                if let Some((rule, though)) = self.objection(&won, by, run) {
+                if let Some((rule, though)) = self.violation(&won, by, run) {
                     let what = format!("{} holds {name}{though}", run.name_of(host));
-                    (run.broken)(rule, at, what);
+                    (run.report_violation)(rule, at, what);
                 }
                 self.holders.entry(name).or_default().insert(host, at);
             }
@@ -99,7 +105,7 @@ impl Referee for ClaimReferee {
 
 /// Returns whether the invariants apply to `name`. Master browser names are excluded, because
 /// elections decide them.
-fn is_judged(name: NetbiosName, nbt: &NbtClient) -> bool {
+fn is_checked(name: NetbiosName, nbt: &NbtClient) -> bool {
     name.suffix() != Suffix::LOCAL_MASTER
         && name.as_bytes()[0] != b'*'
         && nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique)
@@ -113,7 +119,7 @@ struct WonClaim<'a> {
     claim: OpenClaim,
 }
 
-impl ClaimReferee {
+impl ClaimChecker {
     fn at_server(&mut self, server: HostId, seen: &Observation) {
         let (name, is_yes) = match *seen {
             Observation::Answered { request: RequestKind::Query, .. } => return,
@@ -124,27 +130,29 @@ impl ClaimReferee {
             _ => return,
         };
         for claim in self.claims.get_mut(&name).into_iter().flat_map(BTreeMap::values_mut) {
-            *claim.heard_by.entry(server).or_default() |= is_yes;
+            *claim.received_by.entry(server).or_default() |= is_yes;
         }
     }
 
     /// Returns the invariant that a successful claim violates, with the end of a sentence that
     /// explains why.
-    fn objection(
+    fn violation(
         &self,
         won: &WonClaim<'_>,
         by: Registrar,
-        run: &Refereed<'_>,
-    ) -> Option<(NamedRule, String)> {
+        run: &InvariantContext<'_>,
+    ) -> Option<(Invariant, String)> {
         if let Registrar::Wins(server) = by {
-            let server =
-                host_of(server, run).filter(|one| won.claim.heard_by.get(one) == Some(&false))?;
+            let server = host_of(server, run)
+                .filter(|one| won.claim.received_by.get(one) == Some(&false))?;
             return Some((
                 GRANTED_ONLY,
                 format!(", which {} has not given it", run.name_of(server)),
             ));
         }
-        if run.world.net.mishaps() != won.claim.mishaps || !self.was_there(won.host, won, run) {
+        if run.world.net.disturbance_count() != won.claim.mishaps
+            || !self.was_available(won.host, won, run)
+        {
             return None;
         }
         if let Some(rival) = self.rival(won, run) {
@@ -158,16 +166,18 @@ impl ClaimReferee {
     }
 
     /// Returns whether `host` was running throughout a claim and is reachable from the claimant.
-    fn was_there(&self, host: HostId, won: &WonClaim<'_>, run: &Refereed<'_>) -> bool {
+    fn was_available(&self, host: HostId, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> bool {
         let [from, to] = [won.host, host].map(|one| run.world.adapters(one).next());
-        run.world.host(host).life() == Life::On
+        run.world.host(host).state() == HostState::On
             && self.steady_since.get(&host).is_some_and(|&since| since <= won.claim.began)
-            && from.zip(to).is_some_and(|(from, to)| run.world.net.connects(from.0, to.0, won.at))
+            && from
+                .zip(to)
+                .is_some_and(|(from, to)| run.world.net.can_deliver(from.0, to.0, won.at))
     }
 
     /// Returns a neighbour that held the name throughout the claim. P-nodes are excluded, because
     /// they ignore broadcasts.
-    fn rival(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
+    fn rival(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
         let defends = |nbt: &NbtClient| {
             nbt.holds_on(&won.name, Some(0))
                 && nbt.node_type() != NodeType::P
@@ -177,7 +187,7 @@ impl ClaimReferee {
         earlier.map(|held| *held.0).filter(|&other| other != won.host).find(|&other| {
             run.world.host(other).subnet() == run.world.host(won.host).subnet()
                 && run.world.host(other).nbt().is_some_and(defends)
-                && self.was_there(other, won, run)
+                && self.was_available(other, won, run)
         })
     }
 
@@ -185,7 +195,7 @@ impl ClaimReferee {
     ///
     /// Only a host's first claims are checked, because later ones may fall into the pause after all
     /// servers failed to respond.
-    fn idle_server(&self, won: &WonClaim<'_>, run: &Refereed<'_>) -> Option<HostId> {
+    fn idle_server(&self, won: &WonClaim<'_>, run: &InvariantContext<'_>) -> Option<HostId> {
         let must_ask = won.nbt.node_type() == NodeType::H
             && !won.nbt.config().profile.claims_on_subnet_too
             && self.first_claims.get(&won.host) == Some(&won.claim.began);
@@ -195,15 +205,15 @@ impl ClaimReferee {
             // The server's host answers for its own names without involving the server.
             let is_its_own = host.nbt().is_some_and(|nbt| nbt.holds_on(&won.name, None));
             host.wins().is_some_and(|wins| !wins.core().profile.pause_until_replicated)
-                && waiting(host) == 0.0
+                && queue_length(host) == 0.0
                 && !is_its_own
-                && !won.claim.heard_by.contains_key(&server)
-                && self.was_there(server, won, run)
+                && !won.claim.received_by.contains_key(&server)
+                && self.was_available(server, won, run)
         })
     }
 }
 
 /// Returns the host that currently runs the server with this address.
-fn host_of(server: Ipv4Addr, run: &Refereed<'_>) -> Option<HostId> {
-    Some(serving(run.plan.server_at(server)?, run.plan, run.world))
+fn host_of(server: Ipv4Addr, run: &InvariantContext<'_>) -> Option<HostId> {
+    Some(current_host(run.plan.server_at(server)?, run.plan, run.world))
 }

@@ -1,24 +1,24 @@
 //! The state tables of a NetBT client, as `nbtstat -n` and `nbtstat -c` show them, and the client's
 //! lane on the report page.
 
-use super::NbtNews;
+use super::NbtProtocolEvent;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, Registrar};
-use winstorm_scenario::Glance;
-use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateHead, StateTables};
-use winstorm_sim::What;
+use winstorm_scenario::HostView;
+use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_sim::HostEventKind;
 
-const NAMES: StateHead = ("names held", &["name", "kind", "state"]);
-const SERVERS: StateHead = ("name servers in use", &["server"]);
-const CACHE: StateHead = ("names cached", &["name", "address", "expires"]);
+const NAMES: StateTableHeader = ("names held", &["name", "kind", "state"]);
+const SERVERS: StateTableHeader = ("name servers in use", &["server"]);
+const CACHE: StateTableHeader = ("names cached", &["name", "address", "expires"]);
 
-pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
+pub(super) fn state(glance: &HostView<'_>, out: &mut StateTables) {
     let Some(nbt) = glance.host().nbt() else { return };
     for own in nbt.owned_names() {
         let state = match own.state {
             NameState::Registering => "being registered".into(),
             NameState::Registered { by: Registrar::Wins(server) } => {
-                format!("registered with {}", glance.who(server))
+                format!("registered with {}", glance.describe_address(server))
             }
             NameState::Registered { by: Registrar::Broadcast } => "registered by broadcast".into(),
             NameState::Conflict => "in conflict".into(),
@@ -29,27 +29,33 @@ pub(super) fn state(glance: &Glance<'_>, out: &mut StateTables) {
             &[&own.name, &if own.kind == NameUse::Group { "group" } else { "unique" }, &state],
         );
     }
-    nbt.current_server().into_iter().for_each(|server| out.row(SERVERS, &[&glance.who(server)]));
+    nbt.current_server()
+        .into_iter()
+        .for_each(|server| out.row(SERVERS, &[&glance.describe_address(server)]));
     for (name, address, expires) in nbt.cached().filter(|cached| cached.2 > glance.at) {
-        out.row(CACHE, &[&name, &address, &glance.when_at(expires)]);
+        out.row(CACHE, &[&name, &address, &glance.describe_time(expires)]);
     }
 }
 
-pub(super) fn lane(what: &What<'_>, glance: &Glance<'_>, out: &mut dyn LaneMarker) {
-    match what.news() {
-        Some(&NbtNews::ServerSwitched { to, .. }) => {
+pub(super) fn lane(what: &HostEventKind<'_>, glance: &HostView<'_>, out: &mut dyn LaneMarker) {
+    match what.protocol_event() {
+        Some(&NbtProtocolEvent::ServerSwitched { to, .. }) => {
             let is_away =
                 glance.host().nbt().is_some_and(|nbt| nbt.server_list().first() != Some(&to));
-            out.host_is(
+            out.set_host_state(
                 "server",
-                is_away
-                    .then(|| (LaneTone::FailedOver, format!("failed over to {}", glance.who(to)))),
+                is_away.then(|| {
+                    (
+                        LaneTone::FailedOver,
+                        format!("failed over to {}", glance.describe_address(to)),
+                    )
+                }),
             );
         }
-        Some(NbtNews::Name(..)) => {
+        Some(NbtProtocolEvent::Name(..)) => {
             let mut names = glance.host().nbt().into_iter().flat_map(|nbt| nbt.owned_names());
             let lost = names.find(|own| own.state == NameState::Conflict);
-            out.host_is(
+            out.set_host_state(
                 "names",
                 lost.map(|own| (LaneTone::Troubled, format!("{} in conflict", own.name))),
             );

@@ -3,41 +3,43 @@
 use super::controllers::{DEMOTE, PROMOTE};
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
-use super::promised::{Given, GivenUp};
+use super::promised::{NameAssignment, NameWithdrawal};
 use super::reading::{needs_netbt, netbt_hosts, scope_of_name};
 use super::words::NAME_SCOPE;
 use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
 use crate::nbt::{NameUse, NbtInput};
-use crate::wins::model::explain::describe_named;
+use crate::wins::model::explain::name_of_address;
 use crate::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Spec, key, must, spec};
-use winstorm_scenario::{Build, HostRef, Plan, Step, Word, away, table_word, word};
+use winstorm_scenario::grammar::{Spec, key, required_key, spec};
+use winstorm_scenario::{
+    HostRef, Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
+};
 use winstorm_sim::World;
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NbFlags, NodeType, PORT, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A header that announces one question but has nothing after it.
-const NO_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
+const TRUNCATED_PACKET: &[u8] = &[0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
 
 /// The NetBT steps, most frequently used first.
-pub static STEPS: &[Word<Step>] = &[
-    table_word(
+pub static STEPS: &[Keyword<Step>] = &[
+    table_keyword(
         key("malformed_packet", Table(&MALFORMED), "Sends what is no packet to port 137."),
         "A scanner, a broken driver or a curious student sends rubbish to the name service port.",
         |build, table| {
             let host = table.get("host").and_then(|n| build.host(n));
             let to = table.get("to").and_then(|n| build.address_of(n));
             let (host, (to, _)) = (host?, to?);
-            let says = format!("{} sends {to} what is no packet", build.words().host(host));
-            Some(Step::at_each(&[host], says, away, move |host, stage| {
-                stage.world.send_datagram(host.id(), to, PORT, NO_PACKET, stage.sched);
+            let says = format!("{} sends {to} what is no packet", build.describer().host(host));
+            Some(Step::at_each(&[host], says, unavailable_reason, move |host, stage| {
+                stage.world.send_datagram(host.id(), to, PORT, TRUNCATED_PACKET, stage.sched);
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("register", Table(&REGISTER), "A service registers a name."),
         "A program is started that wants to be found under a name of its own, such as a database or a fax service.",
         |build, table| {
@@ -45,16 +47,16 @@ pub static STEPS: &[Word<Step>] = &[
             let name: NetbiosName = table.text("name")?.parse().ok()?;
             let group = table.is_on("group");
             let what = if group { "group " } else { "" };
-            let says = format!("{} registers {what}{name}", build.words().host(host));
+            let says = format!("{} registers {what}{name}", build.describer().host(host));
             let kind = if group { NameUse::Group } else { NameUse::Unique };
-            let step = Step::at_each(&[host], says, mute, move |host, stage| {
+            let step = Step::at_each(&[host], says, netbios_unavailable, move |host, stage| {
                 let input = NbtInput::AddName { name, kind };
-                stage.world.ask(host.id(), input, stage.sched);
+                stage.world.send_netbt_input(host.id(), input, stage.sched);
             });
-            Some(step.tells(Given(name, group, Ok(host))))
+            Some(step.with_fact(NameAssignment(name, group, Ok(host))))
         },
     ),
-    table_word(
+    table_keyword(
         key("release", Table(&RELEASE), "A service gives a name up."),
         "The program ends, and its name is free for others.",
         |build, table| {
@@ -65,14 +67,15 @@ pub static STEPS: &[Word<Step>] = &[
                 nbt.is_some_and(|nbt| nbt.owned_names().any(|own| own.name == name))
             };
             let why = move |host, world: &World| {
-                mute(host, world).or((!owns(world)).then_some("does not have the name"))
+                netbios_unavailable(host, world)
+                    .or((!owns(world)).then_some("does not have the name"))
             };
-            let says = format!("{} gives {name} up", build.words().host(host));
+            let says = format!("{} gives {name} up", build.describer().host(host));
             let step = Step::at_each(&[host], says, why, move |host, stage| {
-                stage.world.ask(host.id(), NbtInput::RemoveName { name }, stage.sched);
+                stage.world.send_netbt_input(host.id(), NbtInput::RemoveName { name }, stage.sched);
             });
-            let step = step.takes_away(move |world| !owns(world));
-            build.idle_if(move |build| {
+            let step = step.with_removal_check(move |world| !owns(world));
+            build.warn_no_effect_if(move |build| {
                 let who = build.plan.name_of(host);
                 let message = format!("this step does nothing: `{who}` never holds {name}");
                 let hint = "add a step that registers the name there, or release another";
@@ -81,54 +84,54 @@ pub static STEPS: &[Word<Step>] = &[
             Some(step)
         },
     ),
-    table_word(
+    table_keyword(
         key("claim", Table(&CLAIM), CLAIM_DOC),
         "A printer, a Samba server or a test tool talks to the WINS server by itself: it says once that a name is \
          its own, and does not wait for the answer.",
         claim,
     ),
-    word(
+    keyword(
         key("release_refresh", Hosts, "nbtstat -RR: all names are released and registered again."),
         "An administrator has repaired the WINS server and types `nbtstat -RR` at a machine that is missing there.",
         |build, entry| {
             let hosts = netbt_hosts(build, &entry.node);
-            let who = build.words().hosts(&hosts);
+            let who = build.describer().hosts(&hosts);
             let says = format!("{who} release and register all their names");
             let why = |host: HostRef, world: &World| {
                 let profile = world.host(host.id()).nbt().map(|nbt| &nbt.config().profile);
                 let is_too_old = profile.is_some_and(|profile| profile.release_refresh.is_none());
-                mute(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
+                netbios_unavailable(host, world).or(is_too_old.then_some("has no nbtstat -RR"))
             };
             Some(Step::at_each(&hosts, says, why, |host, stage| {
-                stage.world.ask(host.id(), NbtInput::ReleaseRefresh, stage.sched);
+                stage.world.send_netbt_input(host.id(), NbtInput::ReleaseRefresh, stage.sched);
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("log_on", Table(&LOG_ON), "A user logs on."),
         "Somebody sits down and types name and password: messages for the user now go to this machine.",
         |build, table| {
             let host = client(build, table)?;
             let user = NetbiosName::new(table.text("user")?, Suffix::MESSENGER).ok()?;
-            let says = format!("{user} logs on at {}", build.words().host(host));
-            let step = Step::at_each(&[host], says, mute, move |host, stage| {
-                stage.world.ask(host.id(), NbtInput::LogOn { user }, stage.sched);
+            let says = format!("{user} logs on at {}", build.describer().host(host));
+            let step = Step::at_each(&[host], says, netbios_unavailable, move |host, stage| {
+                stage.world.send_netbt_input(host.id(), NbtInput::LogOn { user }, stage.sched);
             });
-            Some(step.tells(Given(user, false, Ok(host))))
+            Some(step.with_fact(NameAssignment(user, false, Ok(host))))
         },
     ),
-    word(
+    keyword(
         key("log_off", Hosts, "Whoever is logged on there logs off."),
         "The user goes home, and the name that messages went to is free for another machine.",
         |build, entry| {
             let hosts = netbt_hosts(build, &entry.node);
-            let says = format!("users log off at {}", build.words().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, mute, |host, stage| {
-                stage.world.ask(host.id(), NbtInput::LogOff, stage.sched);
+            let says = format!("users log off at {}", build.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, netbios_unavailable, |host, stage| {
+                stage.world.send_netbt_input(host.id(), NbtInput::LogOff, stage.sched);
             }))
         },
     ),
-    word(
+    keyword(
         key(
             "reload_cache",
             Hosts,
@@ -137,19 +140,20 @@ pub static STEPS: &[Word<Step>] = &[
         "A machine remembers an old address, or started while the server with its LMHOSTS file was away.",
         |build, entry| {
             let hosts = netbt_hosts(build, &entry.node);
-            let says = format!("the name cache is loaded anew at {}", build.words().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, mute, |host, stage| {
-                stage.world.ask(host.id(), NbtInput::Reload, stage.sched);
+            let says =
+                format!("the name cache is loaded anew at {}", build.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, netbios_unavailable, |host, stage| {
+                stage.world.send_netbt_input(host.id(), NbtInput::Reload, stage.sched);
             }))
         },
     ),
     LOOKUP,
-    table_word(
+    table_keyword(
         key("set_wins_servers", Table(&SET_SERVERS), "Other WINS servers are typed in at hosts."),
         "Somebody walks to the machines with fixed addresses, which no DHCP option reaches.",
         set_servers,
     ),
-    word(
+    keyword(
         key("netbios_off", Hosts, "NetBIOS over TCP/IP is switched off by hand."),
         "Somebody chooses \"Disable NetBIOS over TCP/IP\", or a hardening script does.",
         |build, entry| {
@@ -158,10 +162,10 @@ pub static STEPS: &[Word<Step>] = &[
             {
                 let message =
                     format!("`{}` has WINS, which needs NetBIOS", build.plan.name_of(server));
-                build.mistake(entry.node.span, message);
+                build.report_error(entry.node.span, message);
             }
-            let says = format!("NetBIOS is switched off at {}", build.words().hosts(&hosts));
-            Some(Step::at_each(&hosts, says, away, |host, stage| {
+            let says = format!("NetBIOS is switched off at {}", build.describer().hosts(&hosts));
+            Some(Step::at_each(&hosts, says, unavailable_reason, |host, stage| {
                 stage.world.switch_netbios_off(host.id(), stage.sched);
             }))
         },
@@ -174,38 +178,45 @@ const CLAIM_DOC: &str = "Sends a bare registration or release, as other software
 
 static MALFORMED: Spec = spec(
     "a malformed packet",
-    &[must("host", Ref("host"), "Who sends it."), must("to", HostOrAddress, "To whom.")],
+    &[
+        required_key("host", Ref("host"), "Who sends it."),
+        required_key("to", HostOrAddress, "To whom."),
+    ],
 );
 static REGISTER: Spec = spec(
     "a registration",
     &[
-        must("host", Ref("host"), "Where."),
-        must("name", Name, "The name."),
+        required_key("host", Ref("host"), "Where."),
+        required_key("name", Name, "The name."),
         key("group", Switch, "Whether it is a group name. Default false."),
     ],
 );
 static CLAIM: Spec = spec(
     "a bare claim",
     &[
-        must("host", Ref("host"), "Who sends it."),
-        must("server", HostOrAddress, "Whom to."),
-        must("name", Name, "The name."),
+        required_key("host", Ref("host"), "Who sends it."),
+        required_key("server", HostOrAddress, "Whom to."),
+        required_key("name", Name, "The name."),
         NAME_SCOPE,
-        key("kind", Word(&["unique", "group", "multihomed"]), "Default unique."),
+        key("kind", Keyword(&["unique", "group", "multihomed"]), "Default unique."),
         key("address", HostOrAddress, "The address claimed. Default: the sender's."),
         key("release", Switch, "Whether the name is given up instead. Default false."),
     ],
 );
-static RELEASE: Spec =
-    spec("a release", &[must("host", Ref("host"), "Where."), must("name", Name, "The name.")]);
-static LOG_ON: Spec =
-    spec("a logon", &[must("host", Ref("host"), "Where."), must("user", BareName, "Who.")]);
+static RELEASE: Spec = spec(
+    "a release",
+    &[required_key("host", Ref("host"), "Where."), required_key("name", Name, "The name.")],
+);
+static LOG_ON: Spec = spec(
+    "a logon",
+    &[required_key("host", Ref("host"), "Where."), required_key("user", BareName, "Who.")],
+);
 
 static SET_SERVERS: Spec = spec(
     "a change of WINS servers",
     &[
-        must("hosts", Hosts, "Where."),
-        must(
+        required_key("hosts", Hosts, "Where."),
+        required_key(
             "servers",
             List(&HostOrAddress),
             "The primary first; [] for none, or those of its lease.",
@@ -213,18 +224,19 @@ static SET_SERVERS: Spec = spec(
     ],
 );
 
-fn set_servers(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn set_servers(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let hosts = netbt_hosts(build, table.get("hosts")?);
     let servers: std::sync::Arc<[_]> = build.addresses_of(table.get("servers")?.items()).into();
-    let which = if servers.is_empty() { "none".into() } else { build.words().addresses(&servers) };
-    let says = format!("WINS servers of {}: {which}", build.words().hosts(&hosts));
-    Some(Step::at_each(&hosts, says, away, move |host, stage| {
+    let which =
+        if servers.is_empty() { "none".into() } else { build.describer().addresses(&servers) };
+    let says = format!("WINS servers of {}: {which}", build.describer().hosts(&hosts));
+    Some(Step::at_each(&hosts, says, unavailable_reason, move |host, stage| {
         stage.world.set_wins_servers(host.id(), &servers, stage.sched);
     }))
 }
 
 /// Resolves the host of a step, and reports an error if it has no NetBT client.
-fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
+fn client(build: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
     let node = table.get("host")?;
     let host = build.host(node)?;
     needs_netbt(build, host, node.span);
@@ -232,23 +244,23 @@ fn client(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
 }
 
 /// Returns the reason why `host` cannot send NetBIOS packets, or `None` if it can.
-pub fn mute(host: HostRef, world: &World) -> Option<&'static str> {
+pub fn netbios_unavailable(host: HostRef, world: &World) -> Option<&'static str> {
     let is_mute = world.host(host.id()).nbt().is_none();
-    away(host, world).or(is_mute.then_some("has no NetBIOS"))
+    unavailable_reason(host, world).or(is_mute.then_some("has no NetBIOS"))
 }
 
 /// Returns whether `host` may hold `name`, with any suffix, at some time during the run.
 fn may_hold(plan: &Plan, host: HostRef, name: &NetbiosName) -> bool {
     let Ok(own) = plan.identity(host) else { return true };
     let extra = own.extra.iter().map(|(name, _)| *name);
-    let later = plan.facts::<Given>().filter(|(_, named)| named.2 == Ok(host));
+    let later = plan.facts::<NameAssignment>().filter(|(_, named)| named.2 == Ok(host));
     let given = own.user.into_iter().chain(extra).chain(later.map(|(_, named)| named.0));
     let is_browsers = name.base().first().is_none_or(|byte| !byte.is_ascii_graphic());
     is_browsers || given.chain([own.computer, own.domain]).any(|held| held.base() == name.base())
 }
 
 /// Builds a step that sends a single registration or release packet.
-fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn claim(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let host = table.get("host").and_then(|n| build.host(n));
     let server = table.get("server").and_then(|n| build.address_of(n));
     let address = match table.get("address") {
@@ -260,12 +272,12 @@ fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let kind = table.text("kind").unwrap_or("unique").to_string();
     let (is_group, release) = (kind == "group", table.is_on("release"));
     let (scope, in_scope) = scope_of_name(build, table);
-    let words = build.words();
+    let words = build.describer();
     let (who, to, whose) =
-        (words.host(host), describe_named(&words, server), describe_named(&words, address));
+        (words.host(host), name_of_address(&words, server), name_of_address(&words, address));
     let what = if release { "gives up" } else { "claims" };
     let says = format!("{who} {what} {name}{in_scope} ({kind}) at {to} for {whose}");
-    let step = Step::at_each(&[host], says, away, move |host, stage| {
+    let step = Step::at_each(&[host], says, unavailable_reason, move |host, stage| {
         let claim = Claim {
             id: stage.step_number() as u16,
             name: &name,
@@ -284,7 +296,7 @@ fn claim(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         stage.world.send_datagram(host.id(), server, PORT, &bytes, stage.sched);
     });
     Some(match release {
-        true => step.tells(GivenUp(name)),
-        false => step.tells(Given(name, is_group, Err(address))),
+        true => step.with_fact(NameWithdrawal(name)),
+        false => step.with_fact(NameAssignment(name, is_group, Err(address))),
     })
 }

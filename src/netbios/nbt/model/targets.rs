@@ -3,36 +3,40 @@
 use super::promised::{Holders, LookupTarget, NameHoldersExt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use winstorm_scenario::diagnose::{Mistake, nearest};
+use winstorm_scenario::diagnose::{Diagnostic, nearest};
 use winstorm_scenario::document::{Item, Span};
-use winstorm_scenario::{Build, HostRef};
+use winstorm_scenario::{HostRef, PlanBuilder};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// A reference to a name in the scenario file, recorded while the file is read.
 #[derive(Debug)]
-struct Sought {
+struct NameReference {
     name: NetbiosName,
     span: Span,
     /// Whether the name is looked up, as opposed to only having its holders checked.
-    is_asked: bool,
+    is_looked_up: bool,
 }
 
 /// Resolves `text` to lookup targets. The text is either a NetBIOS name such as `CORP#1C`, or
 /// selects hosts and then stands for their server names.
-pub fn lookup_targets(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+pub fn lookup_targets(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
     let targets = targets_of(build, text, span);
     for target in targets.iter().filter(|target| target.resource.is_none()) {
-        build.plan.parts.of_mut().push(Sought { name: target.name, span, is_asked: true });
+        build.plan.parts.of_mut().push(NameReference {
+            name: target.name,
+            span,
+            is_looked_up: true,
+        });
     }
     targets
 }
 
 /// Resolves `node` to a single name whose holders are checked but which is not looked up.
-pub fn held_name(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
+pub fn held_name(build: &mut PlanBuilder<'_>, node: &Item) -> Option<NetbiosName> {
     let targets = targets_of(build, node.text()?, node.span);
     let target = only_one(build, targets, node.span)?;
     if target.resource.is_none() {
-        let wanted = Sought { name: target.name, span: node.span, is_asked: false };
+        let wanted = NameReference { name: target.name, span: node.span, is_looked_up: false };
         build.plan.parts.of_mut().push(wanted);
     }
     Some(target.name)
@@ -40,32 +44,35 @@ pub fn held_name(build: &mut Build<'_>, node: &Item) -> Option<NetbiosName> {
 
 /// Warns about names that are never held. Such a name is usually a typo and makes every expectation
 /// about it vacuous.
-pub fn names_of_nobody(build: &mut Build<'_>) {
+pub fn warn_unheld_names(build: &mut PlanBuilder<'_>) {
     let (mut asked, mut counted) = (BTreeMap::new(), BTreeMap::new());
-    for Sought { name, span, is_asked } in std::mem::take(build.plan.parts.of_mut()) {
+    for NameReference { name, span, is_looked_up: is_asked } in
+        std::mem::take(build.plan.parts.of_mut())
+    {
         let places = if is_asked { &mut asked } else { &mut counted };
         places.entry(name).or_insert(span);
     }
     let holders = build.plan.holders(&counted.keys().copied().collect());
-    for (name, _) in holders.into_iter().filter(|(_, who)| who.is_nobody()) {
-        let near = like(&name, &build.plan.held_names());
-        let message = format!("nobody in this scenario ever holds `{}`", written(&name));
-        let remark = Mistake::new(counted[&name], message).suggest(near.as_deref());
-        build.out.remark(remark.note("how many hold it cannot be judged"));
+    for (name, _) in holders.into_iter().filter(|(_, who)| who.is_never_held()) {
+        let near = nearest_held_name(&name, &build.plan.held_names());
+        let message = format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
+        let remark = Diagnostic::new(counted[&name], message).suggest(near.as_deref());
+        build.out.warn(remark.note("how many hold it cannot be judged"));
     }
     let names: BTreeSet<NetbiosName> = asked.keys().copied().collect();
     let holders = build.plan.holders(&names);
-    groups_of_nobody(build, &holders, &asked);
-    let nobodys = holders.into_iter().filter(|(_, who)| who.is_nobody());
+    warn_groups_without_hosts(build, &holders, &asked);
+    let nobodys = holders.into_iter().filter(|(_, who)| who.is_never_held());
     let in_order = BTreeSet::from_iter(nobodys.map(|(name, _)| (asked[&name], name)));
     let held = if in_order.is_empty() { BTreeSet::new() } else { build.plan.held_names() };
     // Adjacent names in a list that have no near match share one warning.
     let mut lists: Vec<(Span, Vec<NetbiosName>)> = Vec::new();
     for (span, name) in in_order {
-        if let Some(near) = like(&name, &held) {
-            let message = format!("nobody in this scenario ever holds `{}`", written(&name));
-            let remark = Mistake::new(span, message).suggest(Some(&near));
-            build.out.remark(remark.note("every look-up of it fails"));
+        if let Some(near) = nearest_held_name(&name, &held) {
+            let message =
+                format!("nobody in this scenario ever holds `{}`", scenario_syntax(&name));
+            let remark = Diagnostic::new(span, message).suggest(Some(&near));
+            build.out.warn(remark.note("every look-up of it fails"));
             continue;
         }
         match lists.last_mut() {
@@ -81,17 +88,21 @@ pub fn names_of_nobody(build: &mut Build<'_>) {
         // Include the names in the message, so that it is not mistaken for the warning about
         // another list.
         let what = match &names[..] {
-            [one] => format!("`{}`", written(one)),
-            [one, other] => format!("`{}` or `{}`", written(one), written(other)),
+            [one] => format!("`{}`", scenario_syntax(one)),
+            [one, other] => format!("`{}` or `{}`", scenario_syntax(one), scenario_syntax(other)),
             [one, .., last] => {
                 let count = names.len();
-                format!("any of the {count} names `{}` to `{}`", written(one), written(last))
+                format!(
+                    "any of the {count} names `{}` to `{}`",
+                    scenario_syntax(one),
+                    scenario_syntax(last)
+                )
             }
             [] => continue,
         };
         let message = format!("nobody in this scenario ever holds {what}");
-        let remark = Mistake::new(span, message).note(format!("every look-up of {it} fails"));
-        build.out.remark(match first.suffix() {
+        let remark = Diagnostic::new(span, message).note(format!("every look-up of {it} fails"));
+        build.out.warn(match first.suffix() {
             Suffix::DOMAIN_CONTROLLERS => {
                 remark.hint("a host with `nbt.role = \"pdc\"` or `\"bdc\"` holds it for its domain")
             }
@@ -104,32 +115,34 @@ pub fn names_of_nobody(build: &mut Build<'_>) {
 }
 
 /// Warns about groups whose only members are manually added addresses that belong to no host.
-fn groups_of_nobody(
-    build: &mut Build<'_>,
+fn warn_groups_without_hosts(
+    build: &mut PlanBuilder<'_>,
     holders: &BTreeMap<NetbiosName, Holders>,
     asked: &BTreeMap<NetbiosName, Span>,
 ) {
     for (name, who) in holders {
-        let lives = |address: &Ipv4Addr| build.plan.hosts.iter().any(|host| host.has(*address));
-        let given = !who.is_nobody() && who.hosts.is_empty();
-        if who.is_provided(name)
+        let lives =
+            |address: &Ipv4Addr| build.plan.hosts.iter().any(|host| host.has_address(*address));
+        let given = !who.is_never_held() && who.hosts.is_empty();
+        if who.requires_live_holder(name)
             && given
             && !who.addresses.iter().any(|(address, ..)| lives(address))
         {
-            let message = format!("no host of this scenario is a member of `{}`", written(name));
-            let mistake = Mistake::new(asked[name], message);
-            build.out.remark(mistake.note("it has members by hand, and every look-up of it fails"));
+            let message =
+                format!("no host of this scenario is a member of `{}`", scenario_syntax(name));
+            let mistake = Diagnostic::new(asked[name], message);
+            build.out.warn(mistake.note("it has members by hand, and every look-up of it fails"));
         }
     }
 }
 
-fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
+fn targets_of(build: &mut PlanBuilder<'_>, text: &str, span: Span) -> Vec<LookupTarget> {
     // Text with a suffix is a NetBIOS name, not a host.
     if text.contains(['#', '<']) {
         return match text.parse::<NetbiosName>() {
             Ok(name) => vec![target_of(build, name)],
             Err(error) => {
-                build.mistake(span, error.to_string());
+                build.report_error(span, error.to_string());
                 Vec::new()
             }
         };
@@ -141,7 +154,7 @@ fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget
     }
     if !build.means_hosts(text) {
         let near = nearest(text, build.hosts_by_name.keys().map(String::as_str));
-        let mistake = Mistake::new(span, format!("no host is called `{text}`")).suggest(near);
+        let mistake = Diagnostic::new(span, format!("no host is called `{text}`")).suggest(near);
         let note = format!(
             "for a name that is no host's, write its suffix too: \"{}#20\"",
             text.to_uppercase()
@@ -161,20 +174,24 @@ fn targets_of(build: &mut Build<'_>, text: &str, span: Span) -> Vec<LookupTarget
 }
 
 /// Resolves `node` to exactly one lookup target.
-pub fn lookup_target(build: &mut Build<'_>, node: &Item) -> Option<LookupTarget> {
+pub fn lookup_target(build: &mut PlanBuilder<'_>, node: &Item) -> Option<LookupTarget> {
     let targets = lookup_targets(build, node.text()?, node.span);
     only_one(build, targets, node.span)
 }
 
-fn only_one(build: &mut Build<'_>, targets: Vec<LookupTarget>, span: Span) -> Option<LookupTarget> {
+fn only_one(
+    build: &mut PlanBuilder<'_>,
+    targets: Vec<LookupTarget>,
+    span: Span,
+) -> Option<LookupTarget> {
     if targets.len() > 1 {
-        build.mistake(span, "one name is wanted here, not several");
+        build.report_error(span, "one name is wanted here, not several");
     }
     targets.into_iter().next()
 }
 
-fn target_of(build: &Build<'_>, name: NetbiosName) -> LookupTarget {
-    let unique = !name.suffix().is_of_domain();
+fn target_of(build: &PlanBuilder<'_>, name: NetbiosName) -> LookupTarget {
+    let unique = !name.suffix().is_domain_suffix();
     let host = build.hosts_by_computer.get(&name.text()).copied().filter(|_| unique);
     let resource =
         if unique && host.is_none() { build.plan.virtual_server_named(&name) } else { None };
@@ -182,17 +199,17 @@ fn target_of(build: &Build<'_>, name: NetbiosName) -> LookupTarget {
 }
 
 /// Returns the held name of which `name` is most likely a misspelling.
-fn like(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
+fn nearest_held_name(name: &NetbiosName, held: &BTreeSet<NetbiosName>) -> Option<String> {
     // Domain suffixes each have a distinct purpose, so they match only names with the same suffix.
-    let is_special = |name: &NetbiosName| name.suffix().is_of_domain();
+    let is_special = |name: &NetbiosName| name.suffix().is_domain_suffix();
     let is_alike = |other: &&NetbiosName| {
         other.suffix() == name.suffix() || !is_special(other) && !is_special(name)
     };
-    let alike: Vec<String> = held.iter().filter(is_alike).map(written).collect();
-    nearest(&written(name), alike.iter().map(String::as_str)).map(String::from)
+    let alike: Vec<String> = held.iter().filter(is_alike).map(scenario_syntax).collect();
+    nearest(&scenario_syntax(name), alike.iter().map(String::as_str)).map(String::from)
 }
 
 /// Formats a NetBIOS name in scenario file syntax.
-fn written(name: &NetbiosName) -> String {
+fn scenario_syntax(name: &NetbiosName) -> String {
     format!("{}#{:02X}", name.text(), name.suffix().0)
 }

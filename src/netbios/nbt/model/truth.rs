@@ -31,7 +31,7 @@ use winstorm_sim::{HostId, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The ground truth against which lookups are classified.
-pub(super) struct NameTruth {
+pub(super) struct NameGroundTruth {
     plan: Arc<Plan>,
     /// The looked-up names that belong to no computer, or to one that never runs, in sorted order
     /// and with their possible holders.
@@ -42,25 +42,26 @@ pub(super) struct NameTruth {
     past: BTreeMap<u32, Vec<Ipv4Addr>>,
 }
 
-impl NameTruth {
-    pub(super) fn new(plan: &Arc<Plan>) -> NameTruth {
+impl NameGroundTruth {
+    pub(super) fn new(plan: &Arc<Plan>) -> NameGroundTruth {
         let may_never_run = |target: &LookupTarget| {
             target.host.is_some_and(|h| plan.hosts[h.index()].boot == Boot::Off)
         };
         let (machines, others): (Vec<&LookupTarget>, Vec<&LookupTarget>) =
-            plan.names_asked().partition(|target| is_one_machines(target));
+            plan.looked_up_names().partition(|target| names_single_host(target));
         let machines: BTreeSet<NetbiosName> =
             machines.into_iter().filter(|t| may_never_run(t)).map(|target| target.name).collect();
         let others = others.into_iter().map(|target| target.name);
         let names: BTreeSet<NetbiosName> = others.chain(machines.iter().copied()).collect();
         let held = plan.holders(&names).into_iter();
-        let named = held.filter(|(name, by)| !machines.contains(name) || by.is_nobody()).collect();
+        let named =
+            held.filter(|(name, by)| !machines.contains(name) || by.is_never_held()).collect();
         let address = plan.hosts.iter().map(|host| host.address).collect();
-        NameTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
+        NameGroundTruth { plan: plan.clone(), named, address, past: BTreeMap::new() }
     }
 
     /// Records the new address of `host`.
-    pub(super) fn has(&mut self, host: HostRef, address: Ipv4Addr) {
+    pub(super) fn set_address(&mut self, host: HostRef, address: Ipv4Addr) {
         let old = std::mem::replace(&mut self.address[host.index()], address);
         if old != address && !old.is_unspecified() {
             self.past.entry(host.0).or_default().push(old);
@@ -70,7 +71,7 @@ impl NameTruth {
     /// Returns a numeric ID for a target. Hosts are numbered first, then Network Name resources;
     /// all other names count down from `u32::MAX`.
     pub(super) fn number(&self, target: &LookupTarget) -> u32 {
-        if let Some(place) = self.place(&target.name) {
+        if let Some(place) = self.index_of(&target.name) {
             return u32::MAX - place as u32;
         }
         let resource = target.resource.map(|it| self.plan.virtual_servers()[it.index()].id);
@@ -79,13 +80,13 @@ impl NameTruth {
     }
 
     /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.
-    fn place(&self, name: &NetbiosName) -> Option<usize> {
+    fn index_of(&self, name: &NetbiosName) -> Option<usize> {
         self.named.binary_search_by(|(own, _)| own.cmp(name)).ok()
     }
 }
 
 /// The details of a completed lookup that are needed to classify it.
-struct Inquiry<'a> {
+struct LookupFacts<'a> {
     name: &'a NetbiosName,
     found: &'a [Ipv4Addr],
     /// The address in `found` that the client uses.
@@ -98,12 +99,12 @@ struct Inquiry<'a> {
 }
 
 /// Returns whether the target is the name of a single host.
-fn is_one_machines(target: &LookupTarget) -> bool {
+fn names_single_host(target: &LookupTarget) -> bool {
     target.resource.is_some()
         || target.host.is_some() && Suffix::OF_COMPUTER.contains(&target.name.suffix())
 }
 
-impl NameTruth {
+impl NameGroundTruth {
     /// Classifies a lookup that returned the addresses `found`.
     pub(super) fn classify(
         &self,
@@ -113,11 +114,19 @@ impl NameTruth {
         now: SimTime,
         world: &World,
     ) -> LookupResult {
-        let used = self.used(client, found, now, world);
-        if !is_one_machines(target) || self.place(&target.name).is_some() {
+        let used = self.selected_address(client, found, now, world);
+        if !names_single_host(target) || self.index_of(&target.name).is_some() {
             let subnet = world.host(HostId(client.0)).subnet();
             let name = &target.name;
-            return self.of_name(&Inquiry { name, found, used, client, subnet, now, world });
+            return self.classify_other_name(&LookupFacts {
+                name,
+                found,
+                used,
+                client,
+                subnet,
+                now,
+                world,
+            });
         }
         let (is_up, address) = match (target.host, target.resource) {
             (Some(host), _) => {
@@ -135,9 +144,11 @@ impl NameTruth {
             (Some(host), _) => {
                 let own = world.adapters(HostId(host.0)).any(|(.., own)| own == used);
                 own && !is_in_other_scope(client, host, world)
-                    && is_best_way(client, host, used, now, world)
+                    && is_best_address(client, host, used, now, world)
             }
-            (None, Some(address)) => used == address || is_beside(used, address, world),
+            (None, Some(address)) => {
+                used == address || is_sibling_virtual_address(used, address, world)
+            }
             (None, None) => false,
         };
         match (is_up, used) {
@@ -154,7 +165,7 @@ impl NameTruth {
     }
 
     /// Returns the address in `found` that the client's version would use.
-    fn used(
+    fn selected_address(
         &self,
         client: HostRef,
         found: &[Ipv4Addr],
@@ -175,16 +186,17 @@ impl NameTruth {
     }
 
     /// Classifies the lookup of a name that does not belong to a computer.
-    fn of_name(&self, asked: &Inquiry<'_>) -> LookupResult {
+    fn classify_other_name(&self, asked: &LookupFacts<'_>) -> LookupResult {
         let nobody = Holders::default();
-        let holders = self.place(asked.name).map_or(&nobody, |place| &self.named[place].1);
-        let provided = holders.is_provided(asked.name);
+        let holders = self.index_of(asked.name).map_or(&nobody, |place| &self.named[place].1);
+        let provided = holders.requires_live_holder(asked.name);
         // A client that wants any member of a group tries every address in the list.
         let tried = if provided { asked.found } else { asked.used.as_slice() };
         if tried.iter().any(|&address| leads_to_holder(holders, address, asked)) {
             return LookupResult::Right;
         }
-        let expected = provided || holders.is_nobody() || self.somebody_holds(holders, asked);
+        let expected =
+            provided || holders.is_never_held() || self.is_currently_held(holders, asked);
         let had = |address: &Ipv4Addr| {
             let past = |host: &HostRef| self.past.get(&host.0).is_some_and(|p| p.contains(address));
             let own =
@@ -206,7 +218,7 @@ impl NameTruth {
     }
 
     /// Returns whether the name currently has a holder that is relevant to the client's scope.
-    fn somebody_holds(&self, holders: &Holders, asked: &Inquiry<'_>) -> bool {
+    fn is_currently_held(&self, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
         let scope = asked.world.host(asked.client.id()).netbios_scope();
         let shares_scope = |host: HostRef| match asked.world.host(host.id()).nbt() {
             Some(nbt) => nbt.config().scope == scope,
@@ -231,7 +243,7 @@ impl NameTruth {
 ///
 /// The answer for a normal group is the broadcast address (Q130232), which reaches the members on
 /// the client's own subnet.
-fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) -> bool {
+fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &LookupFacts<'_>) -> bool {
     let is_deaf = |host| is_in_other_scope(asked.client, host, asked.world);
     if address.is_broadcast() {
         let near = |host: HostRef| asked.world.host(HostId(host.0)).subnet() == asked.subnet;
@@ -243,16 +255,19 @@ fn leads_to_holder(holders: &Holders, address: Ipv4Addr, asked: &Inquiry<'_>) ->
     match host_at(address, asked.world) {
         Some(host) if is_deaf(host) => false,
         Some(host) if holds(host, holders, asked) => {
-            is_best_way(asked.client, host, address, asked.now, asked.world)
+            is_best_address(asked.client, host, address, asked.now, asked.world)
         }
-        Some(host) => is_given(holders, address, asked.now) && is_up(host, asked.world),
-        None => !holders.is_provided(asked.name) && is_given(holders, address, asked.now),
+        Some(host) => is_manually_assigned(holders, address, asked.now) && is_up(host, asked.world),
+        None => {
+            !holders.requires_live_holder(asked.name)
+                && is_manually_assigned(holders, address, asked.now)
+        }
     }
 }
 
 /// Returns whether the name is manually assigned to `address` at `now`. Manual assignments do not
 /// count for a unique name that hosts claim themselves.
-fn is_given(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
+fn is_manually_assigned(holders: &Holders, address: Ipv4Addr, now: SimTime) -> bool {
     let mut given = holders.addresses.iter();
     (holders.group || holders.hosts.is_empty())
         && given.any(|&(own, from, until)| own == address && from <= now && now < until)
@@ -267,13 +282,13 @@ fn is_in_other_scope(client: HostRef, host: HostRef, world: &World) -> bool {
 /// Returns whether `client` can currently reach `address` from any of its adapters.
 pub(super) fn connects(client: HostRef, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
     world.net.interface_at(address).is_some_and(|there| {
-        world.adapters(HostId(client.0)).any(|(from, ..)| world.net.connects(from, there, now))
+        world.adapters(HostId(client.0)).any(|(from, ..)| world.net.can_deliver(from, there, now))
     })
 }
 
 /// Returns whether `address` is as good as any other address of `host`: either the client can reach
 /// it, or the client can reach none of the others.
-fn is_best_way(
+fn is_best_address(
     client: HostRef,
     host: HostRef,
     address: Ipv4Addr,
@@ -285,9 +300,9 @@ fn is_best_way(
         || connects(client, address, now, world)
 }
 
-/// Returns whether `used` is another virtual address of the host that currently has the cluster
+/// Returns whether `selected_address` is another virtual address of the host that currently has the cluster
 /// address `address`. A network name may have several addresses.
-fn is_beside(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
+fn is_sibling_virtual_address(used: Ipv4Addr, address: Ipv4Addr, world: &World) -> bool {
     let holder = |address| {
         let interface = world.net.interface_at(address)?;
         Some(HostId(world.net.interface(interface).2.0))
@@ -306,7 +321,7 @@ fn is_up(host: HostRef, world: &World) -> bool {
 
 /// Returns whether `host` is running and has the name, whether in its name table, as an alias, or
 /// only nominally because NetBIOS is switched off.
-fn holds(host: HostRef, holders: &Holders, asked: &Inquiry<'_>) -> bool {
+fn holds(host: HostRef, holders: &Holders, asked: &LookupFacts<'_>) -> bool {
     let live = asked.world.host(host.id());
     let Some(nbt) = live.nbt().filter(|_| !holders.aliased.contains(&host)) else {
         return live.is_up() && !live.address().is_unspecified() && holders.hosts.contains(&host);

@@ -1,93 +1,101 @@
 //! The NetBT oracle, which tracks who holds each name, whether the servers know it, and the outcome
 //! of each lookup.
 
-use super::NbtNews;
-use super::holders::HoldersOfNames;
-use super::measures::WaitIsOver;
+use super::NbtProtocolEvent;
+use super::holders::UniqueNameHolders;
+use super::measures::RegistrationWaitEnded;
 use super::promised::LookupTarget;
-use super::truth::NameTruth;
+use super::truth::NameGroundTruth;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::nbt::{NameState, NameUse, NbtClient};
 use crate::wins::model::now::wins_at;
 use crate::wins::model::plan::WinsPlanExt;
-use crate::wins::model::{NameKnown, WinsNews};
+use crate::wins::model::{NameKnown, WinsProtocolEvent};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
 use winstorm_scenario::metrics::lookups::Lookup;
-use winstorm_scenario::{Audience, Ended, HostRef, Plan, Witness};
-use winstorm_sim::{Happening, What, World};
+use winstorm_scenario::{CompletedLookup, HostRef, Oracle, OracleSink, Plan};
+use winstorm_sim::{HostEvent, HostEventKind, World};
 use winstorm_wire::{NetbiosName, Suffix};
 
-pub(super) struct NbtWitness {
+pub(super) struct NbtOracle {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
-    pub(super) held: HoldersOfNames,
+    pub(super) held: UniqueNameHolders,
     /// The names that were last reported as unknown to every server.
     unknown: BTreeSet<NetbiosName>,
-    truth: NameTruth,
+    truth: NameGroundTruth,
     /// The outstanding lookups, by host and request number.
     asked: BTreeMap<(HostRef, u32), LookupTarget>,
 }
 
-pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
-    Some(Box::new(NbtWitness {
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
+    Some(Box::new(NbtOracle {
         plan: plan.clone(),
         servers: plan.wins_servers().collect(),
-        held: HoldersOfNames::default(),
+        held: UniqueNameHolders::default(),
         unknown: BTreeSet::new(),
-        truth: NameTruth::new(plan),
+        truth: NameGroundTruth::new(plan),
         asked: BTreeMap::new(),
     }))
 }
 
-impl Witness for NbtWitness {
-    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
+impl Oracle for NbtOracle {
+    fn on_event(&mut self, happening: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let host = HostRef(happening.host.0);
-        if let Some(news) = happening.what.news() {
-            return self.told(happening.at, host, news, world, out);
+        if let Some(news) = happening.kind.protocol_event() {
+            return self.on_event(happening.at, host, news, world, out);
         }
-        match (happening.what, happening.what.news()) {
-            (What::Up | What::Moved, _) => {
-                self.truth.has(host, world.host(host.id()).address());
-                self.held.names_of(host).iter().for_each(|name| self.look_at(name, world, out));
+        match (happening.kind, happening.kind.protocol_event()) {
+            (HostEventKind::Up | HostEventKind::Moved, _) => {
+                self.truth.set_address(host, world.host(host.id()).address());
+                self.held
+                    .names_of(host)
+                    .iter()
+                    .for_each(|name| self.update_known(name, world, out));
             }
-            (What::Down(_), _) => {
+            (HostEventKind::Down(_), _) => {
                 self.asked.extract_if((host, 0)..=(host, u32::MAX), |_, _| true).for_each(drop);
                 for name in self.held.names_of(host) {
-                    self.held.let_go(host, name);
-                    self.look_at(&name, world, out);
+                    self.held.release(host, name);
+                    self.update_known(&name, world, out);
                 }
             }
             // A new record, as most replicas are, cannot make a known name unknown.
-            (_, Some(WinsNews::Record { name, is_new }))
+            (_, Some(WinsProtocolEvent::Record { name, is_new }))
                 if !is_new || name.suffix() == Suffix::SERVER && self.unknown.contains(name) =>
             {
-                self.look_at(name, world, out)
+                self.update_known(name, world, out)
             }
-            (_, Some(WinsNews::Up | WinsNews::Down)) => {
+            (_, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)) => {
                 Vec::from_iter(self.held.names())
                     .iter()
-                    .for_each(|name| self.look_at(name, world, out));
+                    .for_each(|name| self.update_known(name, world, out));
             }
             _ => {}
         }
     }
 
-    fn end(&mut self, _: SimTime, world: &World, out: &mut dyn Audience) -> Vec<ExpectationResult> {
+    fn end(
+        &mut self,
+        _: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
         for host in (0..self.plan.hosts.len() as u32).map(HostRef) {
             if world.host(host.id()).nbt().is_some_and(lacks_a_name) {
-                out.tell(host, What::told(&WaitIsOver));
+                out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
             }
         }
         Vec::new()
     }
 
-    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
-        Some(match happening.what.news()? {
-            NbtNews::Name(name, state) => {
+    fn cause(&self, happening: &HostEvent<'_>, host: &str) -> Option<String> {
+        Some(match happening.kind.protocol_event()? {
+            NbtProtocolEvent::Name(name, state) => {
                 let is = match state {
                     NameState::Registering => "is being registered",
                     NameState::Registered { .. } => "is registered",
@@ -96,58 +104,70 @@ impl Witness for NbtWitness {
                 };
                 format!("{name} {is} by {host}")
             }
-            NbtNews::HasServer(true) => format!("{host} is given a server"),
-            NbtNews::HasServer(false) => format!("{host} has no server any more"),
-            NbtNews::ServerSwitched { to, .. } => format!("{host} turns to the server {to}"),
-            NbtNews::Asks(..) | NbtNews::Resolved { .. } => return None,
+            NbtProtocolEvent::HasServer(true) => format!("{host} is given a server"),
+            NbtProtocolEvent::HasServer(false) => format!("{host} has no server any more"),
+            NbtProtocolEvent::ServerSwitched { to, .. } => {
+                format!("{host} turns to the server {to}")
+            }
+            NbtProtocolEvent::LookupStarted(..) | NbtProtocolEvent::Resolved { .. } => return None,
         })
     }
 }
 
-impl NbtWitness {
-    fn told(
+impl NbtOracle {
+    fn on_event(
         &mut self,
         at: SimTime,
         host: HostRef,
-        news: &NbtNews,
+        news: &NbtProtocolEvent,
         world: &World,
-        out: &mut dyn Audience,
+        out: &mut dyn OracleSink,
     ) {
         match *news {
-            NbtNews::Asks(request, target) => _ = self.asked.insert((host, request), target),
-            NbtNews::Resolved { request, started, addresses: (first, end), way } => {
+            NbtProtocolEvent::LookupStarted(request, target) => {
+                _ = self.asked.insert((host, request), target)
+            }
+            NbtProtocolEvent::Resolved { request, started, addresses: (first, end), way } => {
                 let Some(asked) = self.asked.remove(&(host, request)) else { return };
-                let found = &world.happenings.addresses[first as usize..end as usize];
+                let found = &world.events.addresses[first as usize..end as usize];
                 let answer = self.truth.classify(host, &asked, found, at, world);
                 let (site, target) = (world.host(host.id()).subnet().0, self.truth.number(&asked));
                 let lookup = Lookup { client: host.0, site, target, started, ended: at, answer };
-                out.looked_up(&Ended { lookup, name: asked.name, found, way });
+                out.lookup_completed(&CompletedLookup {
+                    lookup,
+                    name: asked.name,
+                    found,
+                    method: way,
+                });
                 let who = &self.plan.hosts[host.index()].name;
-                out.came_of(request, &|| Some(found_in_words(who, found)));
+                out.request_completed(request, &|| Some(describe_found(who, found)));
             }
-            NbtNews::Name(name, NameState::Registered { .. }) => {
+            NbtProtocolEvent::Name(name, NameState::Registered { .. }) => {
                 let Some(nbt) = world.host(host.id()).nbt() else { return };
                 if nbt.owned_names().any(|own| own.name == name && own.kind == NameUse::Unique) {
                     self.held.hold(host, name);
-                    self.look_at(&name, world, out);
+                    self.update_known(&name, world, out);
                 }
                 if !lacks_a_name(nbt) {
-                    out.tell(host, What::told(&WaitIsOver));
+                    out.emit(host, HostEventKind::from_protocol_event(&RegistrationWaitEnded));
                 }
             }
-            NbtNews::Name(name, NameState::Conflict | NameState::Released) => {
+            NbtProtocolEvent::Name(name, NameState::Conflict | NameState::Released) => {
                 // Another adapter may still have it.
                 if world.host(host.id()).nbt().is_some_and(|nbt| nbt.holds_on(&name, None)) {
                     return;
                 }
-                self.held.let_go(host, name);
-                self.look_at(&name, world, out);
+                self.held.release(host, name);
+                self.update_known(&name, world, out);
             }
-            NbtNews::Name(_, NameState::Registering) => {}
-            NbtNews::HasServer(_) => {
-                self.held.names_of(host).iter().for_each(|name| self.look_at(name, world, out));
+            NbtProtocolEvent::Name(_, NameState::Registering) => {}
+            NbtProtocolEvent::HasServer(_) => {
+                self.held
+                    .names_of(host)
+                    .iter()
+                    .for_each(|name| self.update_known(name, world, out));
             }
-            NbtNews::ServerSwitched { from, .. } => out.detected(&|hit| {
+            NbtProtocolEvent::ServerSwitched { from, .. } => out.detected(&|hit| {
                 let server = self.plan.server_on(hit).map(|one| self.plan.server_address(one));
                 world.host(hit.id()).address() == from || server == Some(from)
             }),
@@ -156,7 +176,7 @@ impl NbtWitness {
 
     /// Emits an event when there is a change in whether any running server knows a live host's
     /// `<20>` name. See [`winstorm_scenario::metrics::losses`].
-    fn look_at(&mut self, name: &NetbiosName, world: &World, out: &mut dyn Audience) {
+    fn update_known(&mut self, name: &NetbiosName, world: &World, out: &mut dyn OracleSink) {
         let (Suffix::SERVER, Some(&first)) = (name.suffix(), self.servers.first()) else { return };
         let holder = self.held.of(name).iter().copied().find(|host| {
             // Check the live client instead of the plan, because a lease may have supplied its
@@ -174,7 +194,7 @@ impl NbtWitness {
         });
         let is_news = if known { self.unknown.remove(name) } else { self.unknown.insert(*name) };
         if is_news {
-            out.tell(first, What::told(&NameKnown(*name, known)));
+            out.emit(first, HostEventKind::from_protocol_event(&NameKnown(*name, known)));
         }
     }
 }
@@ -184,7 +204,7 @@ fn lacks_a_name(nbt: &NbtClient) -> bool {
 }
 
 /// Describes the result of a lookup by `host`.
-fn found_in_words(host: &str, found: &[Ipv4Addr]) -> String {
+fn describe_found(host: &str, found: &[Ipv4Addr]) -> String {
     match found {
         [] => format!("{host} does not find it"),
         [first] => format!("{host} finds {first}"),

@@ -1,13 +1,13 @@
 //! The scenario keys and values that configure a NetBT client.
 
-use crate::nbt::{NamedService, NbtMistake, NbtProfile, Role};
+use crate::nbt::{NamedService, NbtInjectedBug, NbtProfile, Role};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{EnumKind, Parameters, parameters, words};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
-words! { NbtMistake {
+words! { NbtInjectedBug {
     "no-defence" => NoDefence,
     "no-secondary" => NoSecondary,
     "ignores-refusal" => IgnoresRefusal,
@@ -127,16 +127,17 @@ pub static CLIENT: Spec = Spec {
 pub static DOMAIN: Spec = spec(
     "a domain",
     &[
-        must("name", BareName, "Its NetBIOS name."),
+        required_key("name", BareName, "Its NetBIOS name."),
         key("workgroup", Switch, "Whether it is a workgroup. Default false."),
     ],
 );
 
 /// The key that selects the hosts of a lookup condition.
-pub const WHO_ASKS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
+pub const QUERYING_HOSTS: Key = key("hosts", Hosts, "Who asks. Default: every client.");
 
 /// The key for the name that a step, probe or condition refers to.
-pub const ASKED_NAME: Key = must("name", Text, "A host, or a NetBIOS name with its suffix.");
+pub const QUERIED_NAME: Key =
+    required_key("name", Text, "A host, or a NetBIOS name with its suffix.");
 
 /// The key for the NetBIOS scope of a name.
 pub const NAME_SCOPE: Key = key("scope", Text, "The NetBIOS scope of the name. Default: none.");

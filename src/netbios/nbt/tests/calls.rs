@@ -5,7 +5,7 @@ use super::*;
 use winstorm_wire::name_calls::{FoundDomainMaster, NameCall, NameReply};
 use winstorm_wire::name_service::{NameFlags, NodeStatistics, NodeStatusName};
 
-const WINS: [(Ipv4Addr, Does); 1] = [(PRIMARY, Does::Grants(DAYS_6))];
+const WINS: [(Ipv4Addr, ServerBehavior); 1] = [(PRIMARY, ServerBehavior::Grants(DAYS_6))];
 
 fn master() -> NetbiosName {
     name("CORP#1D")
@@ -30,11 +30,11 @@ impl Rig {
     }
 
     /// Makes a neighbour answer the last request as a server with the given behaviour would.
-    fn neighbour(&mut self, does: Does) {
+    fn neighbour(&mut self, does: ServerBehavior) {
         let (last, none) = (*self.sent.last().expect("a request"), ScopeId::none());
         let entry = NbEntry { flags: NbFlags::new(false, NodeType::B), address: OTHER };
         self.datagram(OTHER, false, |to| match does {
-            Does::Refuses => compose::registration_response(
+            ServerBehavior::Refuses => compose::registration_response(
                 last.id,
                 Rcode::Active,
                 &last.name,
@@ -60,7 +60,7 @@ impl Rig {
 fn the_subnet_decides_about_1d_and_a_refused_claim_can_be_made_again() {
     let mut rig = Rig::bare(NbtProfile::xp(), NodeType::H, &WINS);
     rig.claim_master(0);
-    rig.neighbour(Does::Refuses);
+    rig.neighbour(ServerBehavior::Refuses);
     assert_eq!(rig.replies(), [(0, NameReply::Refused { name: master(), adapter: 0, by: OTHER })]);
     assert_eq!(rig.state(master()), None);
     rig.sent.clear();
@@ -81,7 +81,7 @@ fn each_adapter_has_a_1d_name_of_its_own() {
     rig.input(NbtInput::Boot);
     rig.claim_master(1);
     rig.claim_master(0);
-    rig.neighbour(Does::Refuses);
+    rig.neighbour(ServerBehavior::Refuses);
     rig.run(at(9000));
     assert_eq!(rig.replies()[1..], [(3000, NameReply::Held { name: master(), adapter: 1 })]);
     rig.sent.clear();
@@ -111,7 +111,7 @@ fn the_master_is_never_taken_from_the_cache() {
         let mut rig = Rig::bare(NbtProfile::w2k(), NodeType::B, &[]);
         for request in 0..2 {
             rig.call(NameCall::Resolve { request, name, adapter: 0 });
-            rig.neighbour(Does::Knows(OTHER));
+            rig.neighbour(ServerBehavior::Knows(OTHER));
             assert_eq!(rig.told.len(), 1, "programs hear nothing of it");
             let found = NameReply::Resolved {
                 request,
@@ -128,7 +128,8 @@ fn the_master_is_never_taken_from_the_cache() {
 
 #[test]
 fn domain_masters_are_those_that_wins_names_and_that_answer() {
-    let mut rig = Rig::bare(NbtProfile::w2k(), NodeType::M, &[(PRIMARY, Does::Knows(OTHER))]);
+    let mut rig =
+        Rig::bare(NbtProfile::w2k(), NodeType::M, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
     rig.call(NameCall::DomainMasters { request: 1 });
     rig.run(at(5000));
     assert_eq!(rig.replies(), [(4500, NameReply::DomainMasters { request: 1, masters: vec![] })]);

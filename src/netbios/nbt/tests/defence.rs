@@ -3,7 +3,7 @@
 use super::*;
 
 fn rig(profile: NbtProfile) -> Rig {
-    let mut rig = Rig::new(profile, NodeType::H, &[(PRIMARY, Does::Grants(DAYS_6))]);
+    let mut rig = Rig::new(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Grants(DAYS_6))]);
     rig.input(NbtInput::Boot);
     rig.run(at(10_000));
     rig.sent.clear();
@@ -58,7 +58,7 @@ fn each_state_answers_as_the_table_says() {
     let index = rig.client.find(&name("DESK-1")).unwrap();
     rig.client.lose_name(index, 4319, OTHER, &mut Outbox::default());
     assert_eq!(reactions(&mut rig, "DESK-1", false), [None, None, NO]);
-    rig.set(PRIMARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Nothing);
     rig.input(NbtInput::AddName { name: name("NEW"), kind: NameUse::Unique });
     assert_eq!(reactions(&mut rig, "NEW", false), [None, None, NO]);
 }

@@ -15,11 +15,11 @@ fn load(texts: &[&str]) -> (Lmhosts, Vec<String>) {
     let (table, flaws) = Lmhosts::load(&open("0").expect("a file"), open);
     (
         table,
-        flaws.iter().map(|flaw| format!("{}:{}: {}", flaw.file, flaw.line, flaw.what)).collect(),
+        flaws.iter().map(|flaw| format!("{}:{}: {}", flaw.file, flaw.line, flaw.message)).collect(),
     )
 }
 
-fn client(texts: &[&str], node_type: NodeType, wins: Does) -> Rig {
+fn client(texts: &[&str], node_type: NodeType, wins: ServerBehavior) -> Rig {
     let mut rig = Rig::bare(NbtProfile::w2k(), node_type, &[(PRIMARY, wins)]);
     Arc::make_mut(&mut rig.client.config).lmhosts = Some(Arc::new(load(texts).0));
     rig.input(NbtInput::Reload);
@@ -32,19 +32,19 @@ fn the_file_comes_last_for_every_node_type_and_its_first_line_counts() {
     for (node_type, takes) in
         [(NodeType::B, 2250), (NodeType::P, 4500), (NodeType::M, 6750), (NodeType::H, 6750)]
     {
-        let mut rig = client(&file, node_type, Does::Nothing);
-        assert_eq!(rig.resolve(name("FILES")), (takes, Some(OTHER), Answered::Lmhosts));
-        assert_eq!(rig.resolve(name("FILES")), (0, Some(OTHER), Answered::Cache));
+        let mut rig = client(&file, node_type, ServerBehavior::Nothing);
+        assert_eq!(rig.resolve(name("FILES")), (takes, Some(OTHER), AnswerSource::Lmhosts));
+        assert_eq!(rig.resolve(name("FILES")), (0, Some(OTHER), AnswerSource::Cache));
     }
     assert_eq!(
-        client(&file, NodeType::H, Does::Knows(THIRD)).resolve(name("FILES")).1,
+        client(&file, NodeType::H, ServerBehavior::Knows(THIRD)).resolve(name("FILES")).1,
         Some(THIRD)
     );
 }
 
 #[test]
 fn a_preloaded_line_stands_for_three_names_and_goes_before_wins() {
-    let mut rig = client(&["10.0.0.9 FILES #PRE"], NodeType::H, Does::Knows(THIRD));
+    let mut rig = client(&["10.0.0.9 FILES #PRE"], NodeType::H, ServerBehavior::Knows(THIRD));
     let found =
         ["FILES#00", "FILES#03", "FILES#20", "FILES#1F"].map(|text| rig.resolve(name(text)).1);
     assert_eq!(found, [OTHER, OTHER, OTHER, THIRD].map(Some));
@@ -55,13 +55,14 @@ fn silent_servers_are_waited_for_until_the_time_is_up() {
     let include = |n| format!("10.0.5.{n} S{n} #PRE\n#INCLUDE \\\\S{n}\\public\\1\n");
     for (servers, takes, found) in [(1, 4500, Some(OTHER)), (3, 12_000, None)] {
         let text = (1..=servers).map(include).collect::<String>() + "10.0.0.9 FILES";
-        let mut rig = client(&[&text, "10.0.0.3 FILES #PRE"], NodeType::P, Does::Grants(DAYS_6));
-        assert_eq!(rig.resolve(name("FILES")), (takes, found, Answered::Lmhosts));
+        let mut rig =
+            client(&[&text, "10.0.0.3 FILES #PRE"], NodeType::P, ServerBehavior::Grants(DAYS_6));
+        assert_eq!(rig.resolve(name("FILES")), (takes, found, AnswerSource::Lmhosts));
     }
 }
 
 #[test]
-fn flaws_name_file_and_line() {
+fn errors_name_file_and_line() {
     let cases: [(&[&str], &str); 7] = [
         (&["#INCLUDE 0"], "0:1: the includes loop: `0` includes `0`"),
         (
@@ -104,7 +105,7 @@ fn room_for_preloads_is_counted_across_includes() {
         "10.0.0.9 A #PRE\n#INCLUDE 1\n10.0.0.9 C #PRE\n10.0.0.9 D #PRE",
         "10.0.0.9 X\n10.0.0.9 B #PRE",
     ];
-    let mut rig = client(&files, NodeType::H, Does::Knows(THIRD));
+    let mut rig = client(&files, NodeType::H, ServerBehavior::Knows(THIRD));
     Arc::make_mut(&mut rig.client.config).profile.preloads_max = 3;
     assert_eq!(
         ["B", "C", "D"].map(|text| rig.resolve(name(text)).1),
@@ -114,7 +115,7 @@ fn room_for_preloads_is_counted_across_includes() {
 
 proptest! {
     #[test]
-    fn whatever_the_files_say_a_look_up_ends_once(
+    fn a_lookup_ends_exactly_once_for_any_files(
         files in prop::collection::vec(prop::collection::vec(prop::sample::select(vec![
             "10.0.5.1 S #PRE", "10.0.0.9 FILES", "10.0.0.3 FILES #MH", "#INCLUDE 1", "#INCLUDE 2",
             r"#INCLUDE \\S\a\2", "#BEGIN_ALTERNATE", "#END_ALTERNATE", "\"",
@@ -122,7 +123,7 @@ proptest! {
         stops_at in 0u64..9000,
     ) {
         let texts = Vec::from_iter(files.iter().map(|lines| lines.join("\n")));
-        let mut rig = client(&[&texts[0], &texts[1], &texts[2]], NodeType::B, Does::Nothing);
+        let mut rig = client(&[&texts[0], &texts[1], &texts[2]], NodeType::B, ServerBehavior::Nothing);
         rig.input(NbtInput::Resolve { request: 1, name: name("FILES") });
         rig.run(at(stops_at));
         rig.input(NbtInput::ShutDown);

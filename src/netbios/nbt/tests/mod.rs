@@ -29,7 +29,7 @@ const DAYS_6: u32 = 6 * 86_400;
 
 /// The behaviour of a fake server.
 #[derive(Copy, Clone, PartialEq, Debug)]
-enum Does {
+enum ServerBehavior {
     Nothing,
     /// Grants this time to live, accepts releases and answers every query negatively.
     Grants(u32),
@@ -57,7 +57,7 @@ struct Sent {
 struct Rig {
     client: NbtClient,
     now: SimTime,
-    servers: Vec<(Ipv4Addr, Does)>,
+    servers: Vec<(Ipv4Addr, ServerBehavior)>,
     sent: Vec<Sent>,
     told: Vec<(SimTime, NbtOutput)>,
 }
@@ -84,12 +84,20 @@ fn workstation() -> Identity {
 
 impl Rig {
     /// Creates a rig for a workstation.
-    fn new(profile: NbtProfile, node_type: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
+    fn new(
+        profile: NbtProfile,
+        node_type: NodeType,
+        servers: &[(Ipv4Addr, ServerBehavior)],
+    ) -> Rig {
         Rig::with(&workstation(), &[ME], profile, node_type, servers)
     }
 
     /// Creates a rig for a running host without startup names.
-    fn bare(profile: NbtProfile, node_type: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
+    fn bare(
+        profile: NbtProfile,
+        node_type: NodeType,
+        servers: &[(Ipv4Addr, ServerBehavior)],
+    ) -> Rig {
         let mut rig = Rig::new(profile, node_type, servers);
         rig.client.names.clear();
         rig.input(NbtInput::Boot);
@@ -101,7 +109,7 @@ impl Rig {
         addresses: &[Ipv4Addr],
         profile: NbtProfile,
         node_type: NodeType,
-        servers: &[(Ipv4Addr, Does)],
+        servers: &[(Ipv4Addr, ServerBehavior)],
     ) -> Rig {
         let list: Vec<Ipv4Addr> = servers.iter().map(|&(server, _)| server).collect();
         let config = config(profile, node_type);
@@ -176,7 +184,7 @@ impl Rig {
         self.now = until;
     }
 
-    fn set(&mut self, server: Ipv4Addr, does: Does) {
+    fn set(&mut self, server: Ipv4Addr, does: ServerBehavior) {
         self.servers.iter_mut().find(|(held, _)| *held == server).expect("a server").1 = does;
     }
 
@@ -209,7 +217,7 @@ impl Rig {
 
     /// Runs a lookup to completion and returns the elapsed milliseconds, the address and the
     /// source.
-    fn resolve(&mut self, name: NetbiosName) -> (u64, Option<Ipv4Addr>, Answered) {
+    fn resolve(&mut self, name: NetbiosName) -> (u64, Option<Ipv4Addr>, AnswerSource) {
         let begun = self.now;
         self.told.clear();
         self.input(NbtInput::Resolve { request: 5, name });
@@ -231,17 +239,19 @@ impl Rig {
     }
 }
 
-fn reply(does: Does, packet: &NamePacket<'_>) -> Option<Vec<u8>> {
+fn reply(does: ServerBehavior, packet: &NamePacket<'_>) -> Option<Vec<u8>> {
     let (name, scope) = packet.name().expect("a name");
     let entry = NbEntry { flags: NbFlags::new(false, NodeType::H), address: OTHER };
     let mut bytes = Vec::new();
     let (id, out) = (packet.id, &mut bytes);
-    let rcode = if does == Does::Refuses { Rcode::Active } else { Rcode::Ok };
-    let ttl = if let Does::Grants(ttl) = does { ttl } else { DAYS_6 };
+    let rcode = if does == ServerBehavior::Refuses { Rcode::Active } else { Rcode::Ok };
+    let ttl = if let ServerBehavior::Grants(ttl) = does { ttl } else { DAYS_6 };
     match (does, packet.opcode()) {
-        (Does::Nothing, _) => return None,
-        (Does::Wacks(seconds), _) => compose::wack(id, name, scope, seconds, packet.flags, out),
-        (Does::Knows(address), Opcode::Query) => {
+        (ServerBehavior::Nothing, _) => return None,
+        (ServerBehavior::Wacks(seconds), _) => {
+            compose::wack(id, name, scope, seconds, packet.flags, out)
+        }
+        (ServerBehavior::Knows(address), Opcode::Query) => {
             let entries = [NbEntry { address, ..entry }];
             let who = Responder::Server;
             compose::positive_query_response(id, who, name, scope, 0, &entries, out);

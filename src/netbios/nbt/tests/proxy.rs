@@ -4,33 +4,33 @@ use super::*;
 
 const FAR: Ipv4Addr = Ipv4Addr::new(10, 9, 0, 1);
 
-fn proxy(wins: Does) -> Rig {
+fn proxy(wins: ServerBehavior) -> Rig {
     Rig::bare(NbtProfile { proxy: true, ..NbtProfile::nt40(6) }, NodeType::H, &[(PRIMARY, wins)])
 }
 
 /// Delivers a broadcast to the proxy and returns the destinations of the packets that it sends in
 /// response.
-fn overhear(rig: &mut Rig, write: impl FnOnce(&mut Vec<u8>)) -> Vec<Option<Ipv4Addr>> {
+fn sniff(rig: &mut Rig, write: impl FnOnce(&mut Vec<u8>)) -> Vec<Option<Ipv4Addr>> {
     let mut bytes = Vec::new();
     write(&mut bytes);
     let subnet =
         OwnSubnet { network: Ipv4Addr::new(10, 0, 0, 0), mask: Ipv4Addr::new(255, 255, 255, 0) };
-    rig.input(NbtInput::Overheard { from: SocketAddrV4::new(OTHER, 137), subnet, bytes: &bytes });
+    rig.input(NbtInput::Sniffed { from: SocketAddrV4::new(OTHER, 137), subnet, bytes: &bytes });
     rig.sent.drain(..).map(|sent| sent.to).collect()
 }
 
 fn query(rig: &mut Rig, text: &str) -> Vec<Option<Ipv4Addr>> {
-    overhear(rig, |to| compose::query(1, &name(text), &ScopeId::none(), true, to))
+    sniff(rig, |to| compose::query(1, &name(text), &ScopeId::none(), true, to))
 }
 
 #[test]
 fn it_answers_the_second_try_and_only_for_hosts_of_other_subnets() {
     for (wins, second) in [
-        (Does::Knows(FAR), &[Some(OTHER)][..]),
-        (Does::Knows(THIRD), &[]),
-        (Does::Knows(Ipv4Addr::BROADCAST), &[]),
-        (Does::Grants(DAYS_6), &[Some(PRIMARY)]),
-        (Does::Nothing, &[]),
+        (ServerBehavior::Knows(FAR), &[Some(OTHER)][..]),
+        (ServerBehavior::Knows(THIRD), &[]),
+        (ServerBehavior::Knows(Ipv4Addr::BROADCAST), &[]),
+        (ServerBehavior::Grants(DAYS_6), &[Some(PRIMARY)]),
+        (ServerBehavior::Nothing, &[]),
     ] {
         let mut rig = proxy(wins);
         assert_eq!(query(&mut rig, "FILES"), [Some(PRIMARY)], "{wins:?}");
@@ -39,22 +39,22 @@ fn it_answers_the_second_try_and_only_for_hosts_of_other_subnets() {
 }
 
 #[test]
-fn it_registers_nobody_and_forgets_what_is_released() {
-    let mut rig = proxy(Does::Knows(FAR));
+fn it_registers_no_names_and_forgets_released_ones() {
+    let mut rig = proxy(ServerBehavior::Knows(FAR));
     query(&mut rig, "FILES");
     let (name, scope, nb_flags) =
         (&name("FILES"), &ScopeId::none(), NbFlags::new(false, NodeType::B));
     let claim =
         compose::Claim { id: 1, name, scope, nb_flags, address: OTHER, ttl: 0, broadcast: true };
-    assert_eq!(overhear(&mut rig, |to| compose::registration(&claim, to)), []);
-    assert_eq!(overhear(&mut rig, |to| compose::release(&claim, to)), []);
+    assert_eq!(sniff(&mut rig, |to| compose::registration(&claim, to)), []);
+    assert_eq!(sniff(&mut rig, |to| compose::release(&claim, to)), []);
     assert_eq!(query(&mut rig, "FILES"), [Some(PRIMARY)]);
 }
 
 #[test]
-fn a_flood_leaves_room_for_its_own_look_ups() {
-    let mut rig = proxy(Does::Nothing);
+fn a_flood_leaves_room_for_its_own_lookups() {
+    let mut rig = proxy(ServerBehavior::Nothing);
     (0..QUERIES_MAX).for_each(|n| drop(query(&mut rig, &format!("N{n}"))));
-    rig.set(PRIMARY, Does::Knows(FAR));
+    rig.set(PRIMARY, ServerBehavior::Knows(FAR));
     assert_eq!(rig.resolve(name("FILES")).1, Some(FAR));
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-const FINE: Does = Does::Grants(DAYS_6);
+const FINE: ServerBehavior = ServerBehavior::Grants(DAYS_6);
 const MINUTE: u64 = 60_000;
 const HALF_TTL: u64 = DAYS_6 as u64 * 500;
 
@@ -12,14 +12,14 @@ fn by(server: Ipv4Addr) -> Option<NameState> {
 
 const BY_BROADCAST: Option<NameState> = Some(NameState::Registered { by: Registrar::Broadcast });
 
-fn booted(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
+fn booted(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> Rig {
     let mut rig = Rig::new(profile, node, servers);
     rig.input(NbtInput::Boot);
     rig
 }
 
 /// Creates a host with one name, claimed at time zero.
-fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> Rig {
+fn one_name(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> Rig {
     let mut rig = Rig::bare(profile, node, servers);
     rig.input(NbtInput::AddName { name: name("FILES"), kind: NameUse::Unique });
     rig
@@ -84,7 +84,7 @@ fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
     assert!(m.sent.iter().all(|sent| sent.to.is_none()));
     m.run(at(3_000));
     assert_eq!(m.state(name("FILES")), by(PRIMARY));
-    let dead = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Nothing)];
+    let dead = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
     let mut p = one_name(NbtProfile::nt40(6), NodeType::P, &dead);
     p.run(at(MINUTE));
     assert_eq!(p.state(name("FILES")), Some(NameState::Registering));
@@ -94,7 +94,7 @@ fn an_m_node_claims_both_ways_and_a_p_node_never_broadcasts() {
 // rule: client/retry
 #[test]
 fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
-    let dead = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Nothing)];
+    let dead = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &dead);
     rig.run(at(12_000));
     let (p, s) = (Some(PRIMARY), Some(SECONDARY));
@@ -114,7 +114,7 @@ fn silent_servers_get_three_tries_each_then_the_subnet_then_a_retry() {
 #[test]
 fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    rig.set(PRIMARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Nothing);
     rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
     rig.run(at(7_500));
     assert_eq!(rig.state(name("LATE")), BY_BROADCAST);
@@ -124,7 +124,7 @@ fn after_a_grant_a_lost_claim_is_retried_with_the_sweep() {
 // rule: client/conflict
 #[test]
 fn a_refusal_is_a_conflict_with_an_event() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, Does::Refuses)]);
+    let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, ServerBehavior::Refuses)]);
     assert_eq!(rig.state(name("FILES")), Some(NameState::Conflict));
     assert_eq!(rig.events(), [(4319, name("FILES"))]);
     assert_eq!(rig.client.next_deadline(), None, "not repeated by itself");
@@ -146,14 +146,15 @@ fn a_broadcast_claim_can_be_refused_by_anyone_who_names_it() {
     };
     refuse(&mut rig, id.wrapping_add(1));
     assert_eq!(rig.state(name("FILES")), Some(NameState::Registering));
-    assert_eq!(rig.client.stray, 1);
+    assert_eq!(rig.client.stray_responses, 1);
     refuse(&mut rig, id);
     assert_eq!(rig.state(name("FILES")), Some(NameState::Conflict));
 }
 
 #[test]
 fn wack_stops_the_retry_timer() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, Does::Wacks(20))]);
+    let mut rig =
+        one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Wacks(20))]);
     rig.set(PRIMARY, FINE);
     rig.run(at(19_999));
     assert_eq!(rig.sent.len(), 1, "nothing is sent again while the server asks for patience");
@@ -178,7 +179,8 @@ fn names_are_refreshed_together_at_half_their_time_to_live() {
 // rule: ttl/client-floor, client/smallest-ttl
 #[test]
 fn a_time_to_live_has_a_floor_and_the_lowest_rules() {
-    let mut rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, Does::Grants(10))]);
+    let mut rig =
+        one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Grants(10))]);
     assert_eq!(rig.client.next_deadline(), Some(at(150_000)));
     rig.set(PRIMARY, FINE);
     rig.input(NbtInput::AddName { name: name("LATE"), kind: NameUse::Unique });
@@ -190,7 +192,7 @@ fn a_time_to_live_has_a_floor_and_the_lowest_rules() {
 // rule: ttl/infinite
 #[test]
 fn a_time_to_live_of_zero_is_for_ever() {
-    let rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, Does::Grants(0))]);
+    let rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Grants(0))]);
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     let never = rig.client.next_deadline().is_none_or(|at| at == SimTime::MAX);
     assert!(never, "nothing is to be refreshed");
@@ -199,7 +201,7 @@ fn a_time_to_live_of_zero_is_for_ever() {
 // rule: client/fail-over
 #[test]
 fn failover_probes_six_times_and_then_waits_for_the_refresh() {
-    let servers = [(PRIMARY, Does::Nothing), (SECONDARY, FINE)];
+    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, FINE)];
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &servers);
     rig.run(at(4_500));
     assert_eq!(rig.state(name("FILES")), by(SECONDARY));
@@ -227,7 +229,7 @@ fn failover_probes_six_times_and_then_waits_for_the_refresh() {
 
 #[test]
 fn a_probe_that_finds_the_primary_brings_all_names_back() {
-    let servers = [(PRIMARY, Does::Nothing), (SECONDARY, FINE)];
+    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, FINE)];
     let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &servers);
     rig.run(at(MINUTE));
     rig.set(PRIMARY, FINE);
@@ -240,8 +242,8 @@ fn a_probe_that_finds_the_primary_brings_all_names_back() {
 fn a_failed_refresh_keeps_the_name_and_tries_each_sweep() {
     let servers = [(PRIMARY, FINE), (SECONDARY, FINE)];
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::H, &servers);
-    rig.set(PRIMARY, Does::Nothing);
-    rig.set(SECONDARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Nothing);
+    rig.set(SECONDARY, ServerBehavior::Nothing);
     rig.run(at(HALF_TTL + 9_000));
     assert_eq!(rig.state(name("FILES")), by(PRIMARY));
     assert_eq!(rig.client.next_deadline(), Some(at(HALF_TTL + 9_000 + 10 * MINUTE)));
@@ -253,9 +255,9 @@ fn a_failed_refresh_keeps_the_name_and_tries_each_sweep() {
 
 #[test]
 fn windows_2000_asks_one_server_for_an_hour_then_the_other() {
-    let servers = [(PRIMARY, FINE), (SECONDARY, Does::Nothing)];
+    let servers = [(PRIMARY, FINE), (SECONDARY, ServerBehavior::Nothing)];
     let mut rig = one_name(NbtProfile::w2k(), NodeType::H, &servers);
-    rig.set(PRIMARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Nothing);
     rig.sent.clear();
     rig.run(at(HALF_TTL + 130 * MINUTE));
     let sent = rig.about(name("FILES"), Opcode::Refresh);
@@ -288,16 +290,16 @@ fn shutdown_releases_what_the_version_releases() {
 }
 
 #[test]
-fn a_release_nobody_answers_counts_as_done() {
+fn an_unanswered_release_counts_as_done() {
     let mut rig = one_name(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, FINE)]);
-    rig.set(PRIMARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Nothing);
     rig.input(NbtInput::ShutDown);
     rig.run(at(MINUTE));
     let sent = rig.about(name("FILES"), Opcode::Release);
     assert_eq!(sent.iter().map(|sent| sent.0).collect::<Vec<_>>(), [0, 1500, 3000]);
     assert_eq!(rig.told.last(), Some(&(at(4_500), NbtOutput::Stopped)));
     let mut h = one_name(NbtProfile::nt40(6), NodeType::H, &[(PRIMARY, FINE)]);
-    h.set(PRIMARY, Does::Nothing);
+    h.set(PRIMARY, ServerBehavior::Nothing);
     h.input(NbtInput::ShutDown);
     h.run(at(MINUTE));
     assert_eq!(h.about(name("FILES"), Opcode::Release).len(), 4, "the subnet is told too");
@@ -371,13 +373,13 @@ fn a_multihomed_host_claims_one_address_a_packet() {
 #[test]
 fn a_client_whose_only_server_fell_silent_may_stay_with_broadcasts() {
     let profile = NbtProfile { single_server_stays_b: true, ..NbtProfile::nt351() };
-    let mut rig = one_name(profile, NodeType::H, &[(PRIMARY, Does::Nothing)]);
+    let mut rig = one_name(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Nothing)]);
     rig.run(at(MINUTE));
     assert_eq!((rig.state(name("FILES")), rig.client.next_deadline()), (BY_BROADCAST, None));
 }
 
 #[test]
-fn a_wins_server_on_the_same_host_is_heard() {
+fn responses_of_a_wins_server_on_the_same_host_are_received() {
     let mut rig = booted(NbtProfile::nt40(6), NodeType::H, &[(ME, FINE)]);
     rig.run(at(60_000));
     assert!(rig.client.owned_names().all(|held| Some(held.state) == by(ME)));
@@ -399,7 +401,7 @@ fn windows_for_workgroups_refreshes_whatever_is_granted() {
 fn one_failed_name_has_all_names_refreshed_every_ten_minutes() {
     let refreshes = |pack| {
         let mut rig = one_name(NbtProfile::nt40(pack), NodeType::P, &[(PRIMARY, FINE)]);
-        rig.set(PRIMARY, Does::Refuses);
+        rig.set(PRIMARY, ServerBehavior::Refuses);
         rig.input(NbtInput::AddName { name: name("TAKEN"), kind: NameUse::Unique });
         rig.set(PRIMARY, FINE);
         rig.run(at(35 * MINUTE));

@@ -3,9 +3,10 @@
 
 use super::*;
 
-const SILENT: [(Ipv4Addr, Does); 2] = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Nothing)];
+const SILENT: [(Ipv4Addr, ServerBehavior); 2] =
+    [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Nothing)];
 
-fn give_up(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, Does)]) -> u64 {
+fn give_up(profile: NbtProfile, node: NodeType, servers: &[(Ipv4Addr, ServerBehavior)]) -> u64 {
     let mut rig = Rig::bare(profile, node, servers);
     let (millis, found, _) = rig.resolve(name("NOBODY"));
     assert_eq!(found, None);
@@ -28,21 +29,23 @@ fn after_all_servers_were_silent_only_the_subnet_is_asked_for_a_while() {
     assert_eq!(rig.resolve(name("A")).0, 11_250);
     assert_eq!(rig.resolve(name("B")).0, 2_250); // down since 9.0 s, until 24.0 s
     rig.run(at(23_999));
-    assert_eq!(rig.resolve(name("C")), (2_250, None, Answered::Broadcast));
+    assert_eq!(rig.resolve(name("C")), (2_250, None, AnswerSource::Broadcast));
     assert_eq!(rig.resolve(name("D")).0, 11_250);
     let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::P, &SILENT);
     assert_eq!(rig.resolve(name("A")).0, 9_000);
-    assert_eq!(rig.resolve(name("B")), (0, None, Answered::Nobody));
+    assert_eq!(rig.resolve(name("B")), (0, None, AnswerSource::NotAsked));
 }
 
 // rule: client/35-secondary
 #[test]
-fn a_no_sends_the_query_on_as_the_version_does() {
-    let both = [(PRIMARY, Does::Grants(DAYS_6)), (SECONDARY, Does::Grants(DAYS_6))];
+fn a_negative_response_forwards_the_query_depending_on_the_version() {
+    let both =
+        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Grants(DAYS_6))];
     assert_eq!(give_up(NbtProfile::nt40(6), NodeType::H, &both), 2_250);
     assert_eq!(give_up(NbtProfile::nt40(4), NodeType::H, &both), 5_250); // Q219357
     assert_eq!(give_up(NbtProfile::nt40(4), NodeType::P, &both), 3_000);
-    let one_knows = [(PRIMARY, Does::Grants(DAYS_6)), (SECONDARY, Does::Knows(OTHER))];
+    let one_knows =
+        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Knows(OTHER))];
     let ask = |profile| {
         let mut rig = Rig::bare(profile, NodeType::P, &one_knows);
         let answer = rig.resolve(name("FILES"));
@@ -50,50 +53,51 @@ fn a_no_sends_the_query_on_as_the_version_does() {
         answer
     };
     let found = Some(OTHER);
-    assert_eq!(ask(NbtProfile::nt35()), (0, None, Answered::Wins(PRIMARY))); // Q137780
-    assert_eq!(ask(NbtProfile::nt351()), (0, found, Answered::Wins(SECONDARY)));
-    assert_eq!(ask(NbtProfile::nt40(2)), (0, None, Answered::Wins(PRIMARY))); // Q222840
-    assert_eq!(ask(NbtProfile::nt40(3)), (1_500, found, Answered::Wins(SECONDARY)));
-    assert_eq!(ask(NbtProfile::nt40(5)), (0, found, Answered::Wins(SECONDARY)));
+    assert_eq!(ask(NbtProfile::nt35()), (0, None, AnswerSource::Wins(PRIMARY))); // Q137780
+    assert_eq!(ask(NbtProfile::nt351()), (0, found, AnswerSource::Wins(SECONDARY)));
+    assert_eq!(ask(NbtProfile::nt40(2)), (0, None, AnswerSource::Wins(PRIMARY))); // Q222840
+    assert_eq!(ask(NbtProfile::nt40(3)), (1_500, found, AnswerSource::Wins(SECONDARY)));
+    assert_eq!(ask(NbtProfile::nt40(5)), (0, found, AnswerSource::Wins(SECONDARY)));
 }
 
 #[test]
 fn the_list_is_as_long_as_the_version_reads() {
-    let three = [SILENT[0], SILENT[1], (THIRD, Does::Knows(OTHER))];
+    let three = [SILENT[0], SILENT[1], (THIRD, ServerBehavior::Knows(OTHER))];
     let mut old = Rig::bare(NbtProfile::nt40(6), NodeType::P, &three);
     assert_eq!(old.resolve(name("FILES")).1, None);
     let mut new = Rig::bare(NbtProfile::w2k(), NodeType::P, &three);
-    assert_eq!(new.resolve(name("FILES")), (9_000, Some(OTHER), Answered::Wins(THIRD)));
+    assert_eq!(new.resolve(name("FILES")), (9_000, Some(OTHER), AnswerSource::Wins(THIRD)));
 }
 
 #[test]
 fn a_silent_server_in_use_is_left() {
-    let servers = [(PRIMARY, Does::Nothing), (SECONDARY, Does::Knows(OTHER))];
+    let servers = [(PRIMARY, ServerBehavior::Nothing), (SECONDARY, ServerBehavior::Knows(OTHER))];
     let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::H, &servers);
-    assert_eq!(rig.resolve(name("A")), (4_500, Some(OTHER), Answered::Wins(SECONDARY)));
+    assert_eq!(rig.resolve(name("A")), (4_500, Some(OTHER), AnswerSource::Wins(SECONDARY)));
     assert_eq!(rig.client.current_server(), Some(SECONDARY));
     assert_eq!(rig.resolve(name("B")).0, 0);
-    rig.set(PRIMARY, Does::Knows(OTHER));
-    rig.set(SECONDARY, Does::Nothing);
+    rig.set(PRIMARY, ServerBehavior::Knows(OTHER));
+    rig.set(SECONDARY, ServerBehavior::Nothing);
     assert_eq!(rig.resolve(name("C")).0, 4_500);
     assert_eq!(rig.switches(), [(9_000, PRIMARY)]); // Q247559: at once, before the primary answered
 }
 
 #[test]
 fn wack_stops_the_retries() {
-    let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, Does::Wacks(7))]);
+    let mut rig =
+        Rig::bare(NbtProfile::nt40(6), NodeType::P, &[(PRIMARY, ServerBehavior::Wacks(7))]);
     assert_eq!(rig.resolve(name("A")).0, 21_000);
 }
 
 #[test]
 fn answers_live_in_the_cache_for_their_time() {
     for (profile, seconds) in [(NbtProfile::nt40(6), 660), (NbtProfile::w2k(), 600)] {
-        let mut rig = Rig::bare(profile, NodeType::H, &[(PRIMARY, Does::Knows(OTHER))]);
-        assert_eq!(rig.resolve(name("FILES")).2, Answered::Wins(PRIMARY));
+        let mut rig = Rig::bare(profile, NodeType::H, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
+        assert_eq!(rig.resolve(name("FILES")).2, AnswerSource::Wins(PRIMARY));
         rig.run(at(seconds * 1000 - 1));
-        assert_eq!(rig.resolve(name("FILES")), (0, Some(OTHER), Answered::Cache));
+        assert_eq!(rig.resolve(name("FILES")), (0, Some(OTHER), AnswerSource::Cache));
         rig.run(at(seconds * 1000));
-        assert_eq!(rig.resolve(name("FILES")).2, Answered::Wins(PRIMARY));
+        assert_eq!(rig.resolve(name("FILES")).2, AnswerSource::Wins(PRIMARY));
         rig.input(NbtInput::Purge);
         assert_eq!(rig.client.cached().len(), 0);
     }
@@ -102,19 +106,19 @@ fn answers_live_in_the_cache_for_their_time() {
 #[test]
 fn the_cache_is_bounded_and_forgets_the_oldest() {
     let profile = NbtProfile { cache_capacity: 2, ..NbtProfile::w2k() };
-    let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, Does::Knows(OTHER))]);
+    let mut rig = Rig::bare(profile, NodeType::P, &[(PRIMARY, ServerBehavior::Knows(OTHER))]);
     for (i, text) in ["B", "C", "A"].into_iter().enumerate() {
         rig.run(at(i as u64 * 1000));
         rig.resolve(name(text));
     }
     assert_eq!(rig.client.cached().len(), 2);
-    assert_eq!(rig.resolve(name("C")).2, Answered::Cache);
-    assert_eq!(rig.resolve(name("A")).2, Answered::Cache);
-    assert_eq!(rig.resolve(name("B")).2, Answered::Wins(PRIMARY));
+    assert_eq!(rig.resolve(name("C")).2, AnswerSource::Cache);
+    assert_eq!(rig.resolve(name("A")).2, AnswerSource::Cache);
+    assert_eq!(rig.resolve(name("B")).2, AnswerSource::Wins(PRIMARY));
 }
 
 #[test]
-fn look_ups_of_one_name_share_one_query() {
+fn lookups_of_one_name_share_one_query() {
     let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::B, &[]);
     rig.input(NbtInput::Resolve { request: 1, name: name("A") });
     rig.input(NbtInput::Resolve { request: 2, name: name("A") });
@@ -129,11 +133,11 @@ fn look_ups_of_one_name_share_one_query() {
     };
     answer(&mut rig, id.wrapping_add(9), "A");
     answer(&mut rig, id, "B");
-    assert_eq!((rig.told.len(), rig.client.stray), (0, 2));
+    assert_eq!((rig.told.len(), rig.client.stray_responses), (0, 2));
     answer(&mut rig, id, "A");
     assert_eq!(rig.told.len(), 2);
     answer(&mut rig, id, "A");
-    assert_eq!((rig.told.len(), rig.client.stray), (2, 3));
+    assert_eq!((rig.told.len(), rig.client.stray_responses), (2, 3));
     assert_eq!((rig.sent.len(), rig.client.next_deadline()), (1, None));
 }
 
@@ -142,13 +146,13 @@ fn own_names_need_no_packet() {
     let mut rig = Rig::new(NbtProfile::w2k(), NodeType::B, &[]);
     rig.input(NbtInput::Boot);
     rig.run(at(60_000));
-    assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), Answered::Local));
+    assert_eq!(rig.resolve(name("DESK-1")), (0, Some(ME), AnswerSource::Local));
 }
 
 /// Microsoft's servers append the name to a negative response without including it in the record
 /// count.
 #[test]
-fn a_no_is_believed_only_about_the_name_that_was_asked_for() {
+fn a_negative_response_is_accepted_only_for_the_queried_name() {
     let (asked, other) = (name("NOBODY"), name("SOMEBODY"));
     for counted in [0, 1] {
         let mut rig = Rig::bare(NbtProfile::nt40(6), NodeType::P, &SILENT[..1]);

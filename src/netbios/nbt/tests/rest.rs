@@ -4,7 +4,8 @@ use super::*;
 use proptest::prelude::*;
 
 fn resting() -> Rig {
-    let servers = [(PRIMARY, Does::Grants(DAYS_6)), (SECONDARY, Does::Grants(DAYS_6))];
+    let servers =
+        [(PRIMARY, ServerBehavior::Grants(DAYS_6)), (SECONDARY, ServerBehavior::Grants(DAYS_6))];
     let mut identity = workstation();
     identity.user = Some(name("ANN"));
     let mut rig = Rig::with(&identity, &[ME], NbtProfile::nt40(6), NodeType::H, &servers);
@@ -83,7 +84,7 @@ proptest! {
         packets in prop::collection::vec((packet(), any::<bool>(), any::<bool>()), 1..30),
     ) {
         let mut rig = resting();
-        rig.set(PRIMARY, Does::Nothing);
+        rig.set(PRIMARY, ServerBehavior::Nothing);
         for (bytes, broadcast, from_server) in packets {
             rig.input(NbtInput::Resolve { request: 1, name: name("STRANGER") });
             let about = NamePacket::decode(&bytes).ok().and_then(|p| p.name().map(|n| *n.0));

@@ -3,29 +3,33 @@
 
 use super::{LmhostsEntry, parse_lmhosts};
 use crate::wins::mapping::StaticType;
-use crate::wire::lmhosts::{letters_of, misread};
+use crate::wire::lmhosts::{decode_text, lint_line};
 use std::collections::BTreeMap;
 
 /// A warning about a line that imports without error but may not do what was intended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LmhostsRemark {
+pub struct LmhostsWarning {
     /// The line number, starting at 1.
     pub line: u32,
     /// The text of the line, trimmed.
     pub text: String,
     /// A description of the line's actual effect.
-    pub what: String,
+    pub message: String,
 }
 
 /// Returns warnings for lines that a later line overrides and for comments that resemble keywords.
-pub fn lmhosts_remarks(text: &[u8]) -> Vec<LmhostsRemark> {
+pub fn lmhosts_warnings(text: &[u8]) -> Vec<LmhostsWarning> {
     let Ok((entries, _)) = parse_lmhosts(text) else { return Vec::new() };
     let replaced = replaced(&entries);
     let mut found = Vec::new();
-    for (line, text) in (1u32..).zip(letters_of(text).split('\n')) {
+    for (line, text) in (1u32..).zip(decode_text(text).split('\n')) {
         let text = text.trim();
-        let what = replaced.get(&line).cloned().into_iter().chain(misread(text, false));
-        found.extend(what.map(|what| LmhostsRemark { line, text: text.to_string(), what }));
+        let what = replaced.get(&line).cloned().into_iter().chain(lint_line(text, false));
+        found.extend(what.map(|what| LmhostsWarning {
+            line,
+            text: text.to_string(),
+            message: what,
+        }));
     }
     found
 }
@@ -49,20 +53,20 @@ fn replaced(entries: &[LmhostsEntry]) -> BTreeMap<u32, String> {
 mod tests {
     use super::*;
 
-    fn remarks(text: &str) -> Vec<String> {
-        let all = lmhosts_remarks(text.as_bytes()).into_iter();
-        all.map(|remark| format!("{}: {}", remark.line, remark.what)).collect()
+    fn warnings(text: &str) -> Vec<String> {
+        let all = lmhosts_warnings(text.as_bytes()).into_iter();
+        all.map(|remark| format!("{}: {}", remark.line, remark.message)).collect()
     }
 
     #[test]
-    fn a_line_that_a_later_one_replaces_is_told() {
+    fn a_line_that_a_later_one_replaces_is_reported() {
         let text =
             "10.0.0.1 A\n10.0.0.2 B #MH\n10.0.0.3 B #MH\n10.0.0.4 a\n10.0.0.4 A#20\n10.0.0.4 A";
-        assert_eq!(remarks(text), ["1: line 6 replaces it: A<20> is at 10.0.0.4"]);
+        assert_eq!(warnings(text), ["1: line 6 replaces it: A<20> is at 10.0.0.4"]);
     }
 
     #[test]
-    fn a_comment_that_is_nearly_a_keyword_is_told() {
+    fn a_comment_that_is_nearly_a_keyword_is_reported() {
         for (written, meant) in [
             ("#dom:CORP", "#DOM:CORP"),
             ("#PRE #DOMM:CORP", "#DOM:CORP"),
@@ -72,14 +76,14 @@ mod tests {
             ("#mh", "#MH"),
             ("#pre #DOM:CORP", "#PRE"),
         ] {
-            let told = remarks(&format!("10.0.0.1 A {written}"));
+            let told = warnings(&format!("10.0.0.1 A {written}"));
             assert_eq!(told.len(), 1, "{written}");
             assert!(told[0].ends_with(&format!("the keyword is `{meant}`")), "{told:?}");
         }
         for right in
             ["#PRE #DOM:CORP #net group's DC", "#MH", "# dom: none", "#pre", "#os:nt4", "#é:x"]
         {
-            assert_eq!(remarks(&format!("10.0.0.1 A {right}")), [""; 0], "{right}");
+            assert_eq!(warnings(&format!("10.0.0.1 A {right}")), [""; 0], "{right}");
         }
     }
 }

@@ -1,34 +1,35 @@
 //! Scenario conditions about WINS servers and their databases.
 
 use super::RecordChanged;
-use super::explain::{describe_named, describe_servers};
-use super::measures::WinsMeasures;
-use super::news::{RecordLook, WinsNews};
+use super::explain::{describe_servers, name_of_address};
+use super::measures::WinsCollector;
+use super::news::{RecordView, WinsProtocolEvent};
 use super::now::{record_count, wins_at};
 use super::plan::WinsPlanExt;
 use super::reading::{wins_host, wins_hosts};
 use crate::nbt::model::reading::scope_of_name;
 use crate::nbt::model::targets::lookup_target;
-use crate::nbt::model::words::{ASKED_NAME, NAME_SCOPE, in_scope};
+use crate::nbt::model::words::{NAME_SCOPE, QUERIED_NAME, in_scope};
 use crate::wins::{NameKind, NameRecord, Observation, Owner, RecordState, StaticType};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::so_many;
-use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_base::figures::pluralize;
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Table, Toml};
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
 use winstorm_scenario::{
-    Build, Condition, CountRange, HostRef, Plan, View, Word, amounts, odd_one, table_word, word,
+    Condition, CountRange, HostRef, Keyword, Plan, PlanBuilder, View, amounts, first_mismatch,
+    keyword, table_keyword,
 };
-use winstorm_sim::{What, World};
+use winstorm_sim::{HostEventKind, World};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// The WINS condition keywords, most frequently used first.
-pub static CONDITIONS: &[Word<Condition>] = &[
-    word(
+pub static CONDITIONS: &[Keyword<Condition>] = &[
+    keyword(
         key("databases_agree", Either(SERVERS), "Active records of servers are the same."),
         "Whoever is asked gives the same answer: replication has brought every change to every server.",
         |build, entry| {
@@ -37,20 +38,21 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                 _ => wins_hosts(build, &entry.node),
             };
             if servers.len() < 2 {
-                let mistake = Mistake::new(entry.node.span, "it takes two WINS servers to agree");
+                let mistake =
+                    Diagnostic::new(entry.node.span, "it takes two WINS servers to agree");
                 build.out.add(mistake.based_on(Basis::Scenario));
             }
-            let who = describe_servers(&build.words(), &servers);
+            let who = describe_servers(&build.describer(), &servers);
             let says = format!("the databases of {who} have the same active records");
             let place = |server: &HostRef| build.plan.wins_servers().position(|s| s == *server);
             let places: Vec<usize> = servers.iter().filter_map(place).collect();
             let now = move |view: &View<'_>| {
-                Some(view.seen::<WinsMeasures>()?.convergence.agree(&places))
+                Some(view.seen::<WinsCollector>()?.convergence.agree(&places))
             };
             let about = hosts_of(&servers, &build.plan);
-            let condition = Condition::level(says, about, of_records, now, |_| None);
+            let condition = Condition::level(says, about, affects_records, now, |_| None);
             Some(Condition {
-                in_the_end: Some(Box::new(move |view| {
+                final_state: Some(Box::new(move |view| {
                     let differs = difference(&servers, view);
                     differs.unwrap_or_else(|| "at the end of the run they agree".to_string())
                 })),
@@ -58,12 +60,12 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             })
         },
     ),
-    table_word(
+    table_keyword(
         key("server_knows", Table(&SERVER_KNOWS), "Servers have such a record."),
         "What WINS Manager shows for a name.",
         server_knows,
     ),
-    table_word(
+    table_keyword(
         key("server_lacks", Table(&SERVER_LACKS), "Servers would not answer for the name."),
         "The name is gone, or was never there: a query is answered with \"no such name\".",
         |build, table| {
@@ -73,14 +75,14 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let (scope, in_scope) = scope_of_name(build, table);
             let says = format!(
                 "{} would not answer for {name}{in_scope}",
-                describe_servers(&build.words(), &servers)
+                describe_servers(&build.describer(), &servers)
             );
             let lacks =
                 |own: Option<&NameRecord>| own.is_none_or(|r| r.state != RecordState::Active);
-            Some(of_record(build, says, servers, (name, scope, false), lacks))
+            Some(record_condition(build, says, servers, (name, scope, false), lacks))
         },
     ),
-    table_word(
+    table_keyword(
         key("record_count", Table(&RECORD_COUNT), "How many records servers have."),
         "The number at the bottom of WINS Manager's window.",
         |build, table| {
@@ -90,21 +92,22 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let (servers, owner, state) = (servers?, owner?, table.value("state"));
             let have = if servers.len() == 1 { "has" } else { "have" };
             let adjective = table.text("state").map_or(String::new(), |s| format!(" {s}"));
-            let whose = owner
-                .map_or(String::new(), |o| format!(" of {}", describe_named(&build.words(), o)));
+            let whose = owner.map_or(String::new(), |o| {
+                format!(" of {}", name_of_address(&build.describer(), o))
+            });
             let (who, range) =
-                (describe_servers(&build.words(), &servers), amounts::count_range(&within));
+                (describe_servers(&build.describer(), &servers), amounts::count_range(&within));
             let says = format!("{who} {have} {range}{adjective} records{whose}");
             let count = move |server, view: &View<'_>| {
                 record_count(server, (owner, state), view.plan, view.world)
             };
             let what = if owner.is_none() && state.is_none() { "record" } else { "such record" };
-            Some(counted(build, says, servers, within, count, move |server, n| {
-                format!("{server} has {}", so_many(n, what))
+            Some(count_condition(build, says, servers, within, count, move |server, n| {
+                format!("{server} has {}", pluralize(n, what))
             }))
         },
     ),
-    table_word(
+    table_keyword(
         key("owner_known", Table(&OWNER_KNOWN), "The version up to which servers know an owner."),
         "How far a server is behind another: the \"Highest ID\" in its list of owners.",
         |build, table| {
@@ -113,8 +116,10 @@ pub static CONDITIONS: &[Word<Condition>] = &[
             let within = build.count_range(table, ["at_least", "at_most"], true);
             let (servers, owner) = (servers?, owner?);
             let know = if servers.len() == 1 { "knows" } else { "know" };
-            let (who, whom) =
-                (describe_servers(&build.words(), &servers), describe_named(&build.words(), owner));
+            let (who, whom) = (
+                describe_servers(&build.describer(), &servers),
+                name_of_address(&build.describer(), owner),
+            );
             let range = amounts::count_range(&within);
             let says = format!("{who} {know} {whom} up to version {range}");
             let known = move |server, view: &View<'_>| {
@@ -124,7 +129,7 @@ pub static CONDITIONS: &[Word<Condition>] = &[
                     false => core.names.maximum(Owner(owner)).0,
                 })
             };
-            Some(counted(build, says, servers, within, known, |server, n| {
+            Some(count_condition(build, says, servers, within, known, |server, n| {
                 format!("{server} knows it up to version {n}")
             }))
         },
@@ -136,8 +141,8 @@ const SERVERS: &[Kind] = &[Switch, Hosts];
 static SERVER_KNOWS: Spec = spec(
     "a record to be known",
     &[
-        must("server", Hosts, "WINS servers."),
-        ASKED_NAME,
+        required_key("server", Hosts, "WINS servers."),
+        QUERIED_NAME,
         NAME_SCOPE,
         key("addresses", List(&HostOrAddress), "Exactly these addresses."),
         key("owner", Ref("WINS server"), "The server that owns it."),
@@ -150,12 +155,12 @@ static SERVER_KNOWS: Spec = spec(
 );
 static SERVER_LACKS: Spec = spec(
     "a record to be unknown",
-    &[must("server", Hosts, "WINS servers."), ASKED_NAME, NAME_SCOPE],
+    &[required_key("server", Hosts, "WINS servers."), QUERIED_NAME, NAME_SCOPE],
 );
 static RECORD_COUNT: Spec = spec(
     "a number of records",
     &[
-        must("server", Hosts, "WINS servers, each of them."),
+        required_key("server", Hosts, "WINS servers, each of them."),
         key("owner", HostOrAddress, "Only records of this owner."),
         key("state", RecordState::KIND, "Only in this state."),
         key("at_least", Number(0, 100_000_000), "Not fewer."),
@@ -165,27 +170,27 @@ static RECORD_COUNT: Spec = spec(
 static OWNER_KNOWN: Spec = spec(
     "an owner to be known",
     &[
-        must("server", Hosts, "WINS servers, each of them."),
-        must("owner", HostOrAddress, "The owner; 0 is the version of an unknown one."),
+        required_key("server", Hosts, "WINS servers, each of them."),
+        required_key("owner", HostOrAddress, "The owner; 0 is the version of an unknown one."),
         key("at_least", Number(0, i64::MAX as u64), "Not below this version."),
         key("at_most", Number(0, i64::MAX as u64), "Not above."),
     ],
 );
 
-fn of_records(what: &What) -> bool {
+fn affects_records(what: &HostEventKind) -> bool {
     // The owner-version map changes with records, and at the end of a pull that brought none.
-    what.news().is_some_and(|news| match news {
-        WinsNews::Record { .. } | WinsNews::Up | WinsNews::Down => true,
-        WinsNews::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
+    what.protocol_event().is_some_and(|news| match news {
+        WinsProtocolEvent::Record { .. } | WinsProtocolEvent::Up | WinsProtocolEvent::Down => true,
+        WinsProtocolEvent::Observed(seen) => matches!(seen, Observation::CaughtUp { .. }),
         // Every change is also reported later as a `Record` event.
-        WinsNews::Changed(_) | WinsNews::Committed => false,
+        WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => false,
     })
 }
 
-fn of_name(name: NetbiosName) -> impl Fn(&What) -> bool + Send + Sync + 'static {
-    move |what| match what.news() {
-        Some(WinsNews::Record { name: changed, .. }) => *changed == name,
-        news => matches!(news, Some(WinsNews::Up | WinsNews::Down)),
+fn affects_name(name: NetbiosName) -> impl Fn(&HostEventKind) -> bool + Send + Sync + 'static {
+    move |what| match what.protocol_event() {
+        Some(WinsProtocolEvent::Record { name: changed, .. }) => *changed == name,
+        news => matches!(news, Some(WinsProtocolEvent::Up | WinsProtocolEvent::Down)),
     }
 }
 
@@ -202,8 +207,8 @@ fn hosts_of(servers: &[HostRef], plan: &Plan) -> Vec<HostRef> {
 ///
 /// `put` is `true` if the condition expects the record to exist, and `false` if it expects it to be
 /// gone.
-fn of_record(
-    build: &Build<'_>,
+fn record_condition(
+    build: &PlanBuilder<'_>,
     says: String,
     servers: Vec<HostRef>,
     (name, scope, put): (NetbiosName, ScopeId, bool),
@@ -215,10 +220,15 @@ fn of_record(
     let (all, same, fits) = (servers.clone(), servers.clone(), holds.clone());
     let now = move |view: &View<'_>| Some(all.iter().all(|server| holds(*server, view)));
     let found = move |view: &View<'_>| {
-        Some(has(odd_one(&same, |server| fits(server, view))?, &shown, view.plan, view.world))
+        Some(describe_record(
+            first_mismatch(&same, |server| fits(server, view))?,
+            &shown,
+            view.plan,
+            view.world,
+        ))
     };
     let about = hosts_of(&servers, &build.plan);
-    Condition::level(says, about, of_name(name), now, found).echoes(move |step| {
+    Condition::level(says, about, affects_name(name), now, found).echoes(move |step| {
         step.facts
             .of::<RecordChanged>()
             .any(|c| c.put == put && servers == [c.server] && c.name == name)
@@ -228,8 +238,8 @@ fn of_record(
 /// Builds a condition that holds if `count` is in the range `within` for every server.
 ///
 /// The condition is undecided while any of the servers is not running.
-fn counted(
-    build: &Build<'_>,
+fn count_condition(
+    build: &PlanBuilder<'_>,
     says: String,
     servers: Vec<HostRef>,
     within: CountRange,
@@ -241,13 +251,13 @@ fn counted(
         let runs = |server: &HostRef| wins_at(*server, view.plan, view.world).is_some();
         all.iter().all(runs).then(|| all.iter().all(|server| within.holds(count(*server, view))))
     };
-    Condition::level(says, about, of_records, now, move |view| {
-        let server = odd_one(&servers, |server| within.holds(same(server, view)))?;
+    Condition::level(says, about, affects_records, now, move |view| {
+        let server = first_mismatch(&servers, |server| within.holds(same(server, view)))?;
         Some(found(view.plan.server_name(server), same(server, view)))
     })
 }
 
-fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
+fn server_knows(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let servers = table.get("server").map(|n| wins_hosts(build, n));
     let target = table.get("name").and_then(|n| lookup_target(build, n));
     let addresses = table.get("addresses").map(|n| build.addresses_of(n.items()));
@@ -258,7 +268,7 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
     let kind = table.get("kind").map(|_| table.value("kind").unwrap_or(NameKind::InternetGroup));
     let is_static = table.switch("static");
     let (scope, in_scope) = scope_of_name(build, table);
-    let words = build.words();
+    let words = build.describer();
     let mut parts = vec![table.text("state").unwrap_or("active")];
     parts.extend(is_static.map(|on| if on { "static" } else { "dynamic" }));
     parts.extend(table.text("kind"));
@@ -289,7 +299,7 @@ fn server_knows(build: &mut Build<'_>, table: &Table) -> Option<Condition> {
             && kind.is_none_or(|kind| record.kind == kind)
             && is_static.is_none_or(|is_static| record.is_static() == is_static)
     };
-    Some(of_record(build, says, servers, (name, scope, true), move |record| {
+    Some(record_condition(build, says, servers, (name, scope, true), move |record| {
         record.is_some_and(&fits)
     }))
 }
@@ -310,7 +320,10 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
     let looks = |server: HostRef| -> BTreeMap<(NetbiosName, ScopeId), u64> {
         let names = wins_at(server, view.plan, view.world).map(|wins| wins.core().names.iter());
         let look = |record: Cow<'_, NameRecord>| {
-            Some(((record.name, record.scope.clone()), RecordLook::of(Some(&record)).print()?))
+            Some((
+                (record.name, record.scope.clone()),
+                RecordView::of(Some(&record)).fingerprint()?,
+            ))
         };
         names.into_iter().flatten().filter_map(look).collect()
     };
@@ -320,14 +333,20 @@ fn difference(servers: &[HostRef], view: &View<'_>) -> Option<String> {
         let theirs = looks(other);
         let differs = |name: &&(NetbiosName, ScopeId)| mine.get(name) != theirs.get(name);
         let name = mine.keys().chain(theirs.keys()).filter(differs).min()?;
-        let [a, b] = [first, other].map(|server| has(server, name, view.plan, view.world));
+        let [a, b] =
+            [first, other].map(|server| describe_record(server, name, view.plan, view.world));
         Some(format!("{}{} keeps them apart: {a}, {b}", name.0, in_scope(&name.1)))
     })
 }
 
 /// Describes a server's record for a name, as in `wins-a has 10.1.0.5 (active, version 12 of
 /// wins-a)`.
-fn has(server: HostRef, name: &(NetbiosName, ScopeId), plan: &Plan, world: &World) -> String {
+fn describe_record(
+    server: HostRef,
+    name: &(NetbiosName, ScopeId),
+    plan: &Plan,
+    world: &World,
+) -> String {
     let own = plan.server_name(server);
     if wins_at(server, plan, world).is_none() {
         return format!("WINS does not run on {own}");

@@ -4,17 +4,17 @@ use super::plan::{WinsPlan, WinsPlanExt};
 use crate::nbt::model::words::in_scope;
 use crate::wins::{PullPartner, PushPartner, StaticMapping};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, word_of};
+use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::amounts::{clock, plural, time};
-use winstorm_scenario::{HostRef, Words, changes};
+use winstorm_scenario::{Describer, HostRef, changes};
 
 /// Returns the name of a WINS server: its host name, or its network name if it is clustered.
-pub fn describe_server(words: &Words<'_>, server: HostRef) -> String {
+pub fn describe_server(words: &Describer<'_>, server: HostRef) -> String {
     words.plan.server_name(server)
 }
 
 /// Returns the names of several WINS servers as a list.
-pub fn describe_servers(words: &Words<'_>, servers: &[HostRef]) -> String {
+pub fn describe_servers(words: &Describer<'_>, servers: &[HostRef]) -> String {
     match servers.iter().any(|server| words.plan.wins_cluster(*server).is_some()) {
         true => servers.iter().map(|s| describe_server(&words, *s)).collect::<Vec<_>>().join(", "),
         false => words.hosts(servers),
@@ -22,34 +22,38 @@ pub fn describe_servers(words: &Words<'_>, servers: &[HostRef]) -> String {
 }
 
 /// Returns the name of the host or server at `address`, or else the address itself.
-pub fn describe_named(words: &Words<'_>, address: Ipv4Addr) -> String {
+pub fn name_of_address(words: &Describer<'_>, address: Ipv4Addr) -> String {
     let host = words.plan.hosts.iter().find(|host| host.address == address);
     let name = host.map(|host| host.name.clone());
     name.or_else(|| words.plan.server_at(address).map(|server| describe_server(&words, server)))
         .unwrap_or_else(|| address.to_string())
 }
 
-pub fn describe_mapping(words: &Words<'_>, mapping: &StaticMapping) -> String {
+pub fn describe_mapping(words: &Describer<'_>, mapping: &StaticMapping) -> String {
     let name = match mapping.exact {
         true => mapping.name.to_string(),
         false => mapping.name.text(),
     };
     let name = name + &in_scope(&mapping.scope);
     let addresses = words.addresses(&mapping.addresses);
-    format!("{} {name} {addresses}", word_of(mapping.kind)).trim_end().to_string()
+    format!("{} {name} {addresses}", keyword_of(mapping.kind)).trim_end().to_string()
 }
 
 /// Describes a server's configuration, one line per setting.
-pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
+pub fn server_lines(words: &Describer<'_>, wins: &WinsPlan) -> Vec<String> {
     let mut lines = Vec::new();
     if wins.pull_from.is_empty() && wins.push_to.is_empty() {
         lines.push("has no partners".to_string());
     }
     lines.extend(
-        wins.pull_from.iter().map(|pull| pulls(&pull.how, &describe_server(&words, pull.host))),
+        wins.pull_from
+            .iter()
+            .map(|pull| describe_pull(&pull.settings, &describe_server(&words, pull.host))),
     );
     lines.extend(
-        wins.push_to.iter().map(|push| notifies(&push.how, &describe_server(&words, push.host))),
+        wins.push_to
+            .iter()
+            .map(|push| describe_push(&push.settings, &describe_server(&words, push.host))),
     );
     for mapping in &wins.statics {
         lines.push(format!("static {}", describe_mapping(&words, mapping)));
@@ -59,7 +63,7 @@ pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
             .profile
             .persona_non_grata
             .iter()
-            .map(|owner| describe_named(&words, *owner))
+            .map(|owner| name_of_address(&words, *owner))
             .collect();
         lines.push(format!("never pulls records of {}", owners.join(", ")));
     }
@@ -73,7 +77,7 @@ pub fn server_lines(words: &Words<'_>, wins: &WinsPlan) -> Vec<String> {
 }
 
 /// Describes how a server pulls from the partner `host`.
-pub fn pulls(pull: &PullPartner, host: &str) -> String {
+pub fn describe_pull(pull: &PullPartner, host: &str) -> String {
     let mut text = format!("pulls from {host}");
     match pull.interval {
         Some(interval) => text.push_str(&format!(" every {}", time(interval))),
@@ -88,7 +92,7 @@ pub fn pulls(pull: &PullPartner, host: &str) -> String {
 }
 
 /// Describes how a server notifies the partner `host`.
-pub fn notifies(push: &PushPartner, host: &str) -> String {
+pub fn describe_push(push: &PushPartner, host: &str) -> String {
     let mut text = format!("notifies {host}");
     match push.update_count {
         Some(count) => text.push_str(&format!(" after {}", plural(count as usize, "change"))),

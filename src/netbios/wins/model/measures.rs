@@ -1,19 +1,19 @@
 //! Metrics of WINS servers, both in total and per server.
 
-use super::news::{DatabasePrint, WinsNews};
+use super::news::{DatabaseFingerprint, WinsProtocolEvent};
 use super::plan::WinsPlanExt;
 use crate::wins::{Observation, Owner, RequestKind, VersionId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::convergence::Convergence;
-use winstorm_scenario::metrics::definition::{Definition, measures};
+use winstorm_scenario::metrics::definition::{MetricDefinition, measures};
 use winstorm_scenario::metrics::faults::CONVERGE_TIME;
 use winstorm_scenario::metrics::losses::LostNames;
-use winstorm_scenario::metrics::{Counts, Heading, Measure, Readings, Watcher};
+use winstorm_scenario::metrics::{Collector, Counts, Heading, Metric, Readings};
 use winstorm_scenario::{HostRef, Plan};
-use winstorm_sim::{Happening, News, What};
+use winstorm_sim::{HostEvent, HostEventKind, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 measures! {
@@ -53,13 +53,13 @@ measures! {
 }
 
 /// The time after start-up during which waiting for the first commit is not counted.
-const STARTING: SimDuration = SimDuration::from_secs(1);
+const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
 
 /// An observation of a server, made by the oracle.
 #[derive(Clone, Debug)]
-pub(super) enum OfServer {
+pub(super) enum ServerFinding {
     /// The server has started with this database.
-    Opened(DatabasePrint),
+    Opened(DatabaseFingerprint),
     /// The number of name changes waiting for the server's processor, or NaN while the host is off.
     Waiting(f64),
     /// The peak queue length, reported at the end of the run.
@@ -74,8 +74,8 @@ pub(super) enum OfServer {
 #[derive(Clone, Debug)]
 pub struct NameKnown(pub NetbiosName, pub bool);
 
-impl News for OfServer {}
-impl News for NameKnown {}
+impl ProtocolEvent for ServerFinding {}
+impl ProtocolEvent for NameKnown {}
 
 struct MeasuredServer {
     name: String,
@@ -87,8 +87,8 @@ struct MeasuredServer {
     had_burst: bool,
 }
 
-pub(super) struct WinsMeasures {
-    places: ServerPlaces,
+pub(super) struct WinsCollector {
+    places: ServerIndex,
     servers: Vec<MeasuredServer>,
     /// The time resolution of charts. Samples closer together than this share a point.
     grain: SimDuration,
@@ -98,18 +98,18 @@ pub(super) struct WinsMeasures {
 }
 
 /// A sorted map from each host that can run a WINS server to the index of that server.
-pub(super) struct ServerPlaces(Vec<(HostRef, u32)>);
+pub(super) struct ServerIndex(Vec<(HostRef, u32)>);
 
-impl ServerPlaces {
+impl ServerIndex {
     /// Builds the map, or returns `None` if there are no servers.
-    pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerPlaces> {
+    pub(super) fn of(plan: &Plan, servers: &[HostRef]) -> Option<ServerIndex> {
         let hosts = (0..).zip(servers).flat_map(|(place, server)| {
             let nodes = plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
             nodes.unwrap_or(std::slice::from_ref(server)).iter().map(move |&host| (host, place))
         });
         let mut all = Vec::from_iter(hosts);
         all.sort_unstable();
-        (!all.is_empty()).then_some(ServerPlaces(all))
+        (!all.is_empty()).then_some(ServerIndex(all))
     }
 
     /// Returns the index of the server that `host` can run.
@@ -122,7 +122,7 @@ impl ServerPlaces {
     }
 }
 
-pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
+pub(super) fn collector(plan: &Arc<Plan>) -> Option<Box<dyn Collector>> {
     let hosts = Vec::from_iter(plan.wins_servers());
     let names: Vec<String> = hosts.iter().map(|&server| plan.server_name(server)).collect();
     let server = |(&host, name)| {
@@ -138,87 +138,92 @@ pub(super) fn watcher(plan: &Arc<Plan>) -> Option<Box<dyn Watcher>> {
         }
     };
     let grain = SimDuration(plan.duration.0 / 2000);
-    Some(Box::new(WinsMeasures {
-        places: ServerPlaces::of(plan, &hosts)?,
+    Some(Box::new(WinsCollector {
+        places: ServerIndex::of(plan, &hosts)?,
         servers: hosts.iter().zip(names.clone()).map(server).collect(),
         grain,
         convergence: Convergence::new(names, grain),
         lost: LostNames::default(),
-        counts: Counts::of(MEASURES, Definition::is_counter),
+        counts: Counts::of(MEASURES, MetricDefinition::is_counter),
     }))
 }
 
-impl Watcher for WinsMeasures {
-    fn happened(&mut self, &Happening { at, host, ref what }: &Happening<'_>) -> Option<String> {
+impl Collector for WinsCollector {
+    fn on_event(
+        &mut self,
+        &HostEvent { at, host, kind: ref what }: &HostEvent<'_>,
+    ) -> Option<String> {
         let s = self.places.get(HostRef(host.0))? as usize;
-        if let Some(news) = what.news() {
-            self.told(s, news, at);
-        } else if let Some(found) = what.news() {
-            self.found(s, found, at);
-        } else if let Some(&NameKnown(name, known)) = what.news() {
-            self.lost.known(name, known, at);
-        } else if let What::Logged(_) = what {
+        if let Some(news) = what.protocol_event() {
+            self.on_protocol_event(s, news, at);
+        } else if let Some(found) = what.protocol_event() {
+            self.on_finding(s, found, at);
+        } else if let Some(&NameKnown(name, known)) = what.protocol_event() {
+            self.lost.set_known(name, known, at);
+        } else if let HostEventKind::Logged(_) = what {
             self.servers[s].counts.add(&SERVER_EVENTS, 1);
-        } else if let What::QueueFull = what {
+        } else if let HostEventKind::QueueFull = what {
             self.servers[s].counts.add(&QUEUE_DROPPED, 1);
         }
         None
     }
 
     fn end(&mut self, end: SimTime, out: &mut Readings) {
-        out.under(Heading::Names).push(self.lost.measure(end));
-        self.convergence.measures(end, out.under(Heading::Names));
+        out.under(Heading::Names).push(self.lost.metric(end));
+        self.convergence.metrics(end, out.under(Heading::Names));
         let name_of = |owner: Ipv4Addr| {
             let server = self.servers.iter().find(|it| it.address == owner);
             server.map_or_else(|| owner.to_string(), |server| server.name.clone())
         };
         self.convergence.charts(end, &name_of, out);
-        out.under(Heading::Servers).extend(self.counts.measures(&[]));
-        out.remarks.extend(self.remarks());
+        out.under(Heading::Servers).extend(self.counts.metrics(&[]));
+        out.warnings.extend(self.warnings());
         for MeasuredServer { name, queue, counts, .. } in &self.servers {
-            out.under(Heading::EachServer).extend(counts.measures(&[name]));
+            out.under(Heading::EachServer).extend(counts.metrics(&[name]));
             if queue.iter().any(|&(_, waiting)| waiting > 1.0) {
                 out.steps("queue", name, "requests waiting", queue.clone());
             }
         }
     }
 
-    fn after_fault(&self, label: &str, healed: SimTime) -> Option<Measure> {
+    fn after_fault(&self, label: &str, healed: SimTime) -> Option<Metric> {
         let at = self.convergence.first_agreement(healed).filter(|_| self.servers.len() > 1)?;
         Some(CONVERGE_TIME.count(&[label], at.since(healed).as_secs_f64()))
     }
 }
 
-impl WinsMeasures {
-    fn told(&mut self, s: usize, news: &WinsNews, at: SimTime) {
+impl WinsCollector {
+    fn on_protocol_event(&mut self, s: usize, news: &WinsProtocolEvent, at: SimTime) {
         match *news {
             // The oracle reports which records the server starts with.
-            WinsNews::Up => self.servers[s].started = at,
-            WinsNews::Down => self.convergence.server_life(s, None, at),
-            WinsNews::Record { .. } => {}
-            WinsNews::Changed(by) => self.convergence.record_changed(s, by.print, by.active, at),
-            WinsNews::Observed(ref seen) => self.observed(s, seen, at),
-            WinsNews::Committed => self.servers[s].counts.add(&COMMITS, 1),
+            WinsProtocolEvent::Up => self.servers[s].started = at,
+            WinsProtocolEvent::Down => self.convergence.set_server_state(s, None, at),
+            WinsProtocolEvent::Record { .. } => {}
+            WinsProtocolEvent::Changed(by) => {
+                self.convergence.record_changed(s, by.hash, by.active, at)
+            }
+            WinsProtocolEvent::Observed(ref seen) => self.observed(s, seen, at),
+            WinsProtocolEvent::Committed => self.servers[s].counts.add(&COMMITS, 1),
         }
     }
 
-    fn found(&mut self, s: usize, found: &OfServer, at: SimTime) {
+    fn on_finding(&mut self, s: usize, found: &ServerFinding, at: SimTime) {
         match *found {
-            OfServer::Opened(all) => {
-                self.convergence.server_life(s, Some((all.print, all.active as u64)), at)
+            ServerFinding::Opened(all) => {
+                self.convergence.set_server_state(s, Some((all.hash, all.active as u64)), at)
             }
-            OfServer::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
-            OfServer::LongestQueue(length) => self.servers[s].counts.add(&QUEUE_PEAK, length),
-            OfServer::Lacks(of, version) => {
+            ServerFinding::Waiting(waiting) => self.draw_queue(s, waiting, at.as_secs_f64()),
+            ServerFinding::LongestQueue(length) => self.servers[s].counts.add(&QUEUE_PEAK, length),
+            ServerFinding::Lacks(of, version) => {
                 self.convergence.replica_applied(s, of.0, version.0, at)
             }
         }
     }
 
     /// Returns warnings that explain why running servers kept clients waiting.
-    fn remarks(&self) -> impl Iterator<Item = String> {
+    fn warnings(&self) -> impl Iterator<Item = String> {
         let named = |is: fn(&MeasuredServer) -> bool| {
-            some_of(self.servers.iter().filter(|it| is(it)).map(|it| &it.name))
+            abbreviate_list(self.servers.iter().filter(|it| is(it)).map(|it| &it.name))
         };
         let dropped = self.servers.iter().map(|it| it.counts.get(&QUEUE_DROPPED)).sum();
         let waits = self.counts.get(&NO_VERSION);
@@ -227,10 +232,11 @@ impl WinsMeasures {
             (early > 0).then(|| {
                 format!(
                     "{} answered by burst handling, to be repeated soon",
-                    so_many(early, "registration")
+                    pluralize(early, "registration")
                 )
             }),
-            (dropped > 0).then(|| format!("{} found the queue full", so_many(dropped, "request"))),
+            (dropped > 0)
+                .then(|| format!("{} found the queue full", pluralize(dropped, "request"))),
         ];
         let signs = Vec::from_iter(signs.into_iter().flatten());
         let overload = (!signs.is_empty()).then(|| {
@@ -238,7 +244,7 @@ impl WinsMeasures {
             format!("{who}: overloaded; {}", signs.join("; "))
         });
         overload.into_iter().chain((waits > 0).then(|| {
-            let (who, changes) = (named(|it| it.waited_for_versions), so_many(waits, "change"));
+            let (who, changes) = (named(|it| it.waited_for_versions), pluralize(waits, "change"));
             format!(
                 "{who}: out of version ids until the disk had committed more; {changes} had to wait"
             )
@@ -255,7 +261,7 @@ impl WinsMeasures {
                 own.add(&REFRESHES, u64::from(request == RequestKind::Refresh));
             }
             Observation::Dropped { .. } => all.add(&DROPPED, 1),
-            Observation::NoVersion { .. } if at > *started + STARTING => {
+            Observation::NoVersion { .. } if at > *started + STARTUP_GRACE => {
                 all.add(&NO_VERSION, 1);
                 *waited_for_versions = true;
             }

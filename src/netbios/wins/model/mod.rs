@@ -20,30 +20,30 @@ mod witness;
 pub mod words;
 
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Protocol, Watching};
+use winstorm_scenario::{Instrumentation, Plugin};
 
 pub use measures::NameKnown;
-pub use news::{PrintFollower, WinsNews};
+pub use news::{FingerprintTracker, WinsProtocolEvent};
 use steps::RecordChanged;
 
 /// The WINS plugin.
-pub static WINS: Protocol = Protocol {
+pub static WINS: Plugin = Plugin {
     steps: steps::STEPS,
     probes: probes::PROBES,
     conditions: conditions::CONDITIONS,
-    watching: Watching {
-        witness: witness::witness,
-        watcher: measures::watcher,
-        measures: &[(Heading::Servers, measures::MEASURES)],
+    instrumentation: Instrumentation {
+        oracle: witness::oracle,
+        collector: measures::collector,
+        metrics: &[(Heading::Servers, measures::MEASURES)],
         ranks: &[("wins.", Rank::Detail(10)), ("server.", Rank::Detail(30))],
         charts: &[("queue", "Queue length", "requests waiting")],
         events: news::events,
-        rules: None,
-        narrator: narrator::narrator,
+        builtin_invariants: None,
+        formatter: narrator::formatter,
         packet: packets::packet,
         state: state::state,
-        rule_books: rules::BOOKS,
+        invariant_sets: rules::INVARIANT_SETS,
         lane: state::lane,
     },
-    ..Protocol::NOTHING
+    ..Plugin::EMPTY
 };

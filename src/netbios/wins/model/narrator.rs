@@ -1,7 +1,7 @@
 //! Formats a WINS server's decisions as trace text, taking the previous state of its records into
 //! account.
 
-use super::news::WinsNews;
+use super::news::WinsProtocolEvent;
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::wins::{NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer};
@@ -9,21 +9,21 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Life, Routine};
-use winstorm_scenario::{Narrator, Plan, Saying, machine_at};
-use winstorm_sim::{Happening, HostId, World};
+use winstorm_scenario::{Annotation, EventFormatter, Plan, host_name_at};
+use winstorm_sim::{HostEvent, HostId, World};
 use winstorm_wire::NetbiosName;
 
-struct WinsNarrator {
+struct WinsFormatter {
     plan: Arc<Plan>,
-    servers: BTreeMap<HostId, Remembered>,
+    servers: BTreeMap<HostId, ServerHistory>,
 }
 
 /// The last reported state of a server.
 #[derive(Default)]
-struct Remembered {
+struct ServerHistory {
     records: BTreeMap<NetbiosName, NameRecord>,
     /// The highest version that the server has assigned.
     version: VersionId,
@@ -31,47 +31,47 @@ struct Remembered {
     challenged: Option<NetbiosName>,
 }
 
-pub(super) fn narrator(plan: &Arc<Plan>) -> Option<Box<dyn Narrator>> {
+pub(super) fn formatter(plan: &Arc<Plan>) -> Option<Box<dyn EventFormatter>> {
     plan.wins_servers().next()?;
-    Some(Box::new(WinsNarrator { plan: plan.clone(), servers: BTreeMap::new() }))
+    Some(Box::new(WinsFormatter { plan: plan.clone(), servers: BTreeMap::new() }))
 }
 
-impl Narrator for WinsNarrator {
-    fn tell(&mut self, happening: &Happening<'_>, world: &World) -> Option<Saying> {
-        let news = *happening.what.news()?;
+impl EventFormatter for WinsFormatter {
+    fn describe(&mut self, happening: &HostEvent<'_>, world: &World) -> Option<Annotation> {
+        let news = *happening.kind.protocol_event()?;
         let (known, wins) =
             (self.servers.entry(happening.host).or_default(), world.host(happening.host).wins());
-        let who = |address| machine_at(&self.plan, world, address);
+        let who = |address| host_name_at(&self.plan, world, address);
         match news {
-            WinsNews::Up => Some(known.opened(wins?)),
-            WinsNews::Down => Some((Life, "stops WINS".into(), Vec::new())),
-            WinsNews::Record { name, .. } => {
+            WinsProtocolEvent::Up => Some(known.opened(wins?)),
+            WinsProtocolEvent::Down => Some((Life, "stops WINS".into(), Vec::new())),
+            WinsProtocolEvent::Record { name, .. } => {
                 let (kind, says) = known.changed(name, wins?, &who)?;
                 Some((kind, says, vec![name.to_string()]))
             }
-            WinsNews::Observed(observation) => known.observed(observation, &who),
-            WinsNews::Changed(_) | WinsNews::Committed => None,
+            WinsProtocolEvent::Observed(observation) => known.observed(observation, &who),
+            WinsProtocolEvent::Changed(_) | WinsProtocolEvent::Committed => None,
         }
     }
 }
 
-type Who<'a> = &'a dyn Fn(Ipv4Addr) -> String;
+type AddressNamer<'a> = &'a dyn Fn(Ipv4Addr) -> String;
 
 fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
     let table = &wins.core().names;
     table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
 }
 
-fn holders(record: &NameRecord, who: Who<'_>) -> String {
-    some_of(record.addresses().map(|address| match who(address) {
+fn holders(record: &NameRecord, who: AddressNamer<'_>) -> String {
+    abbreviate_list(record.addresses().map(|address| match who(address) {
         _ if address.is_broadcast() => "a group".into(),
         name if name == address.to_string() => name,
         name => format!("{address} ({name})"),
     }))
 }
 
-impl Remembered {
-    fn opened(&mut self, wins: &WinsServer) -> Saying {
+impl ServerHistory {
+    fn opened(&mut self, wins: &WinsServer) -> Annotation {
         let is_lost = |old: &&NameRecord| {
             record_of(wins, old.name).is_none_or(|new| new.version != old.version)
         };
@@ -79,14 +79,14 @@ impl Remembered {
             self.records.values().filter(is_lost).map(|old| old.name.to_string()).collect();
         self.records =
             wins.core().names.iter().map(|record| (record.name, record.into_owned())).collect();
-        let starts = format!("starts WINS with {}", so_many(self.records.len() as u64, "record"));
+        let starts = format!("starts WINS with {}", pluralize(self.records.len() as u64, "record"));
         match lost.is_empty() {
             true => (Life, starts, lost),
             false => (
                 Decision,
                 format!(
                     "{starts}; the last changes of {} are not among those saved",
-                    some_of(&lost)
+                    abbreviate_list(&lost)
                 ),
                 lost,
             ),
@@ -97,7 +97,7 @@ impl Remembered {
         &mut self,
         name: NetbiosName,
         wins: &WinsServer,
-        who: Who<'_>,
+        who: AddressNamer<'_>,
     ) -> Option<(IncidentKind, String)> {
         let found = record_of(wins, name);
         let Some(new) = found.as_deref() else {
@@ -122,7 +122,8 @@ impl Remembered {
             }
             (RecordState::Released | RecordState::Tombstone, Some(_)) => return None,
             (_, Some(old))
-                if old.kind.is_held() && !old.addresses().any(|it| new.has_address(it)) =>
+                if old.kind.has_single_holder()
+                    && !old.addresses().any(|it| new.has_address(it)) =>
             {
                 let asked = if was_challenged { "after" } else { "without" };
                 (
@@ -144,17 +145,17 @@ impl Remembered {
         })
     }
 
-    fn observed(&mut self, observation: Observation, who: Who<'_>) -> Option<Saying> {
+    fn observed(&mut self, observation: Observation, who: AddressNamer<'_>) -> Option<Annotation> {
         let whole = |kind, says| Some((kind, says, Vec::new()));
         let (kind, says, name) = match observation {
             Observation::Answered { request: RequestKind::Query, name, positive: false } => {
                 (Change, format!("answers that it has no active record of {name}"), name)
             }
             Observation::Answered { request, name, positive: false } => {
-                (Decision, format!("refuses a {} of {name}", request_word(request)), name)
+                (Decision, format!("refuses a {} of {name}", request_name(request)), name)
             }
             Observation::Dropped { request, name } => {
-                (Change, format!("leaves a {} of {name} unanswered", request_word(request)), name)
+                (Change, format!("leaves a {} of {name} unanswered", request_name(request)), name)
             }
             Observation::NoVersion { name } => {
                 (Change, format!("has no version for {name} before its next commit"), name)
@@ -188,7 +189,7 @@ impl Remembered {
                 return whole(Routine, format!("tells {} that it has new records", who(partner)));
             }
             Observation::Pulled { from, owner, records } => {
-                let records = so_many(records.into(), "record");
+                let records = pluralize(records.into(), "record");
                 return whole(
                     Change,
                     format!("pulls {records} of {} from {}", who(owner.0), who(from)),
@@ -229,7 +230,7 @@ impl Remembered {
     }
 }
 
-fn request_word(request: RequestKind) -> &'static str {
+fn request_name(request: RequestKind) -> &'static str {
     match request {
         RequestKind::Registration => "registration",
         RequestKind::Refresh => "refresh",

@@ -6,12 +6,12 @@ use crate::wins::{
 };
 use std::collections::BTreeMap;
 use winstorm_base::{Outbox, hash_bytes};
-use winstorm_sim::{LogEntry, News};
+use winstorm_sim::{LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 
 /// An event emitted by the WINS service.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub enum WinsNews {
+pub enum WinsProtocolEvent {
     /// The service has started and its database is open.
     Up,
     /// The service has stopped.
@@ -25,12 +25,12 @@ pub enum WinsNews {
         is_new: bool,
     },
     /// The client-visible contents of the database have changed by this difference.
-    Changed(DatabasePrint),
+    Changed(DatabaseFingerprint),
     /// A commit became durable.
     Committed,
 }
 
-impl News for WinsNews {}
+impl ProtocolEvent for WinsProtocolEvent {}
 
 /// Returns the event log entries that WINS can write. If an event id differs in meaning between
 /// versions, NT 4.0 takes precedence.
@@ -48,7 +48,7 @@ pub(super) fn events() -> Vec<LogEntry> {
 
 /// A record as a client would see it, reduced to a fingerprint.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum RecordLook {
+pub enum RecordView {
     /// Queries for the record are answered. The fingerprint covers its name, kind and addresses.
     Active(u64),
     /// The owner has released the record, which partners cannot know (MS-WINSRA 3.2.5.1). The
@@ -58,47 +58,47 @@ pub enum RecordLook {
     Gone,
 }
 
-impl RecordLook {
+impl RecordView {
     /// Returns the fingerprint of the record as partners see it, or `None` if it is gone.
-    pub fn print(self) -> Option<u64> {
+    pub fn fingerprint(self) -> Option<u64> {
         match self {
-            RecordLook::Active(print) | RecordLook::Released(print) => Some(print),
-            RecordLook::Gone => None,
+            RecordView::Active(print) | RecordView::Released(print) => Some(print),
+            RecordView::Gone => None,
         }
     }
 
     /// Returns the view of `record`. `None` counts as gone.
-    pub fn of(record: Option<&NameRecord>) -> RecordLook {
-        let Some(record) = record else { return RecordLook::Gone };
+    pub fn of(record: Option<&NameRecord>) -> RecordView {
+        let Some(record) = record else { return RecordView::Gone };
         match record.state {
-            RecordState::Released => RecordLook::Released(fingerprint(record)),
-            RecordState::Tombstone => RecordLook::Gone,
-            RecordState::Active => RecordLook::Active(fingerprint(record)),
+            RecordState::Released => RecordView::Released(fingerprint(record)),
+            RecordState::Tombstone => RecordView::Gone,
+            RecordState::Active => RecordView::Active(fingerprint(record)),
         }
     }
 }
 
 /// The fingerprint of a whole database, or the difference between two such fingerprints.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct DatabasePrint {
+pub struct DatabaseFingerprint {
     /// The XOR of the fingerprints of all records.
-    pub print: u64,
+    pub hash: u64,
     /// The number of records that have a fingerprint.
     pub active: i64,
 }
 
-impl DatabasePrint {
+impl DatabaseFingerprint {
     /// Computes the fingerprint of `table`.
-    pub fn of(table: &NameTable) -> DatabasePrint {
-        let mut all = DatabasePrint::default();
+    pub fn of(table: &NameTable) -> DatabaseFingerprint {
+        let mut all = DatabaseFingerprint::default();
         table
             .unsorted()
-            .for_each(|record| all.replace(None, RecordLook::of(Some(&record)).print()));
+            .for_each(|record| all.replace(None, RecordView::of(Some(&record)).fingerprint()));
         all
     }
 
     fn replace(&mut self, old: Option<u64>, new: Option<u64>) {
-        self.print ^= old.unwrap_or(0) ^ new.unwrap_or(0);
+        self.hash ^= old.unwrap_or(0) ^ new.unwrap_or(0);
         self.active += i64::from(new.is_some()) - i64::from(old.is_some());
     }
 }
@@ -107,44 +107,45 @@ impl DatabasePrint {
 ///
 /// Looking each record up again would cost as much as storing it.
 #[derive(Debug, Default)]
-pub struct PrintFollower {
+pub struct FingerprintTracker {
     /// The previous view of the record that is about to change.
-    before: Option<RecordLook>,
+    before: Option<RecordView>,
     /// For released records that partners see differently: the fingerprint that partners know, if
     /// any, keyed by the local one.
     known_as: BTreeMap<u64, Option<u64>>,
-    difference: DatabasePrint,
+    difference: DatabaseFingerprint,
 }
 
-impl PrintFollower {
+impl FingerprintTracker {
     /// Processes a store operation. For each change, call this with the [`WinsOutput::Undo`]
     /// operation and then with the [`WinsOutput::Store`] operation.
     pub fn follow(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         let look = match *op {
             StoreOp::Put { record } => {
-                RecordLook::of(NameRecord::decode(out.bytes(record)).ok().as_ref())
+                RecordView::of(NameRecord::decode(out.bytes(record)).ok().as_ref())
             }
-            StoreOp::Delete { .. } => RecordLook::Gone,
+            StoreOp::Delete { .. } => RecordView::Gone,
             _ => return,
         };
         let old = match self.before.take() {
             None => return self.before = Some(look),
-            Some(RecordLook::Released(print)) => {
+            Some(RecordView::Released(print)) => {
                 self.known_as.remove(&print).unwrap_or(Some(print))
             }
-            Some(before) => before.print(),
+            Some(before) => before.fingerprint(),
         };
         match look {
-            RecordLook::Released(print) if old == Some(print) => {}
-            RecordLook::Released(print) => _ = self.known_as.insert(print, old),
-            _ => self.difference.replace(old, look.print()),
+            RecordView::Released(print) if old == Some(print) => {}
+            RecordView::Released(print) => _ = self.known_as.insert(print, old),
+            _ => self.difference.replace(old, look.fingerprint()),
         }
     }
 
     /// Returns and resets the accumulated difference, or `None` if nothing has changed since the
     /// last call.
-    pub fn take_difference(&mut self) -> Option<DatabasePrint> {
-        Some(std::mem::take(&mut self.difference)).filter(|it| *it != DatabasePrint::default())
+    pub fn take_difference(&mut self) -> Option<DatabaseFingerprint> {
+        Some(std::mem::take(&mut self.difference))
+            .filter(|it| *it != DatabaseFingerprint::default())
     }
 }
 
@@ -188,8 +189,8 @@ mod tests {
             stamp,
             node_type: Default::default(),
         };
-        match RecordLook::of(Some(&record)) {
-            RecordLook::Active(look) => look,
+        match RecordView::of(Some(&record)) {
+            RecordView::Active(look) => look,
             other => panic!("{other:?}"),
         }
     }

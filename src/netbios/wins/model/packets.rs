@@ -3,17 +3,24 @@
 use super::plan::WinsPlanExt;
 use crate::wire::replication::{FrameReader, Message, OwnerRecord, PORT, ReplicationBody};
 use std::net::Ipv4Addr;
-use winstorm_base::figures::{so_many, some_of};
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::PacketWords;
+use winstorm_scenario::metrics::PacketDescription;
 use winstorm_sim::net::{PacketHeader, Transport};
 
-pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketWords> {
+pub(super) fn packet(
+    plan: &Plan,
+    header: &PacketHeader,
+    payload: &[u8],
+) -> Option<PacketDescription> {
     if !header.has_port(PORT) {
         return None;
     }
     if header.transport == Transport::Udp {
-        return Some(PacketWords::new("announcement", "an announcement to other WINS servers"));
+        return Some(PacketDescription::new(
+            "announcement",
+            "an announcement to other WINS servers",
+        ));
     }
     let mut frames = FrameReader::default();
     frames.feed(payload);
@@ -24,7 +31,7 @@ pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Opti
         .and_then(|it| Message::decode(it).ok())
         .filter(Message::is_wins)
     else {
-        return Some(PacketWords::new(
+        return Some(PacketDescription::new(
             "pulled records",
             format!("{} bytes of a long list of records", payload.len()),
         ));
@@ -34,40 +41,47 @@ pub(super) fn packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Opti
         server.map_or(address.to_string(), |server| plan.server_name(server))
     };
     let map = |owners: &[OwnerRecord]| {
-        some_of(owners.iter().map(|it| format!("{} up to {}", who(it.owner), it.version_max)))
+        abbreviate_list(
+            owners.iter().map(|it| format!("{} up to {}", who(it.owner), it.version_max)),
+        )
     };
     Some(match &message.body {
         ReplicationBody::StartRequest(_) => {
-            PacketWords::new("start", "a request to start an association")
+            PacketDescription::new("start", "a request to start an association")
         }
         ReplicationBody::StartResponse(_) => {
-            PacketWords::new("started", "its consent to the association")
+            PacketDescription::new("started", "its consent to the association")
         }
-        ReplicationBody::Stop(why) => {
-            PacketWords::new("stop", format!("the end of the association, reason {}", why.code()))
-        }
+        ReplicationBody::Stop(why) => PacketDescription::new(
+            "stop",
+            format!("the end of the association, reason {}", why.code()),
+        ),
         ReplicationBody::MapRequest => {
-            PacketWords::new("map request", "a request for its highest versions")
+            PacketDescription::new("map request", "a request for its highest versions")
         }
         ReplicationBody::MapResponse { owners, .. } => {
-            PacketWords::new("version map", format!("its highest versions: {}", map(owners)))
+            PacketDescription::new("version map", format!("its highest versions: {}", map(owners)))
         }
         ReplicationBody::RecordsRequest(OwnerRecord {
             owner, version_min, version_max, ..
-        }) => PacketWords::new(
+        }) => PacketDescription::new(
             "pull",
             format!("a pull of versions {version_min} to {version_max} of {}", who(*owner)),
         ),
         ReplicationBody::RecordsResponse(records) => {
             let about: Vec<String> = records.iter().map(|record| record.name.to_string()).collect();
-            let says = format!("{}: {}", so_many(records.len() as u64, "record"), some_of(&about));
-            PacketWords {
+            let says = format!(
+                "{}: {}",
+                pluralize(records.len() as u64, "record"),
+                abbreviate_list(&about)
+            );
+            PacketDescription {
                 about,
-                ..PacketWords::new("pulled records", says.trim_end_matches([':', ' ']))
+                ..PacketDescription::new("pulled records", says.trim_end_matches([':', ' ']))
             }
         }
         ReplicationBody::Notification(it) => {
-            PacketWords::new("push", format!("a push notification: {}", map(&it.owners)))
+            PacketDescription::new("push", format!("a push notification: {}", map(&it.owners)))
         }
         ReplicationBody::UnknownOpcode { .. } | ReplicationBody::UnknownType { .. } => return None,
     })

@@ -1,14 +1,14 @@
 //! The WINS part of a plan: the servers, their configuration and their static mappings.
 
 use crate::nameserver::WinsInstall;
-use crate::nbt::model::promised::Given;
+use crate::nbt::model::promised::NameAssignment;
 use crate::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
     WinsConfig, WinsProfile, WinsVersion, parse_lmhosts,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_scenario::{Changed, HostProfile, HostRef, WorldPlan};
+use winstorm_scenario::{HostProfile, HostRef, ParameterOverride, WorldPlan};
 use winstorm_sim::net::SubnetId;
 
 /// The configuration of the WINS service on a host.
@@ -27,7 +27,7 @@ pub struct WinsPlan {
     /// The profile that applies if the registry sets no values.
     pub plain_profile: WinsProfile,
     /// The parameters that the scenario overrides, in file order.
-    pub changed: Vec<Changed>,
+    pub changed: Vec<ParameterOverride>,
     /// Static mappings present from the start.
     pub statics: Vec<StaticMapping>,
     /// LMHOSTS files imported at service start.
@@ -40,7 +40,7 @@ pub struct PartnerPlan<How> {
     /// The partner server.
     pub host: HostRef,
     /// The pull or push settings.
-    pub how: How,
+    pub settings: How,
 }
 /// A partner to pull from.
 pub type PullPlan = PartnerPlan<PullPartner>;
@@ -106,10 +106,10 @@ pub trait WinsPlanExt {
     fn server_name(&self, server: HostRef) -> String;
 
     /// Returns the name and address pairs that `mapping` creates on `server`.
-    fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Given>;
+    fn mapped_names(&self, server: HostRef, mapping: &StaticMapping) -> Vec<NameAssignment>;
 
     /// Returns the name and address pairs that the LMHOSTS `file` creates on `server`.
-    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Given>;
+    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment>;
 }
 
 impl WinsPlanExt for WorldPlan {
@@ -149,7 +149,7 @@ impl WinsPlanExt for WorldPlan {
         clustered.unwrap_or_else(|| self.hosts[server.index()].name.clone())
     }
 
-    fn names_given(&self, server: HostRef, mapping: &StaticMapping) -> Vec<Given> {
+    fn mapped_names(&self, server: HostRef, mapping: &StaticMapping) -> Vec<NameAssignment> {
         let version = self.wins_of(server).map_or(WinsVersion::Nt40, |wins| wins.profile.version);
         let several = !matches!(mapping.kind, StaticType::Unique | StaticType::Multihomed);
         // A normal group stores no members and resolves to the broadcast address (Q130232).
@@ -158,23 +158,25 @@ impl WinsPlanExt for WorldPlan {
             StaticType::Group => &broadcast[..],
             _ => &mapping.addresses,
         };
-        let each = |name| addresses.iter().map(move |&address| Given(name, several, Err(address)));
+        let each = |name| {
+            addresses.iter().map(move |&address| NameAssignment(name, several, Err(address)))
+        };
         mapping.names(version).flat_map(each).collect()
     }
 
-    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<Given> {
+    fn names_in(&self, server: HostRef, file: &StaticFile) -> Vec<NameAssignment> {
         // Parse errors in the file have already been reported.
         let entries = parse_lmhosts(&file.text).map(|(entries, _)| entries).unwrap_or_default();
         let mappings = entries.into_iter().map(|entry| StaticMapping {
             exact: entry.exact,
             ..StaticMapping::new(entry.name, entry.kind, vec![entry.address])
         });
-        mappings.flat_map(|mapping| self.names_given(server, &mapping)).collect()
+        mappings.flat_map(|mapping| self.mapped_names(server, &mapping)).collect()
     }
 }
 
 /// Returns the default WINS configuration for a host profile.
-pub fn fresh_wins(profile: HostProfile) -> WinsPlan {
+pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
     WinsPlan {
         pull_from: Vec::new(),
         push_to: Vec::new(),
@@ -228,8 +230,8 @@ pub fn partners_of(plan: &WorldPlan, pulls: &[PullPlan], pushes: &[PushPlan]) ->
     for host in pulls.iter().map(|p| p.host).chain(pushes.iter().map(|p| p.host)) {
         let address = plan.server_address(host);
         if partners.iter().all(|known| known.address != address) {
-            let pull = pulls.iter().find(|p| p.host == host).map(|p| p.how.clone());
-            let push = pushes.iter().find(|p| p.host == host).map(|p| p.how.clone());
+            let pull = pulls.iter().find(|p| p.host == host).map(|p| p.settings.clone());
+            let push = pushes.iter().find(|p| p.host == host).map(|p| p.settings.clone());
             partners.push(Partner { pull, push, ..Partner::both_ways(address, PULL_INTERVAL) });
         }
     }

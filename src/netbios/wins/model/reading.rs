@@ -1,24 +1,26 @@
 //! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
 //! mappings.
 
-use super::plan::{PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, fresh_wins};
+use super::plan::{
+    PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
+};
 use super::registry::{registry_limit, wins_from_registry};
 use super::words::PARAMETERS;
 use crate::nbt::model::reading::scope_of_name;
 use crate::wins::{
     MEMBERS_MAX, PULL_INTERVAL, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
-    lmhosts_remarks, parse_lmhosts,
+    lmhosts_warnings, parse_lmhosts,
 };
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
-use winstorm_base::figures::so_many;
-use winstorm_base::word_of;
-use winstorm_scenario::diagnose::{Basis, Mistake};
+use winstorm_base::figures::pluralize;
+use winstorm_base::keyword_of;
+use winstorm_scenario::diagnose::{Basis, Diagnostic};
 use winstorm_scenario::document::{Item, Span, Table};
 use winstorm_scenario::parameters::set_parameters;
-use winstorm_scenario::{Build, HostRef, NeedsFixedAddress, values};
+use winstorm_scenario::{HostRef, NeedsFixedAddress, PlanBuilder, values};
 use winstorm_sim::net::SubnetId;
-use winstorm_wire::{Suffix, WrittenName};
+use winstorm_wire::{ParsedName, Suffix};
 
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
 const SKIPS_SHOWN: usize = 5;
@@ -27,33 +29,34 @@ const SKIPS_SHOWN: usize = 5;
 pub type Partners = (Vec<PullPlan>, Vec<PushPlan>);
 
 /// Gives a new host the default WINS server for its Windows version.
-pub fn new_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
+pub fn add_wins_server(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let profile = build.plan.group_of(host).profile;
     if table.switch("nbt") == Some(false) {
-        build.mistake(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
+        build.report_error(table.span("nbt"), "a WINS server needs NetBIOS over TCP/IP");
     }
-    if let Some(why) =
-        profile.lacks("WINS server").filter(|_| profile != winstorm_scenario::HostProfile::Samba)
+    if let Some(why) = profile
+        .why_unsupported("WINS server")
+        .filter(|_| profile != winstorm_scenario::HostProfile::Samba)
     {
-        build.mistake(table.span("wins"), why);
+        build.report_error(table.span("wins"), why);
     }
-    build.plan.set_part_of_group(host, fresh_wins(profile));
+    build.plan.set_part_of_group(host, default_wins_plan(profile));
     build.plan.set_part_of_group(host, NeedsFixedAddress);
     let own = &mut build.plan.hosts[host.index()];
     (own.has_server, own.needs_registry) = (true, true);
 }
 
 /// Resolves a reference to one WINS server, either standalone or clustered.
-pub fn wins_host(build: &mut Build<'_>, node: &Item) -> Option<HostRef> {
+pub fn wins_host(build: &mut PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
     if let Some(server) = clustered_named(build, node) {
         return Some(server);
     }
     let host = build.host(node)?;
-    needs_wins(build, host, node.span).then_some(host)
+    require_wins(build, host, node.span).then_some(host)
 }
 
 /// Resolves a reference to any number of WINS servers.
-pub fn wins_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
+pub fn wins_hosts(build: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     if matches!(node.text(), Some("wins-servers" | "wins servers")) {
         let all: Vec<HostRef> = build.plan.wins_servers().collect();
         if !all.is_empty() {
@@ -62,7 +65,7 @@ pub fn wins_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
     }
     if !node.items().iter().any(|item| clustered_named(build, item).is_some()) {
         let hosts = build.host_set(node);
-        return hosts.into_iter().filter(|&h| needs_wins(build, h, node.span)).collect();
+        return hosts.into_iter().filter(|&h| require_wins(build, h, node.span)).collect();
     }
     let mut servers = BTreeSet::new();
     for item in node.items() {
@@ -77,7 +80,7 @@ pub fn wins_hosts(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
 /// Resolves WINS servers whose service is to be started or stopped by hand.
 ///
 /// Reports an error for a clustered server, because the cluster controls its service.
-pub fn wins_services(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
+pub fn wins_services(build: &mut PlanBuilder<'_>, node: &Item) -> Vec<HostRef> {
     let servers = wins_hosts(build, node);
     if let Some(&clustered) = servers.iter().find(|&&s| build.plan.wins_cluster(s).is_some()) {
         let name = build.plan.server_name(clustered);
@@ -89,13 +92,13 @@ pub fn wins_services(build: &mut Build<'_>, node: &Item) -> Vec<HostRef> {
 }
 
 /// Returns the clustered server that `node` names, unless a host has the same name.
-fn clustered_named(build: &Build<'_>, node: &Item) -> Option<HostRef> {
+fn clustered_named(build: &PlanBuilder<'_>, node: &Item) -> Option<HostRef> {
     let text = node.text().filter(|text| !build.hosts_by_name.contains_key(*text))?;
     let server = build.plugins.setups().find_map(|setup| setup.virtual_server(&build.plan, text));
     server.map(|(_, host)| host)
 }
 
-fn needs_wins(build: &mut Build<'_>, host: HostRef, span: Span) -> bool {
+fn require_wins(build: &mut PlanBuilder<'_>, host: HostRef, span: Span) -> bool {
     if build.plan.own_wins(host).is_some() {
         return true;
     }
@@ -103,14 +106,15 @@ fn needs_wins(build: &mut Build<'_>, host: HostRef, span: Span) -> bool {
     let message = format!("host `{name}` runs no WINS");
     let servers: Vec<String> =
         build.plan.wins_servers().map(|h| build.plan.server_name(h)).collect();
-    let mistake = Mistake::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
+    let mistake =
+        Diagnostic::new(span, message).note(format!("WINS servers: {}", servers.join(", ")));
     build.out.add(mistake.if_none("no host does: give one `wins = true`"));
     false
 }
 
 /// Checks that `server` runs WINS and that `client` can reach it at `address`.
 pub fn check_server(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     client: HostRef,
     server: HostRef,
     address: Ipv4Addr,
@@ -119,7 +123,7 @@ pub fn check_server(
     let name = build.plan.hosts[server.index()].name.clone();
     if build.plan.wins_of(server).is_none() {
         let note = "a client's servers are hosts with `wins`, or bare addresses";
-        let mistake = Mistake::new(span, format!("host `{name}` runs no WINS")).note(note);
+        let mistake = Diagnostic::new(span, format!("host `{name}` runs no WINS")).note(note);
         // The error belongs to the server's host, so it is reported once, listing all clients that
         // refer to it.
         build.out.add(mistake.based_on(Basis::Name));
@@ -127,11 +131,17 @@ pub fn check_server(
     let mut adapters = build.plan.hosts[server.index()].interfaces.iter();
     let beside = adapters.find(|adapter| adapter.address == address).map(|a| a.subnet);
     let there = beside.unwrap_or_else(|| subnet_of(build, server));
-    check_way(build, client, server, there, span);
+    check_wins_route(build, client, server, there, span);
 }
 
 /// Checks that at least one adapter of `from` has a route to subnet `b`, on which `to` is located.
-fn check_way(build: &mut Build<'_>, from: HostRef, to: HostRef, b: SubnetId, span: Span) {
+fn check_wins_route(
+    build: &mut PlanBuilder<'_>,
+    from: HostRef,
+    to: HostRef,
+    b: SubnetId,
+    span: Span,
+) {
     let a = subnet_of(build, from);
     let more = build.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
     if std::iter::once(a).chain(more).any(|here| build.reachable(here, b)) {
@@ -141,11 +151,11 @@ fn check_way(build: &mut Build<'_>, from: HostRef, to: HostRef, b: SubnetId, spa
     let [own, other] = [from, to].map(|host| build.plan.server_name(host));
     let message = format!("`{own}` cannot reach `{other}`");
     let hint = format!("no router or link joins `{}` and `{}`", subnet(a), subnet(b));
-    build.out.add(Mistake::new(span, message).hint(hint).based_on(Basis::Network));
+    build.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Network));
 }
 
 /// Returns the subnet of a host or, for a clustered server, of its virtual address.
-fn subnet_of(build: &Build<'_>, host: HostRef) -> SubnetId {
+fn subnet_of(build: &PlanBuilder<'_>, host: HostRef) -> SubnetId {
     let own = build.plan.hosts[host.index()].subnet;
     let address = build.plan.server_address(host);
     let virtual_one = build.plan.wins_cluster(host).and_then(|cluster| {
@@ -158,8 +168,8 @@ fn subnet_of(build: &Build<'_>, host: HostRef) -> SubnetId {
 ///
 /// A clustered server is identified by the cluster's first node and is configured once for each
 /// node.
-pub fn read_server(
-    build: &mut Build<'_>,
+pub fn read_wins_server(
+    build: &mut PlanBuilder<'_>,
     [own, host]: [HostRef; 2],
     wins: &mut WinsPlan,
     table: &Table,
@@ -185,7 +195,7 @@ pub fn read_server(
         let said = build.service_values(host, winstorm_registry::services::wins::SERVICE);
         let span = own.map_or(table.span("renewal_interval"), |node| node.span);
         let in_registry = registry_limit(build, &said, &text).filter(|_| own.is_none());
-        let mistake = in_registry.unwrap_or(Mistake::new(span, text));
+        let mistake = in_registry.unwrap_or(Diagnostic::new(span, text));
         build.out.add(mistake.note("limits: Q135922, Q142305, Q176505"));
     }
     for node in table.items("statics") {
@@ -199,7 +209,7 @@ pub fn read_server(
 }
 
 /// Reads the pull and push partners from `table`, applying the table's defaults.
-pub fn read_partners(build: &mut Build<'_>, own: HostRef, table: &Table) -> Partners {
+pub fn read_partners(build: &mut PlanBuilder<'_>, own: HostRef, table: &Table) -> Partners {
     let interval = table.parse("pull_interval", values::interval).unwrap_or(PULL_INTERVAL);
     let changes = update_count(build, table, "push_after_changes").unwrap_or(UPDATE_COUNT);
     let pull = |entry: &Table| PullPartner {
@@ -209,24 +219,24 @@ pub fn read_partners(build: &mut Build<'_>, own: HostRef, table: &Table) -> Part
         at_start: entry.switch("on_start").unwrap_or(true),
         members_first: entry.is_on("high_precedence"),
     };
-    let push = |build: &mut Build<'_>, entry: &Table| PushPartner {
+    let push = |build: &mut PlanBuilder<'_>, entry: &Table| PushPartner {
         update_count: update_count(build, entry, "after_changes").or(Some(changes)),
         at_start: entry.is_on("on_start"),
         on_address_change: entry.is_on("on_address_change"),
         only_dynamic: entry.is_on("only_dynamic"),
     };
-    let pulls = one_way(build, own, table, "pull_from", |_, entry| pull(entry));
-    (pulls, one_way(build, own, table, "push_to", push))
+    let pulls = partners_for_direction(build, own, table, "pull_from", |_, entry| pull(entry));
+    (pulls, partners_for_direction(build, own, table, "push_to", push))
 }
 
 /// Reads the partners for one direction: those under `partners`, then those under `key`. Each entry
 /// is a name or a table of settings.
-fn one_way<How>(
-    build: &mut Build<'_>,
+fn partners_for_direction<How>(
+    build: &mut PlanBuilder<'_>,
     own: HostRef,
     table: &Table,
     key: &str,
-    how: impl Fn(&mut Build<'_>, &Table) -> How,
+    how: impl Fn(&mut PlanBuilder<'_>, &Table) -> How,
 ) -> Vec<PartnerPlan<How>> {
     let mut all: Vec<PartnerPlan<How>> = Vec::new();
     let both_ways = table.items("partners");
@@ -235,15 +245,15 @@ fn one_way<How>(
         for host in read_partner(build, own, name) {
             let how = how(build, node.keys());
             if place >= both_ways.len() && all.iter().any(|known| known.host == host) {
-                build.mistake(name.span, "this partner is listed twice");
+                build.report_error(name.span, "this partner is listed twice");
             }
-            all.push(PartnerPlan { host, how });
+            all.push(PartnerPlan { host, settings: how });
         }
     }
     all
 }
 
-fn read_partner(build: &mut Build<'_>, own: HostRef, node: &Item) -> Vec<HostRef> {
+fn read_partner(build: &mut PlanBuilder<'_>, own: HostRef, node: &Item) -> Vec<HostRef> {
     let pattern = node.text().is_some_and(|t| t.contains(['*', '{']));
     let mut found = Vec::new();
     for host in wins_hosts(build, node) {
@@ -257,13 +267,13 @@ fn read_partner(build: &mut Build<'_>, own: HostRef, node: &Item) -> Vec<HostRef
             }
             continue;
         }
-        check_way(build, own, host, subnet_of(build, host), node.span);
+        check_wins_route(build, own, host, subnet_of(build, host), node.span);
         found.push(host);
     }
     found
 }
 
-fn update_count(build: &mut Build<'_>, table: &Table, key: &str) -> Option<u32> {
+fn update_count(build: &mut PlanBuilder<'_>, table: &Table, key: &str) -> Option<u32> {
     let count = table.count(key)?;
     if count < UPDATE_COUNT.into() {
         let span = table.get(key)?.span;
@@ -274,7 +284,11 @@ fn update_count(build: &mut Build<'_>, table: &Table, key: &str) -> Option<u32> 
 }
 
 /// Reads a static mapping from a server's table or from a step.
-pub fn static_mapping(build: &mut Build<'_>, table: &Table, span: Span) -> Option<StaticMapping> {
+pub fn static_mapping(
+    build: &mut PlanBuilder<'_>,
+    table: &Table,
+    span: Span,
+) -> Option<StaticMapping> {
     let text = table.text("name")?;
     let kind = table.value("kind").unwrap_or(StaticType::Unique);
     let fallback = match kind {
@@ -282,15 +296,15 @@ pub fn static_mapping(build: &mut Build<'_>, table: &Table, span: Span) -> Optio
         StaticType::DomainName => Suffix::DOMAIN_CONTROLLERS,
         _ => Suffix::SERVER,
     };
-    let written: WrittenName = text.parse().ok()?;
-    let (name, exact) = (written.or(fallback), written.suffix().is_some());
+    let written: ParsedName = text.parse().ok()?;
+    let (name, exact) = (written.with_default_suffix(fallback), written.suffix().is_some());
     let addresses = build.addresses_of(table.items("addresses"));
     let span = table.span_or("addresses", span);
     let most = match kind {
         StaticType::Unique => 1,
         _ => MEMBERS_MAX,
     };
-    let kind_word = word_of(kind);
+    let kind_word = keyword_of(kind);
     if addresses.len() > most {
         let message = format!("{} addresses for a mapping of kind {kind_word}", addresses.len());
         let hint = format!("{most} at most (Q140064)");
@@ -300,14 +314,14 @@ pub fn static_mapping(build: &mut Build<'_>, table: &Table, span: Span) -> Optio
         && kind != StaticType::Group
     {
         let message = format!("a mapping of kind {kind_word} needs `addresses`");
-        build.mistake(span, message);
+        build.report_error(span, message);
     }
     let (scope, _) = scope_of_name(build, table);
     Some(StaticMapping { exact, scope, ..StaticMapping::new(name, kind, addresses) })
 }
 
 /// Reads and validates an LMHOSTS file.
-pub fn read_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<StaticFile> {
+pub fn read_lmhosts(build: &mut PlanBuilder<'_>, node: &Item) -> Option<StaticFile> {
     let path = node.text()?;
     let text = build.read_file(node, "")?;
     match parse_lmhosts(&text) {
@@ -316,27 +330,26 @@ pub fn read_lmhosts(build: &mut Build<'_>, node: &Item) -> Option<StaticFile> {
             build.out.refuse(node.span, message, error.to_string());
         }
         Ok((entries, skips)) if entries.is_empty() && skips.is_empty() => {
-            let remark = Mistake::new(node.span, format!("`{path}` adds no mapping"));
-            build.out.remark(remark.hint("every line of it is empty or a comment"));
+            let remark = Diagnostic::new(node.span, format!("`{path}` adds no mapping"));
+            build.out.warn(remark.hint("every line of it is empty or a comment"));
         }
         // A real server skips such a line and logs an event, but in a scenario it is an error.
         Ok((_, skips)) => {
             let more = skips.len().saturating_sub(SKIPS_SHOWN);
             for (place, skip) in (1..=SKIPS_SHOWN).zip(&skips) {
                 let message = format!("a line of `{path}` would be skipped by the import");
-                let mistake = Mistake::new(node.span, message).hint(skip.to_string());
+                let mistake = Diagnostic::new(node.span, message).hint(skip.to_string());
                 build.out.add(match more {
-                    1.. if place == SKIPS_SHOWN => {
-                        mistake.note(format!("and so would {}", so_many(more as u64, "more line")))
-                    }
+                    1.. if place == SKIPS_SHOWN => mistake
+                        .note(format!("and so would {}", pluralize(more as u64, "more line"))),
                     _ => mistake,
                 });
             }
         }
     }
-    for remark in lmhosts_remarks(&text) {
-        let place = Mistake::new(node.span, remark.what);
-        build.out.remark(place.in_line(path, remark.line, &remark.text));
+    for remark in lmhosts_warnings(&text) {
+        let place = Diagnostic::new(node.span, remark.message);
+        build.out.warn(place.in_line(path, remark.line, &remark.text));
     }
     Some(StaticFile { path: path.to_string(), text })
 }

@@ -4,15 +4,18 @@
 //! scenario key wins.
 
 use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
-use crate::nameserver::wins_keys::take_over;
+use crate::nameserver::wins_keys::apply_registry;
 use crate::wins::{Partner, WinsConfig};
 use std::net::Ipv4Addr;
 use winstorm_registry::Value;
 use winstorm_registry::services::wins;
 use winstorm_registry::services::wins::{ConsistencyCheck, WinsParameters, WinsSettings};
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::Table;
-use winstorm_scenario::{Build, Changed, HostRef, STAYS, SaidIn, Values, known_key, service_key};
+use winstorm_scenario::{
+    HostRef, KEEPS_OLD_VALUE, ParameterOverride, PlanBuilder, RegistryOrigin, RegistryValues,
+    known_key, service_key,
+};
 
 /// The scenario keys that have a registry equivalent: scenario key, registry key and value name.
 const WINS_KEYS: [(&str, &str, &str); 28] = [
@@ -50,7 +53,7 @@ const CHECK: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Consiste
 const DATAFILES: &str = r"System\CurrentControlSet\Services\Wins\Parameters\Datafiles";
 
 /// The WINS registry parameters that the simulator ignores, each with a hint for the user.
-const WINS_IDLE: [(&str, &str); 6] = [
+const IGNORED_PARAMETERS: [(&str, &str); 6] = [
     (WinsParameters::DB_FILE, "the database has a place of its own on the simulated disk"),
     (WinsParameters::LOG_FILE_PATH, "the database has a place of its own on the simulated disk"),
     (WinsParameters::STATIC_DATA_INIT, "name the files of static mappings under `lmhosts`"),
@@ -62,7 +65,7 @@ const WINS_IDLE: [(&str, &str); 6] = [
 /// Configures the WINS server `own` from the registry files of `host`. For a clustered server,
 /// `host` is the node that runs it.
 pub(super) fn wins_from_registry(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     own: HostRef,
     host: HostRef,
     plan: &mut WinsPlan,
@@ -75,23 +78,29 @@ pub(super) fn wins_from_registry(
         return;
     }
     let reading = WinsSettings::read(registry);
-    build.unusable(SaidIn::Host(host), &reading.mistakes);
-    wins_unread(build, &said);
-    if !reading.is.datafiles.is_empty() {
+    build.warn_unusable_values(RegistryOrigin::Host(host), &reading.diagnostics);
+    warn_ignored_wins_values(build, &said);
+    if !reading.settings.datafiles.is_empty() {
         let message = "the files of `Datafiles` are not at hand: none is imported".to_string();
-        let remark = build.at_value(SaidIn::Host(host), &known_key(DATAFILES), "", message);
-        build.out.remark(remark.hint("name them under `lmhosts`"));
+        let remark = build.registry_diagnostic(
+            RegistryOrigin::Host(host),
+            &known_key(DATAFILES),
+            "",
+            message,
+        );
+        build.out.warn(remark.hint("name them under `lmhosts`"));
     }
     let address = build.plan.server_address(own);
     let mut config = WinsConfig { address, profile: plan.profile.clone(), partners: Vec::new() };
-    take_over(&mut config, &reading.is);
+    apply_registry(&mut config, &reading.settings);
     for (key, at, name) in WINS_KEYS {
         let Some(value) = registry.get(&known_key(at), name) else { continue };
         if let Some(entry) = table.entries.iter().find(|entry| entry.key == key) {
             let message = format!("`{key}` goes before `{name}` of the host's registry");
-            build.out.remark(Mistake::new(entry.key_span, message));
+            build.out.warn(Diagnostic::new(entry.key_span, message));
         } else if let Some(number) = value.as_dword() {
-            plan.changed.push(Changed { key: name.to_string(), value: number.to_string() });
+            plan.changed
+                .push(ParameterOverride { key: name.to_string(), value: number.to_string() });
         }
     }
     plan.profile = config.profile;
@@ -99,22 +108,22 @@ pub(super) fn wins_from_registry(
 }
 
 /// Warns about registry values that the simulated WINS server ignores.
-fn wins_unread(build: &mut Build<'_>, said: &Values<'_>) {
+fn warn_ignored_wins_values(build: &mut PlanBuilder<'_>, said: &RegistryValues<'_>) {
     let (origin, registry, parameters) = (said.origin, &said.registry, known_key(wins::PARAMETERS));
-    build.unread(said, &wins::READS);
-    for (name, why) in WINS_IDLE {
+    build.warn_unread_values(said, &wins::READS);
+    for (name, why) in IGNORED_PARAMETERS {
         let value = registry.get(&parameters, name);
         let usual = name == WinsParameters::PORT && value == Some(&Value::Dword(42));
         if value.is_some() && !usual {
             let message = format!("`{name}` is not modelled: it is kept, and nothing follows it");
-            let remark = build.at_value(origin, &parameters, name, message).hint(why);
-            build.out.remark(remark);
+            let remark = build.registry_diagnostic(origin, &parameters, name, message).hint(why);
+            build.out.warn(remark);
         }
     }
 }
 
 fn registry_partners(
-    build: &mut Build<'_>,
+    build: &mut PlanBuilder<'_>,
     [own, host]: [HostRef; 2],
     plan: &mut WinsPlan,
     partners: &[Partner],
@@ -127,8 +136,8 @@ fn registry_partners(
         let Some(other) = build.plan.server_at(partner.address).filter(|&other| other != own)
         else {
             let message = format!("no other WINS server of the scenario has the address {name}");
-            let remark = build.at_value(SaidIn::Host(host), key, "", message);
-            build.out.remark(remark.hint("replication with this partner will fail"));
+            let remark = build.registry_diagnostic(RegistryOrigin::Host(host), key, "", message);
+            build.out.warn(remark.hint("replication with this partner will fail"));
             continue;
         };
         if let Some(count) = partner.push.as_ref().and_then(|push| push.update_count)
@@ -136,48 +145,63 @@ fn registry_partners(
         {
             let least = plan.profile.update_count_min;
             let message = format!("`UpdateCount` is {count}, the least is {least}");
-            let mistake = build.at_value(SaidIn::Host(host), &push_key, "UpdateCount", message);
+            let mistake = build.registry_diagnostic(
+                RegistryOrigin::Host(host),
+                &push_key,
+                "UpdateCount",
+                message,
+            );
             build.out.add(mistake.hint("Q135922, Q147356"));
         }
         if plan.pull_from.iter().all(|old| old.host != other) {
-            plan.pull_from.extend(partner.pull.clone().map(|how| PullPlan { host: other, how }));
+            plan.pull_from
+                .extend(partner.pull.clone().map(|how| PullPlan { host: other, settings: how }));
         }
         if plan.push_to.iter().all(|old| old.host != other) {
-            plan.push_to.extend(partner.push.clone().map(|how| PushPlan { host: other, how }));
+            plan.push_to
+                .extend(partner.push.clone().map(|how| PushPlan { host: other, settings: how }));
         }
     }
 }
 
 /// Locates the profile validation error `text` at the registry value that caused it, if there is
 /// one.
-pub(super) fn registry_limit(build: &Build<'_>, said: &Values<'_>, text: &str) -> Option<Mistake> {
+pub(super) fn registry_limit(
+    build: &PlanBuilder<'_>,
+    said: &RegistryValues<'_>,
+    text: &str,
+) -> Option<Diagnostic> {
     let field = text.split(' ').next()?;
     let (_, key, name) = WINS_KEYS.into_iter().find(|(key, ..)| *key == field)?;
     let key = known_key(key);
     // A step can also push a value out of range without writing it, by changing another one.
-    if let SaidIn::Host(_) = said.origin {
+    if let RegistryOrigin::Host(_) = said.origin {
         said.registry.get(&key, name)?;
     }
     let message = text.replacen(field, &format!("`{name}`"), 1);
-    Some(build.at_value(said.origin, &key, name, message))
+    Some(build.registry_diagnostic(said.origin, &key, name, message))
 }
 
 /// Validates the WINS values that a step writes to the registries of `hosts`.
-pub fn check_server_edit(build: &mut Build<'_>, hosts: &[HostRef], said: &Values<'_>) {
+pub fn check_server_edit(
+    build: &mut PlanBuilder<'_>,
+    hosts: &[HostRef],
+    said: &RegistryValues<'_>,
+) {
     let (origin, written) = (said.origin, &said.registry);
     let server = hosts.iter().find_map(|&host| build.plan.wins_of(build.plan.server_on(host)?));
     if let Some(profile) = server.map(|server| server.profile.clone()) {
         let reading = WinsSettings::read(written);
-        build.unusable(origin, &reading.mistakes);
-        wins_unread(build, said);
+        build.warn_unusable_values(origin, &reading.diagnostics);
+        warn_ignored_wins_values(build, said);
         let known = profile.validate().err().unwrap_or_default();
         let address = Ipv4Addr::UNSPECIFIED;
         let mut config = WinsConfig { address, profile, partners: Vec::new() };
-        take_over(&mut config, &reading.is);
+        apply_registry(&mut config, &reading.settings);
         let errors = config.profile.validate().err().unwrap_or_default();
         for error in errors.iter().filter(|error| !known.contains(error)) {
             let Some(remark) = registry_limit(build, said, &error.to_string()) else { continue };
-            build.out.remark(remark.hint(STAYS));
+            build.out.warn(remark.hint(KEEPS_OLD_VALUE));
         }
     }
 }

@@ -5,32 +5,32 @@
 
 use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
 use crate::nbt::model::plan::NbtPlanExt;
-use crate::nbt::model::promised::Given;
+use crate::nbt::model::promised::NameAssignment;
 use crate::nbt::{NameUse, Role};
 use crate::wins::{MEMBERS_MAX, StaticType};
 use std::collections::{BTreeMap, BTreeSet};
-use winstorm_scenario::diagnose::Mistake;
+use winstorm_scenario::diagnose::Diagnostic;
 use winstorm_scenario::document::{Span, Table};
-use winstorm_scenario::{Build, HostRef};
+use winstorm_scenario::{HostRef, PlanBuilder};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// Emits the WINS warnings for the finished plan.
-pub fn remarks_on_servers(build: &mut Build<'_>) {
+pub fn warn_about_wins_servers(build: &mut PlanBuilder<'_>) {
     for (host, table) in build.unchanging_hosts() {
-        idle_at_server(build, host, table.inner("wins"));
+        warn_unused_partner_settings(build, host, table.inner("wins"));
     }
-    members_beyond_the_list(build);
+    warn_overfull_1c_groups(build);
     for (host, _) in build.first_hosts() {
         let Some(wins) = build.plan.own_wins(host).cloned() else { continue };
-        harm_of_partners(build, host, &wins);
-        harm_of_statics(build, host, &wins);
-        harm_of_own_server(build, host);
-        several_adapters(build, host, &wins);
+        warn_about_partners(build, host, &wins);
+        warn_about_statics(build, host, &wins);
+        warn_split_registration(build, host);
+        warn_multihomed_wins_server(build, host, &wins);
     }
 }
 
 /// Warns about partner settings that have no effect, because no partner uses them.
-pub fn idle_at_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
+pub fn warn_unused_partner_settings(build: &mut PlanBuilder<'_>, host: HostRef, table: &Table) {
     let Some(wins) = build.plan.wins_of(host) else { return };
     let all = !table.items("partners").is_empty();
     // An entry that sets its own value does not use the server-wide default.
@@ -54,18 +54,24 @@ pub fn idle_at_server(build: &mut Build<'_>, host: HostRef, table: &Table) {
         ("persistent_associations", some, "the server has no partners"),
     ];
     let idle = keys.into_iter().filter(|(_, used, _)| !used);
-    idle.for_each(|(key, _, why)| build.no_effect(table, key, why));
+    idle.for_each(|(key, _, why)| build.warn_no_effect(table, key, why));
 }
 
-fn remark_on(build: &mut Build<'_>, span: Span, message: String, hint: &str, article: &str) {
+fn warn_citing_article(
+    build: &mut PlanBuilder<'_>,
+    span: Span,
+    message: String,
+    hint: &str,
+    article: &str,
+) {
     let source = format!("{article} tells what comes of it");
-    build.out.remark(Mistake::new(span, message).hint(hint).note(source));
+    build.out.warn(Diagnostic::new(span, message).hint(hint).note(source));
 }
 
 /// Warns about `<1C>` groups with more than 25 members, whether domain controllers or not.
 ///
 /// The list holds only 25 addresses, so its contents then differ between servers.
-fn members_beyond_the_list(build: &mut Build<'_>) {
+fn warn_overfull_1c_groups(build: &mut PlanBuilder<'_>) {
     let mut lists: BTreeMap<NetbiosName, BTreeSet<HostRef>> = BTreeMap::new();
     let mut add = |name: NetbiosName, group: bool, host: HostRef| {
         if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
@@ -79,7 +85,7 @@ fn members_beyond_the_list(build: &mut Build<'_>) {
             add(own.name, own.kind == NameUse::Group, host);
         }
     }
-    for (_, Given(name, group, by)) in build.plan.facts() {
+    for (_, NameAssignment(name, group, by)) in build.plan.facts() {
         if let Ok(host) = by {
             add(*name, *group && registers(*host), *host);
         }
@@ -98,11 +104,11 @@ fn members_beyond_the_list(build: &mut Build<'_>) {
             members.len()
         );
         let span = build.span_of(*members.iter().nth(MEMBERS_MAX).unwrap_or(&HostRef(0)));
-        remark_on(build, span, text, "some will always be missing", "Q140064");
+        warn_citing_article(build, span, text, "some will always be missing", "Q140064");
     }
 }
 
-fn harm_of_partners(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_about_partners(build: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     let span = build.span_of(host);
     let own = build.plan.server_name(host);
     let theirs = |other: HostRef| build.plan.own_wins(other).cloned();
@@ -118,14 +124,16 @@ fn harm_of_partners(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
             let text = format!("{own} pulls from {other}, which does not know it as a partner");
             found.push((text, "it is refused: configure both sides", "Q137849"));
         }
-        let notified =
-            partner.push_to.iter().any(|push| push.host == host && push.how.update_count.is_some());
-        if pull.how.interval.is_none() && pull.how.first_at.is_none() && !notified {
+        let notified = partner
+            .push_to
+            .iter()
+            .any(|push| push.host == host && push.settings.update_count.is_some());
+        if pull.settings.interval.is_none() && pull.settings.first_at.is_none() && !notified {
             let text = format!("{own} pulls from {other} without an interval");
             found.push((text, "only when the service starts: give an interval", "Q147356"));
         }
         let lives = wins.profile.renewal_interval + wins.profile.extinction_interval;
-        if pull.how.interval.is_some_and(|interval| interval >= lives) {
+        if pull.settings.interval.is_some_and(|interval| interval >= lives) {
             let text = format!("{own} pulls from {other} more seldom than records come and go");
             found.push((text, "pull far more often than names expire", "Q123171"));
         }
@@ -139,13 +147,13 @@ fn harm_of_partners(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
         }
     }
     for (text, hint, article) in found {
-        remark_on(build, span, text, hint, article);
+        warn_citing_article(build, span, text, hint, article);
     }
 }
 
 /// Warns about static mappings for hosts that also register the name themselves, which the mapping
 /// would refuse.
-fn harm_of_statics(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_about_statics(build: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     for mapping in wins.statics.iter().filter(|m| m.kind == StaticType::Unique) {
         let base = String::from_utf8_lossy(mapping.name.base()).into_owned();
         let Some(&holder) = build.hosts_by_computer.get(&base) else { continue };
@@ -154,13 +162,13 @@ fn harm_of_statics(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
             let server = build.plan.server_name(host);
             let text = format!("{base} is a static mapping at {server}, and registers by itself");
             let hint = "refused as soon as its address changes: delete the mapping";
-            remark_on(build, build.span_of(host), text, hint, "Q217199");
+            warn_citing_article(build, build.span_of(host), text, hint, "Q217199");
         }
     }
 }
 
 /// Warns about which adapters a multihomed server uses for serving, responding and replicating.
-fn several_adapters(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
+fn warn_multihomed_wins_server(build: &mut PlanBuilder<'_>, host: HostRef, wins: &WinsPlan) {
     let own = &build.plan.hosts[host.index()];
     let mut bound = own.interfaces.iter().filter(|i| i.bound);
     let Some(other) = bound.next().map(|adapter| adapter.address) else { return };
@@ -177,17 +185,17 @@ fn several_adapters(build: &mut Build<'_>, host: HostRef, wins: &WinsPlan) {
             format!("{name} serves at {first} and {other}, but replicates from {first} alone");
         (text, "its partners know the first adapter; discovery goes out there too", "Q139380")
     };
-    remark_on(build, build.span_of(host), text, hint, article);
+    warn_citing_article(build, build.span_of(host), text, hint, article);
 }
 
 /// Warns if a WINS host registers with other servers, which splits its names between them.
-fn harm_of_own_server(build: &mut Build<'_>, host: HostRef) {
+fn warn_split_registration(build: &mut PlanBuilder<'_>, host: HostRef) {
     let address = build.plan.hosts[host.index()].address;
     let Some(nbt) = build.plan.nbt_of(host) else { return };
     if nbt.server_addresses.iter().any(|server| *server != address) {
         let name = build.plan.name_of(host);
         let text = format!("{name} runs WINS and registers its own names elsewhere too");
         let hint = "it should name itself alone";
-        remark_on(build, build.span_of(host), text, hint, "Q150737");
+        warn_citing_article(build, build.span_of(host), text, hint, "Q150737");
     }
 }

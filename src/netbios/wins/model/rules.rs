@@ -1,57 +1,59 @@
 //! Invariants that WINS servers must maintain under any faults, checked by `rules_hold`. Names in
 //! NetBIOS scopes are not checked.
 
-use super::news::WinsNews;
+use super::news::WinsProtocolEvent;
 use super::now::wins_at;
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::asked::NetbiosHostExt;
-use crate::nbt::model::NbtNews;
+use crate::nbt::model::NbtProtocolEvent;
 use crate::nbt::{NameState, Registrar};
 use crate::wins::{CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_scenario::{HostRef, NamedRule, Plan, Referee, Refereed, RuleBook};
-use winstorm_sim::{DiskWiped, Happening, HostId};
+use winstorm_scenario::{
+    HostRef, Invariant, InvariantChecker, InvariantContext, InvariantSet, Plan,
+};
+use winstorm_sim::{DiskWiped, HostEvent, HostId};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Versions must increase, because partners request only versions above the highest one they have
 /// (MS-WINSRA 3.1.1.2).
-const VERSIONS_RISE: NamedRule = NamedRule {
+const VERSIONS_RISE: Invariant = Invariant {
     name: "versions-rise",
-    says: "each version that a WINS server gives is above all it gave",
+    description: "each version that a WINS server gives is above all it gave",
 };
-const GRANT_KEPT: NamedRule = NamedRule {
+const GRANT_KEPT: Invariant = Invariant {
     name: "grant-kept",
-    says: "a WINS server with strict commits starts with every name that it has granted",
+    description: "a WINS server with strict commits starts with every name that it has granted",
 };
 /// Source: RFC 1002 section 5.1.4.1; MS-WINSRA figures 4 to 8.
-const HOLDER_KEEPS_NAME: NamedRule = NamedRule {
+const HOLDER_KEEPS_NAME: Invariant = Invariant {
     name: "holder-keeps-name",
-    says: "WINS gives no name to another behind the back of its live holder",
+    description: "WINS gives no name to another behind the back of its live holder",
 };
 /// Source: RFC 1002 section 5.1.4.1.
-const HELD_NAME_ACTIVE: NamedRule = NamedRule {
+const HELD_NAME_ACTIVE: Invariant = Invariant {
     name: "held-name-active",
-    says: "no release ends the record of a name that is still held",
+    description: "no release ends the record of a name that is still held",
 };
 
-pub(super) static BOOKS: &[RuleBook] = &[
-    RuleBook {
-        rules: &[VERSIONS_RISE],
+pub(super) static INVARIANT_SETS: &[InvariantSet] = &[
+    InvariantSet {
+        invariants: &[VERSIONS_RISE],
         apply_to: has_server,
-        referee: || Box::<VersionReferee>::default(),
+        new_checker: || Box::<VersionChecker>::default(),
     },
-    RuleBook {
-        rules: &[GRANT_KEPT],
+    InvariantSet {
+        invariants: &[GRANT_KEPT],
         apply_to: has_strict_server,
-        referee: || Box::<GrantReferee>::default(),
+        new_checker: || Box::<GrantChecker>::default(),
     },
-    RuleBook {
-        rules: &[HOLDER_KEEPS_NAME, HELD_NAME_ACTIVE],
+    InvariantSet {
+        invariants: &[HOLDER_KEEPS_NAME, HELD_NAME_ACTIVE],
         apply_to: has_server,
-        referee: || Box::<HolderReferee>::default(),
+        new_checker: || Box::<HolderChecker>::default(),
     },
 ];
 
@@ -65,8 +67,8 @@ fn has_strict_server(plan: &Plan) -> bool {
 }
 
 /// Returns the server whose database this event wipes, if any. Its history no longer constrains it.
-fn wiped(happening: &Happening<'_>, plan: &Plan) -> Option<Owner> {
-    happening.what.news::<DiskWiped>()?;
+fn wiped(happening: &HostEvent<'_>, plan: &Plan) -> Option<Owner> {
+    happening.kind.protocol_event::<DiskWiped>()?;
     let server = plan.server_on(HostRef(happening.host.0))?;
     plan.wins_cluster(server).is_none().then(|| Owner(plan.server_address(server)))
 }
@@ -74,19 +76,21 @@ fn wiped(happening: &Happening<'_>, plan: &Plan) -> Option<Owner> {
 /// Returns the record for `name` if it is active, dynamic, and unique or multihomed.
 fn registered<'a>(core: &'a Core, name: &NetbiosName) -> Option<Cow<'a, NameRecord>> {
     let record = core.names.get(name, &ScopeId::none());
-    record.filter(|record| record.is_active() && record.kind.is_held() && !record.is_static())
+    record.filter(|record| {
+        record.is_active() && record.kind.has_single_holder() && !record.is_static()
+    })
 }
 
 /// A checker that tracks the highest version each server has assigned, and when.
 #[derive(Default)]
-struct VersionReferee(BTreeMap<Owner, (VersionId, SimTime)>);
+struct VersionChecker(BTreeMap<Owner, (VersionId, SimTime)>);
 
-impl Referee for VersionReferee {
-    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+impl InvariantChecker for VersionChecker {
+    fn on_event(&mut self, happening: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
         if let Some(owner) = wiped(happening, run.plan) {
             self.0.remove(&owner);
         }
-        if let Some(WinsNews::Observed(seen)) = happening.what.news()
+        if let Some(WinsProtocolEvent::Observed(seen)) = happening.kind.protocol_event()
             && let Observation::VersionAssigned { name, owner, version } = *seen
             && let Some((highest, then)) = self.0.insert(owner, (version, happening.at))
             && version <= highest
@@ -95,7 +99,7 @@ impl Referee for VersionReferee {
             let what = format!(
                 "{server} gives {name} version {version}, and had come to {highest} at {then}"
             );
-            (run.broken)(VERSIONS_RISE, happening.at, what);
+            (run.report_violation)(VERSIONS_RISE, happening.at, what);
         }
     }
 }
@@ -103,36 +107,41 @@ impl Referee for VersionReferee {
 /// A checker that tracks, per server, the registrations acknowledged to clients, for as long as
 /// their records exist.
 #[derive(Default)]
-struct GrantReferee(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
+struct GrantChecker(BTreeMap<Owner, BTreeMap<NetbiosName, (HostId, Ipv4Addr, SimTime)>>);
 
-impl Referee for GrantReferee {
-    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
-        let &Happening { at, host, what } = happening;
+impl InvariantChecker for GrantChecker {
+    fn on_event(&mut self, happening: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
+        let &HostEvent { at, host, kind: what } = happening;
         if let Some(owner) = wiped(happening, run.plan) {
             self.0.remove(&owner);
         }
-        if let Some(&NbtNews::Name(name, NameState::Registered { by })) = what.news()
+        if let Some(&NbtProtocolEvent::Name(name, NameState::Registered { by })) =
+            what.protocol_event()
             && let Registrar::Wins(server) = by
             && let Some(server) = run.plan.server_at(server)
             && let Some(wins) = wins_at(server, run.plan, run.world)
         {
             let (core, address) = (wins.core(), run.world.host(host).address());
-            if core.profile.commit == CommitMode::Strict && leads_to(core, &name, address) {
+            if core.profile.commit == CommitMode::Strict && resolves_to(core, &name, address) {
                 self.0.entry(core.own).or_default().insert(name, (host, address, at));
             }
         }
-        let (Some(news), Some(wins)) = (what.news(), run.world.host(host).wins()) else { return };
+        let (Some(news), Some(wins)) = (what.protocol_event(), run.world.host(host).wins()) else {
+            return;
+        };
         let grants = self.0.entry(wins.core().own).or_default();
         let is_gone =
-            |name: &NetbiosName, grant: &mut (_, _, _)| !leads_to(wins.core(), name, grant.1);
+            |name: &NetbiosName, grant: &mut (_, _, _)| !resolves_to(wins.core(), name, grant.1);
         match *news {
-            WinsNews::Record { name, .. } => grants.extract_if(name..=name, is_gone).for_each(drop),
-            WinsNews::Up => {
+            WinsProtocolEvent::Record { name, .. } => {
+                grants.extract_if(name..=name, is_gone).for_each(drop)
+            }
+            WinsProtocolEvent::Up => {
                 for (name, (client, _, then)) in grants.extract_if(.., is_gone) {
                     let [server, client] = [host, client].map(|one| run.name_of(one));
                     let what =
                         format!("{server} has lost {name}, which it granted to {client} at {then}");
-                    (run.broken)(GRANT_KEPT, at, what);
+                    (run.report_violation)(GRANT_KEPT, at, what);
                 }
             }
             _ => {}
@@ -140,27 +149,27 @@ impl Referee for GrantReferee {
     }
 }
 
-fn leads_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
+fn resolves_to(core: &Core, name: &NetbiosName, address: Ipv4Addr) -> bool {
     registered(core, name).is_some_and(|record| record.has_address(address))
 }
 
 /// A checker that tracks, per server host, the records as they were before the current event.
 #[derive(Default)]
-struct HolderReferee(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
+struct HolderChecker(BTreeMap<HostId, BTreeMap<NetbiosName, NameRecord>>);
 
-impl Referee for HolderReferee {
-    fn happened(&mut self, happening: &Happening<'_>, run: &mut Refereed<'_>) {
+impl InvariantChecker for HolderChecker {
+    fn on_event(&mut self, happening: &HostEvent<'_>, run: &mut InvariantContext<'_>) {
         let wins = run.world.host(happening.host).wins();
-        let (Some(news), Some(wins)) = (happening.what.news(), wins) else { return };
+        let (Some(news), Some(wins)) = (happening.kind.protocol_event(), wins) else { return };
         let (core, records) = (wins.core(), self.0.entry(happening.host).or_default());
         let (name, rule) = match *news {
-            WinsNews::Up => {
+            WinsProtocolEvent::Up => {
                 let all = core.names.iter().filter_map(|record| registered(core, &record.name));
                 *records = all.map(|record| (record.name, record.into_owned())).collect();
                 return;
             }
-            WinsNews::Record { name, .. } => (name, None),
-            WinsNews::Observed(seen) => match seen {
+            WinsProtocolEvent::Record { name, .. } => (name, None),
+            WinsProtocolEvent::Observed(seen) => match seen {
                 // The holder was challenged and did not defend the name.
                 Observation::ChallengeEnded { name, held: false } => (name, None),
                 Observation::Answered { request: RequestKind::Query, .. } => return,
@@ -174,27 +183,29 @@ impl Referee for HolderReferee {
                 }
                 _ => return,
             },
-            WinsNews::Down | WinsNews::Changed(_) | WinsNews::Committed => return,
+            WinsProtocolEvent::Down
+            | WinsProtocolEvent::Changed(_)
+            | WinsProtocolEvent::Committed => return,
         };
         let before = match registered(core, &name) {
             Some(record) => records.insert(name, record.into_owned()),
             None => records.remove(&name),
         };
         if let (Some(rule), Some(before)) = (rule, before)
-            && let Some(what) = dispossessed(rule, &before, core, happening, run)
+            && let Some(what) = describe_violation(rule, &before, core, happening, run)
         {
-            (run.broken)(rule, happening.at, what);
+            (run.report_violation)(rule, happening.at, what);
         }
     }
 }
 
 /// Describes the violation if a live holder has lost its record contrary to `rule`.
-fn dispossessed(
-    rule: NamedRule,
+fn describe_violation(
+    rule: Invariant,
     before: &NameRecord,
     core: &Core,
-    &Happening { at, host, .. }: &Happening<'_>,
-    run: &Refereed<'_>,
+    &HostEvent { at, host, .. }: &HostEvent<'_>,
+    run: &InvariantContext<'_>,
 ) -> Option<String> {
     let (name, world, server) = (before.name, run.world, run.name_of(host));
     let holder_at = |address| {

@@ -1,12 +1,14 @@
 //! Scenario steps for administrator actions on WINS servers.
 
-use super::explain::{describe_mapping, describe_named, describe_server, notifies, pulls};
-use super::now::serving;
+use super::explain::{
+    describe_mapping, describe_pull, describe_push, describe_server, name_of_address,
+};
+use super::now::current_host;
 use super::plan::{NewPartners, WinsPlanExt, partners_of};
 use super::reading::{read_lmhosts, read_partners, static_mapping, wins_host, wins_services};
 use super::words::{PULLS, PUSHES, STATIC};
 use crate::nameserver::model::asked::{NetbiosHostExt, NetbiosWorldExt};
-use crate::nbt::model::promised::{Given, GivenUp};
+use crate::nbt::model::promised::{NameAssignment, NameWithdrawal};
 use crate::nbt::model::reading::scope_of_name;
 use crate::nbt::model::words::NAME_SCOPE;
 use crate::wins::{
@@ -15,15 +17,17 @@ use crate::wins::{
 use std::net::Ipv4Addr;
 use winstorm_scenario::document::Table;
 use winstorm_scenario::grammar::Kind::*;
-use winstorm_scenario::grammar::{Key, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Key, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::EnumKind;
-use winstorm_scenario::{Build, HostRef, Step, Word, away, table_word, word};
-use winstorm_sim::{HostId, Life, World};
+use winstorm_scenario::{
+    HostRef, Keyword, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
+};
+use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::NetbiosName;
 
 /// The WINS step keywords, most frequently used first.
-pub static STEPS: &[Word<Step>] = &[
-    word(
+pub static STEPS: &[Keyword<Step>] = &[
+    keyword(
         key("add_static", Table(&ADD_STATIC), "Types a static mapping in."),
         "An administrator opens WINS Manager and types in a machine that does not register by itself, such as a \
          printer.",
@@ -32,13 +36,14 @@ pub static STEPS: &[Word<Step>] = &[
             let server = server_of(build, table);
             let mapping = static_mapping(build, table, entry.node.span);
             let (server, mapping) = (server?, mapping?);
-            let what = format!("static {} typed in", describe_mapping(&build.words(), &mapping));
-            let names = build.plan.names_given(server, &mapping);
+            let what =
+                format!("static {} typed in", describe_mapping(&build.describer(), &mapping));
+            let names = build.plan.mapped_names(server, &mapping);
             let step = at_server(build, server, what, OperatorAction::AddStatic(mapping));
-            Some(names.into_iter().fold(step, Step::tells))
+            Some(names.into_iter().fold(step, Step::with_fact))
         },
     ),
-    table_word(
+    table_keyword(
         key("import_lmhosts", Table(&IMPORT), "Imports an LMHOSTS file."),
         "The old table of names and addresses is read into the server, instead of typing it in line by line.",
         |build, table| {
@@ -48,43 +53,48 @@ pub static STEPS: &[Word<Step>] = &[
             let names = build.plan.names_in(server, &file);
             let what = format!("{} imported", file.path);
             let action = OperatorAction::ImportLmhosts { text: file.text };
-            Some(names.into_iter().fold(at_server(build, server, what, action), Step::tells))
+            Some(names.into_iter().fold(at_server(build, server, what, action), Step::with_fact))
         },
     ),
-    table_word(
+    table_keyword(
         key("replicate", Table(&REPLICATE), "Forces replication."),
         "An administrator does not want to wait for the next interval and chooses \"Replicate Now\".",
         replicate,
     ),
-    table_word(
+    table_keyword(
         key("set_partners", Table(&SET_PARTNERS), "Replaces a server's partners."),
         "A site is closed or a new one opened, and the servers are told with whom to replicate from now on.",
         |build, table| {
             let server = server_of(build, table)?;
             let (pull_from, push_to) = read_partners(build, server, table);
-            let words = build.words();
-            let pulls = pull_from.iter().map(|p| pulls(&p.how, &describe_server(&words, p.host)));
-            let pushes = push_to.iter().map(|p| notifies(&p.how, &describe_server(&words, p.host)));
+            let words = build.describer();
+            let pulls = pull_from
+                .iter()
+                .map(|p| describe_pull(&p.settings, &describe_server(&words, p.host)));
+            let pushes = push_to
+                .iter()
+                .map(|p| describe_push(&p.settings, &describe_server(&words, p.host)));
             let all: Vec<String> = pulls.chain(pushes).collect();
             let all = if all.is_empty() { "has no partners".into() } else { all.join("; ") };
             let says = format!("{} from now on: {all}", describe_server(&words, server));
             let partners = partners_of(&build.plan, &pull_from, &push_to);
             let step = operation(server, says, OperatorAction::SetPartners(partners));
-            Some(step.tells(NewPartners(server)))
+            Some(step.with_fact(NewPartners(server)))
         },
     ),
-    table_word(
+    table_keyword(
         key("scavenge", Table(&SCAVENGE), "Starts a scavenging pass."),
         "Spring cleaning on demand: the server goes through its database and lets go of what nobody has refreshed.",
         |build, table| {
             let server = server_of(build, table)?;
             let force = table.is_on("force");
             let whatever = if force { ", whatever its uptime" } else { "" };
-            let says = format!("{} scavenges{whatever}", describe_server(&build.words(), server));
+            let says =
+                format!("{} scavenges{whatever}", describe_server(&build.describer(), server));
             Some(operation(server, says, OperatorAction::Scavenge { force }))
         },
     ),
-    table_word(
+    table_keyword(
         key("delete_record", Table(&RECORD), DELETE_DOC),
         "An administrator deletes a wrong entry, and wonders why it is back tomorrow: the other servers still had it.",
         |build, table| {
@@ -92,10 +102,14 @@ pub static STEPS: &[Word<Step>] = &[
             let (scope, in_scope) = scope_of_name(build, table);
             let action = OperatorAction::DeleteRecord { name, scope };
             let step = at_server(build, server, format!("{name}{in_scope} deleted"), action);
-            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
+            Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
+                server,
+                name,
+                put: false,
+            }))
         },
     ),
-    table_word(
+    table_keyword(
         key("tombstone_record", Table(&RECORD), "Makes a record a tombstone, for every partner."),
         "The right way to get rid of a wrong entry: every server learns that it is gone.",
         |build, table| {
@@ -104,57 +118,64 @@ pub static STEPS: &[Word<Step>] = &[
             let action = OperatorAction::TombstoneRecord { name, scope };
             let step =
                 at_server(build, server, format!("{name}{in_scope} made a tombstone"), action);
-            Some(step.tells(GivenUp(name)).tells(RecordChanged { server, name, put: false }))
+            Some(step.with_fact(NameWithdrawal(name)).with_fact(RecordChanged {
+                server,
+                name,
+                put: false,
+            }))
         },
     ),
-    table_word(
+    table_keyword(
         key("delete_owner", Table(&OWNER), OWNER_DOC),
         "A WINS server was taken out of service years ago, and its records are still everywhere.",
         |build, table| {
             let server = server_of(build, table);
             let (owner, _) = build.address_of(table.get("owner")?)?;
-            let what = format!("all records of {} deleted", describe_named(&build.words(), owner));
+            let what =
+                format!("all records of {} deleted", name_of_address(&build.describer(), owner));
             Some(at_server(build, server?, what, OperatorAction::DeleteOwner { owner }))
         },
     ),
-    table_word(
+    table_keyword(
         key("put_record", Table(&PUT_RECORD), "Puts a record into a database, as repair tools do."),
         "A repair tool writes an entry past all the server's rules, to mend a database or to make a bad one.",
         put_record,
     ),
-    table_word(
+    table_keyword(
         key("check_consistency", Table(&CHECK), "Starts a consistency check (Q154410)."),
         "An administrator no longer trusts a copy, and has the server compare all of it with those who own it.",
         |build, table| {
             let server = server_of(build, table)?;
-            let who = describe_server(&build.words(), server);
+            let who = describe_server(&build.describer(), server);
             let says = format!("{who} checks its replicas with their owners");
             Some(operation(server, says, OperatorAction::CheckConsistency))
         },
     ),
-    word(
+    keyword(
         key("stop_wins", Hosts, "Stops the WINS service; the host stays on."),
         "Somebody types `net stop wins`, to repair or to back up the database.",
         |build, entry| {
             let hosts = wins_services(build, &entry.node);
-            let says = format!("WINS stopped on {}", build.words().hosts(&hosts));
+            let says = format!("WINS stopped on {}", build.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
-                away(host, world).or((!runs_wins(host, world)).then_some("does not run WINS"))
+                unavailable_reason(host, world)
+                    .or((!runs_wins(host, world)).then_some("does not run WINS"))
             };
             let step = Step::at_each(&hosts, says, why_not, |host, stage| {
                 stage.world.stop_service(host.id(), stage.sched);
             });
-            Some(step.takes_away(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
+            Some(step.with_removal_check(move |w| !hosts.iter().any(|host| runs_wins(*host, w))))
         },
     ),
-    word(
+    keyword(
         key("start_wins", Hosts, "Starts the WINS service."),
         "Somebody types `net start wins`.",
         |build, entry| {
             let hosts = wins_services(build, &entry.node);
-            let says = format!("WINS started on {}", build.words().hosts(&hosts));
+            let says = format!("WINS started on {}", build.describer().hosts(&hosts));
             let why_not = |host, world: &World| {
-                away(host, world).or(runs_wins(host, world).then_some("runs WINS already"))
+                unavailable_reason(host, world)
+                    .or(runs_wins(host, world).then_some("runs WINS already"))
             };
             Some(Step::at_each(&hosts, says, why_not, |host, stage| {
                 stage.world.start_service(host.id(), stage.sched);
@@ -173,7 +194,7 @@ pub struct RecordChanged {
     pub put: bool,
 }
 
-const WHERE: Key = must("server", Ref("WINS server"), "Where.");
+const WHERE: Key = required_key("server", Ref("WINS server"), "Where.");
 const DELETE_DOC: &str = "Deletes a record on one server; nothing replicates.";
 const OWNER_DOC: &str = "Deletes an owner and all its records on one server.";
 
@@ -181,16 +202,18 @@ static ADD_STATIC: Spec = Spec {
     more: STATIC.keys,
     ..spec(
         "an added static mapping",
-        &[must("server", Ref("WINS server"), "Where it is typed in.")],
+        &[required_key("server", Ref("WINS server"), "Where it is typed in.")],
     )
 };
-static IMPORT: Spec =
-    spec("an LMHOSTS import", &[WHERE, must("file", Text, "The file, beside the scenario.")]);
+static IMPORT: Spec = spec(
+    "an LMHOSTS import",
+    &[WHERE, required_key("file", Text, "The file, beside the scenario.")],
+);
 static REPLICATE: Spec = spec(
     "a forced replication",
     &[
         WHERE,
-        key("direction", Word(&["pull", "push"]), "Default pull."),
+        key("direction", Keyword(&["pull", "push"]), "Default pull."),
         key("partner", Ref("WINS server"), "With this partner only. Default: all."),
         key("propagate", Switch, "Whether those notified go on. Default false."),
     ],
@@ -203,21 +226,23 @@ static SET_PARTNERS: Spec = Spec {
         key("pull_interval", Interval, "Time between pulls. Default 30min."),
         key("push_after_changes", Number(0, 1_000_000), "UpdateCount. Default 20."),
     ],
-    ..spec("a change of partners", &[must("server", Ref("WINS server"), "Whose partners.")])
+    ..spec("a change of partners", &[required_key("server", Ref("WINS server"), "Whose partners.")])
 };
 static SCAVENGE: Spec = spec(
     "a scavenging pass",
     &[WHERE, key("force", Switch, "Whether the uptime rule is waived. Default false.")],
 );
 static RECORD: Spec =
-    spec("a record to be changed", &[WHERE, must("name", Name, "The name."), NAME_SCOPE]);
-static OWNER: Spec =
-    spec("an owner to be deleted", &[WHERE, must("owner", HostOrAddress, "Whose records.")]);
+    spec("a record to be changed", &[WHERE, required_key("name", Name, "The name."), NAME_SCOPE]);
+static OWNER: Spec = spec(
+    "an owner to be deleted",
+    &[WHERE, required_key("owner", HostOrAddress, "Whose records.")],
+);
 static PUT_RECORD: Spec = spec(
     "a record to be put",
     &[
         WHERE,
-        must("name", Name, "The name."),
+        required_key("name", Name, "The name."),
         NAME_SCOPE,
         key("kind", NameKind::KIND, "Default unique."),
         key("state", RecordState::KIND, "Default active."),
@@ -234,11 +259,11 @@ fn runs_wins(host: HostRef, world: &World) -> bool {
     world.host(host.id()).wins().is_some()
 }
 
-fn server_of(build: &mut Build<'_>, table: &Table) -> Option<HostRef> {
+fn server_of(build: &mut PlanBuilder<'_>, table: &Table) -> Option<HostRef> {
     wins_host(build, table.get("server")?)
 }
 
-fn record_of(build: &mut Build<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
+fn record_of(build: &mut PlanBuilder<'_>, table: &Table) -> Option<(HostRef, NetbiosName)> {
     let server = server_of(build, table);
     Some((server?, table.text("name")?.parse().ok()?))
 }
@@ -246,9 +271,9 @@ fn record_of(build: &mut Build<'_>, table: &Table) -> Option<(HostRef, NetbiosNa
 /// Creates a step that performs `action` on whichever host runs `server` at that time.
 fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
     Step::new(says, move |stage| {
-        let host = serving(server, stage.plan, stage.world);
-        if let Some(why) = futile(host, &action, stage.world) {
-            stage.remark(why);
+        let host = current_host(server, stage.plan, stage.world);
+        if let Some(why) = no_effect_reason(host, &action, stage.world) {
+            stage.note(why);
         }
         stage.world.operate(host, action.clone(), stage.sched);
     })
@@ -256,14 +281,19 @@ fn operation(server: HostRef, says: String, action: OperatorAction) -> Step {
 
 /// Creates an `operation` step whose description starts with the server's name, as in
 /// `wins-a: DESK#20 deleted`.
-fn at_server(build: &Build<'_>, server: HostRef, what: String, action: OperatorAction) -> Step {
-    operation(server, format!("{}: {what}", describe_server(&build.words(), server)), action)
+fn at_server(
+    build: &PlanBuilder<'_>,
+    server: HostRef,
+    what: String,
+    action: OperatorAction,
+) -> Step {
+    operation(server, format!("{}: {what}", describe_server(&build.describer(), server)), action)
 }
 
 /// Returns the reason why `action` will have no effect on the server, if that is known in advance.
-fn futile(server: HostId, action: &OperatorAction, world: &World) -> Option<String> {
+fn no_effect_reason(server: HostId, action: &OperatorAction, world: &World) -> Option<String> {
     let host = world.host(server);
-    let Some(wins) = host.wins().filter(|_| host.life() == Life::On) else {
+    let Some(wins) = host.wins().filter(|_| host.state() == HostState::On) else {
         // The partner list is configuration, which the service reads when it starts.
         let kept = matches!(action, OperatorAction::SetPartners(_));
         return Some(match kept {
@@ -297,12 +327,12 @@ fn futile(server: HostId, action: &OperatorAction, world: &World) -> Option<Stri
     why.map(|why| format!("nothing comes of it: {why}"))
 }
 
-fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn replicate(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let server = server_of(build, table);
     let partner_node = table.get("partner");
     let partner = partner_node.and_then(|n| wins_host(build, n));
     if let (Some(node), Some(_)) = (partner_node, server.filter(|s| partner == Some(*s))) {
-        build.mistake(node.span, "a server does not replicate with itself");
+        build.report_error(node.span, "a server does not replicate with itself");
     }
     let push = table.text("direction") == Some("push");
     let propagate = table.is_on("propagate");
@@ -310,7 +340,7 @@ fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
         let message = "a pull is not propagated";
         build.out.refuse(table.span("propagate"), message, "add direction = \"push\"");
     }
-    let (server, words) = (server?, build.words());
+    let (server, words) = (server?, build.describer());
     let what = if push { "now notifies" } else { "pulls now from" };
     let whom = partner.map_or("all partners".into(), |p| describe_server(&words, p));
     let on = if propagate { ", who tell their own partners" } else { "" };
@@ -326,7 +356,7 @@ fn replicate(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     ))
 }
 
-fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
+fn put_record(build: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let server = server_of(build, table);
     let own = server.map(|server| build.plan.hosts[server.index()].address);
     let mut address = |key| table.optional(key, |node| Some(build.address_of(node)?.0));
@@ -336,7 +366,7 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let kind = table.value("kind").unwrap_or(NameKind::Unique);
     let foreign = owner.flatten().is_some_and(|owner| Some(owner) != own);
     if foreign && table.get("version").is_none() {
-        build.mistake(table.span("owner"), "a record of another owner needs its `version`");
+        build.report_error(table.span("owner"), "a record of another owner needs its `version`");
     }
     let held = matches!(kind, NameKind::Unique | NameKind::Group);
     if addresses.len() > MEMBERS_MAX || held && addresses.len() != 1 {
@@ -351,24 +381,29 @@ fn put_record(build: &mut Build<'_>, table: &Table) -> Option<Step> {
     let (state, is_static) =
         (table.value("state").unwrap_or(RecordState::Active), table.is_on("static"));
     let version = table.count("version");
-    let words = build.words();
+    let words = build.describer();
     let adjective = if is_static { " static" } else { "" };
     let mut says = format!("put in: {name} as {state_word}{adjective} {kind_word} record");
     if !addresses.is_empty() {
         says.push_str(&format!(" with {}", words.addresses(&addresses)));
     }
-    let at = member_owner.map(|owner| format!(" registered at {}", describe_named(&words, owner)));
-    let by = owner.map(|owner| format!(", owned by {}", describe_named(&words, owner)));
+    let at = member_owner.map(|owner| format!(" registered at {}", name_of_address(&words, owner)));
+    let by = owner.map(|owner| format!(", owned by {}", name_of_address(&words, owner)));
     let version_text = version.map(|version| format!(", version {version}"));
     says.extend([at, by, version_text].into_iter().flatten());
     let several = !matches!(kind, NameKind::Unique | NameKind::Multihomed);
     let given = addresses.iter().filter(|_| state == RecordState::Active);
-    let given: Vec<Given> = given.map(|address| Given(name, several, Err(*address))).collect();
+    let given: Vec<NameAssignment> =
+        given.map(|address| NameAssignment(name, several, Err(*address))).collect();
     let version = version.map(VersionId);
     let (scope, in_scope) = scope_of_name(build, table);
     says.push_str(&in_scope);
     let record =
         PutRecord { name, scope, kind, state, is_static, owner, version, addresses, member_owner };
     let step = at_server(build, server, says, OperatorAction::PutRecord(record));
-    Some(given.into_iter().fold(step.tells(RecordChanged { server, name, put: true }), Step::tells))
+    Some(
+        given
+            .into_iter()
+            .fold(step.with_fact(RecordChanged { server, name, put: true }), Step::with_fact),
+    )
 }

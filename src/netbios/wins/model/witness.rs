@@ -1,9 +1,9 @@
 //! The WINS oracle, which reports ground truth: which servers run and with which database, their
 //! queue lengths, and the records they lack at the end of the run.
 
-use super::measures::{OfServer, ServerPlaces};
-use super::news::{DatabasePrint, WinsNews};
-use super::now::{serving, waiting, wins_at};
+use super::measures::{ServerFinding, ServerIndex};
+use super::news::{DatabaseFingerprint, WinsProtocolEvent};
+use super::now::{current_host, queue_length, wins_at};
 use super::plan::WinsPlanExt;
 use crate::nameserver::model::asked::NetbiosHostExt;
 use crate::wins::{NameKind, Observation, RecordState, VersionId};
@@ -12,47 +12,47 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::ExpectationResult;
-use winstorm_scenario::{Audience, HostRef, Plan, Witness};
+use winstorm_scenario::{HostRef, Oracle, OracleSink, Plan};
 use winstorm_sim::cpu::NAME_CHANGES;
-use winstorm_sim::{Death, Happening, What, World};
+use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
 
-struct WinsWitness {
+struct WinsOracle {
     plan: Arc<Plan>,
     servers: Vec<HostRef>,
-    places: ServerPlaces,
+    places: ServerIndex,
     /// The last reported queue length of each server.
     waiting: Vec<f64>,
     /// The index of the server whose queue was last sampled during the current event.
     seen: Option<u32>,
 }
 
-pub(super) fn witness(plan: &Arc<Plan>) -> Option<Box<dyn Witness>> {
+pub(super) fn oracle(plan: &Arc<Plan>) -> Option<Box<dyn Oracle>> {
     let servers: Vec<HostRef> = plan.wins_servers().collect();
     let waiting = vec![f64::NAN; servers.len()];
-    let places = ServerPlaces::of(plan, &servers)?;
-    Some(Box::new(WinsWitness { plan: plan.clone(), servers, places, waiting, seen: None }))
+    let places = ServerIndex::of(plan, &servers)?;
+    Some(Box::new(WinsOracle { plan: plan.clone(), servers, places, waiting, seen: None }))
 }
 
-impl Witness for WinsWitness {
-    fn happened(&mut self, happening: &Happening<'_>, world: &World, out: &mut dyn Audience) {
+impl Oracle for WinsOracle {
+    fn on_event(&mut self, happening: &HostEvent<'_>, world: &World, out: &mut dyn OracleSink) {
         let host = HostRef(happening.host.0);
         let Some(place) = self.places.get(host) else { return };
-        if let What::Down(how) = happening.what {
-            if how != Death::ShutDown {
-                out.note(host, how.words().into());
+        if let HostEventKind::Down(how) = happening.kind {
+            if how != StopKind::ShutDown {
+                out.note(host, how.description().into());
             }
             self.settled(happening.at, Some(host), world, out);
         }
-        match happening.what.news() {
-            Some(WinsNews::Up) => opened(host, world, out),
-            Some(WinsNews::Down) => {
+        match happening.kind.protocol_event() {
+            Some(WinsProtocolEvent::Up) => opened(host, world, out),
+            Some(WinsProtocolEvent::Down) => {
                 // Another node may have taken over the server before this node noticed.
-                let node = HostRef(serving(self.servers[place as usize], &self.plan, world).0);
+                let node = HostRef(current_host(self.servers[place as usize], &self.plan, world).0);
                 if node != host {
                     opened(node, world, out);
                 }
             }
-            Some(&WinsNews::Observed(Observation::Conflict { name, incoming, kept })) => {
+            Some(&WinsProtocolEvent::Observed(Observation::Conflict { name, incoming, kept })) => {
                 let wins = world.host(host.id()).wins();
                 let table = wins.map(|wins| &wins.core().names);
                 let record = table
@@ -65,14 +65,14 @@ impl Witness for WinsWitness {
                 }
             }
             // Sample once per event, because the world already reflects the whole event.
-            Some(WinsNews::Observed(_)) if self.seen.replace(place) != Some(place) => {
-                self.look_at_queue(place as usize, world, out)
+            Some(WinsProtocolEvent::Observed(_)) if self.seen.replace(place) != Some(place) => {
+                self.sample_queue(place as usize, world, out)
             }
             Some(
-                WinsNews::Observed(_)
-                | WinsNews::Record { .. }
-                | WinsNews::Changed(_)
-                | WinsNews::Committed,
+                WinsProtocolEvent::Observed(_)
+                | WinsProtocolEvent::Record { .. }
+                | WinsProtocolEvent::Changed(_)
+                | WinsProtocolEvent::Committed,
             )
             | None => {}
         }
@@ -83,22 +83,31 @@ impl Witness for WinsWitness {
         _: SimTime,
         worked: Option<HostRef>,
         world: &World,
-        out: &mut dyn Audience,
+        out: &mut dyn OracleSink,
     ) {
         self.seen = None;
         let place = worked.and_then(|host| self.places.get(host));
         if let Some(place) = place.filter(|&place| self.waiting[place as usize] > 0.0) {
-            self.look_at_queue(place as usize, world, out);
+            self.sample_queue(place as usize, world, out);
         }
     }
 
-    fn end(&mut self, _: SimTime, world: &World, out: &mut dyn Audience) -> Vec<ExpectationResult> {
+    fn end(
+        &mut self,
+        _: SimTime,
+        world: &World,
+        out: &mut dyn OracleSink,
+    ) -> Vec<ExpectationResult> {
         for server in &self.servers {
             let nodes = self.plan.wins_cluster(*server).map(|cluster| &cluster.hosts[..]);
             let hosts = nodes.unwrap_or(std::slice::from_ref(server)).iter();
             let hardware = hosts.filter_map(|host| world.host(host.id()).hardware());
-            let longest = hardware.map(|one| one.cpu().longest[NAME_CHANGES]).max().unwrap_or(0);
-            out.tell(*server, What::told(&OfServer::LongestQueue(longest as u64)));
+            let longest =
+                hardware.map(|one| one.cpu().peak_lengths[NAME_CHANGES]).max().unwrap_or(0);
+            out.emit(
+                *server,
+                HostEventKind::from_protocol_event(&ServerFinding::LongestQueue(longest as u64)),
+            );
             // The records of a stopped server cannot be inspected.
             let Some(there) = wins_at(*server, &self.plan, world) else { continue };
             let sources = self.sources_of(*server).into_iter();
@@ -106,8 +115,14 @@ impl Witness for WinsWitness {
                 let (owner, names) = (source.core().own, &source.core().names);
                 let next = VersionId(there.core().names.maximum(owner).0.saturating_add(1));
                 for record in names.of_owner(owner, next..=VersionId(u64::MAX)) {
-                    if record.state != RecordState::Released && !record.is_deserted() {
-                        out.tell(*server, What::told(&OfServer::Lacks(owner, record.version)));
+                    if record.state != RecordState::Released && !record.is_empty_group() {
+                        out.emit(
+                            *server,
+                            HostEventKind::from_protocol_event(&ServerFinding::Lacks(
+                                owner,
+                                record.version,
+                            )),
+                        );
                     }
                 }
             }
@@ -115,15 +130,17 @@ impl Witness for WinsWitness {
         Vec::new()
     }
 
-    fn cause(&self, happening: &Happening<'_>, host: &str) -> Option<String> {
-        Some(match happening.what.news()? {
-            WinsNews::Up => format!("WINS starts on {host}"),
-            WinsNews::Down => format!("WINS ends on {host}"),
-            WinsNews::Record { name, .. } => format!("the record of {name} on {host} has changed"),
-            WinsNews::Observed(_) | WinsNews::Changed(_) => {
+    fn cause(&self, happening: &HostEvent<'_>, host: &str) -> Option<String> {
+        Some(match happening.kind.protocol_event()? {
+            WinsProtocolEvent::Up => format!("WINS starts on {host}"),
+            WinsProtocolEvent::Down => format!("WINS ends on {host}"),
+            WinsProtocolEvent::Record { name, .. } => {
+                format!("the record of {name} on {host} has changed")
+            }
+            WinsProtocolEvent::Observed(_) | WinsProtocolEvent::Changed(_) => {
                 format!("WINS on {host} has other records")
             }
-            WinsNews::Committed => return None,
+            WinsProtocolEvent::Committed => return None,
         })
     }
 
@@ -137,12 +154,12 @@ impl Witness for WinsWitness {
     }
 }
 
-impl WinsWitness {
-    fn look_at_queue(&mut self, place: usize, world: &World, out: &mut dyn Audience) {
+impl WinsOracle {
+    fn sample_queue(&mut self, place: usize, world: &World, out: &mut dyn OracleSink) {
         let server = self.servers[place];
-        let now = waiting(world.host(serving(server, &self.plan, world)));
+        let now = queue_length(world.host(current_host(server, &self.plan, world)));
         if std::mem::replace(&mut self.waiting[place], now) != now || now > 0.0 {
-            out.tell(server, What::told(&OfServer::Waiting(now)));
+            out.emit(server, HostEventKind::from_protocol_event(&ServerFinding::Waiting(now)));
         }
     }
 
@@ -166,7 +183,12 @@ impl WinsWitness {
     }
 }
 
-fn opened(host: HostRef, world: &World, out: &mut dyn Audience) {
+fn opened(host: HostRef, world: &World, out: &mut dyn OracleSink) {
     let Some(wins) = world.host(host.id()).wins() else { return };
-    out.tell(host, What::told(&OfServer::Opened(DatabasePrint::of(&wins.core().names))));
+    out.emit(
+        host,
+        HostEventKind::from_protocol_event(&ServerFinding::Opened(DatabaseFingerprint::of(
+            &wins.core().names,
+        ))),
+    );
 }

@@ -6,9 +6,9 @@ use winstorm_scenario::grammar::Kind::*;
 use winstorm_scenario::parameters::{EnumKind, ListItem};
 
 use crate::wins::{
-    CommitMode, GroupMask, NameKind, RecordState, StaticType, WinsMistake, WinsProfile,
+    CommitMode, GroupMask, NameKind, RecordState, StaticType, WinsInjectedBug, WinsProfile,
 };
-use winstorm_scenario::grammar::{Kind, Spec, key, must, spec};
+use winstorm_scenario::grammar::{Kind, Spec, key, required_key, spec};
 use winstorm_scenario::parameters::{Parameters, parameters, words};
 
 words! { CommitMode { "lazy" => Lazy, "strict" => Strict } }
@@ -26,7 +26,7 @@ words! { StaticType {
     "internet-group" => InternetGroup,
     "multihomed" => Multihomed,
 } }
-words! { WinsMistake {
+words! { WinsInjectedBug {
     "forgets-version-counter" => ForgetsVersionCounter,
     "answers-before-commit" => AnswersBeforeCommit,
     "no-challenge" => NoChallenge,
@@ -141,10 +141,10 @@ pub const PARAMETERS: Parameters<WinsProfile> = parameters! {
 pub static PULL: Spec = spec(
     "a pull partner entry",
     &[
-        must("host", Ref("WINS server"), "The other server."),
+        required_key("host", Ref("WINS server"), "The other server."),
         key(
             "interval",
-            Either(&[Interval, Word(&["none"])]),
+            Either(&[Interval, Keyword(&["none"])]),
             "Time between pulls; none: left blank (Q147356). Default: the server's pull_interval.",
         ),
         key("at", TimeOfDay, "Time of day of the first pull (SpTime)."),
@@ -157,7 +157,7 @@ pub static PULL: Spec = spec(
 pub static PUSH: Spec = spec(
     "a push partner entry",
     &[
-        must("host", Ref("WINS server"), "The other server."),
+        required_key("host", Ref("WINS server"), "The other server."),
         key("after_changes", Number(0, 1_000_000), "Changes before a notification; at least 20."),
         key("on_start", Switch, "Whether it notifies at service start. Default false."),
         key("on_address_change", Switch, "RplOnAddressChg. Default false."),
@@ -191,7 +191,7 @@ pub static SERVER: Spec = Spec {
             key("starts_after", Duration, "How long after its host's other services. Default 0s."),
             key(
                 "store",
-                Word(&["table", "redb"]),
+                Keyword(&["table", "redb"]),
                 "Its database: the name table with an undo log, or the real file. Default table; in a cluster redb.",
             ),
             key("statics", List(&Table(&STATIC)), "Static mappings from the start."),
@@ -213,7 +213,7 @@ pub static SERVER: Spec = Spec {
 pub static STATIC: Spec = spec(
     "a static mapping",
     &[
-        must("name", Name, "The name; with a suffix, only that record is made."),
+        required_key("name", Name, "The name; with a suffix, only that record is made."),
         NAME_SCOPE,
         key("kind", StaticType::KIND, "Default unique."),
         key("addresses", List(&HostOrAddress), "1 to 25 addresses; one for a unique mapping."),

@@ -15,10 +15,10 @@ use winstorm_base::{WallTime, prefetch_at};
 
 /// The number of slots allocated together. The table grows by at most 80 KB at a time and never
 /// moves a million records.
-const SLOTS: usize = 1024;
+const SLOTS_PER_CHUNK: usize = 1024;
 /// The number of consecutive versions of one owner stored together in the pool. Replicas arrive in
 /// version order.
-const VERSIONS: usize = 128;
+const VERSIONS_PER_ROW: usize = 128;
 
 /// A pool of records, keyed by owner and version, shared by all tables that hold a clone of it.
 #[derive(Clone, Debug, Default)]
@@ -26,7 +26,7 @@ pub struct RecordPool(Arc<Mutex<PooledRecords>>);
 
 #[derive(Debug, Default)]
 struct PooledRecords {
-    rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS]>>,
+    rows: BTreeMap<(u32, u64), Box<[Weak<NameRecord>; VERSIONS_PER_ROW]>>,
     /// The number of rows that remained after the last sweep.
     kept: usize,
 }
@@ -85,9 +85,9 @@ impl RecordSlots {
     /// has never been used.
     pub(super) fn replace(&mut self, slot: u32, new: Option<NameRecord>) -> Option<NameRecord> {
         match self {
-            RecordSlots::Plain(all) => std::mem::replace(place(all, slot), new),
+            RecordSlots::Plain(all) => std::mem::replace(slot_mut(all, slot), new),
             RecordSlots::Shared(all, pool) => {
-                let place = place(all, slot);
+                let place = slot_mut(all, slot);
                 // Drop the old record first: if only this table held it, its entry in the pool
                 // becomes free.
                 let old = place.take().map(|old| old.get().into_owned());
@@ -108,14 +108,16 @@ fn prefetch_record(record: *const NameRecord) {
 
 #[inline]
 fn filled<T>(all: &[Vec<Option<T>>], slot: u32) -> &T {
-    all[slot as usize / SLOTS][slot as usize % SLOTS].as_ref().expect("an indexed slot is filled")
+    all[slot as usize / SLOTS_PER_CHUNK][slot as usize % SLOTS_PER_CHUNK]
+        .as_ref()
+        .expect("an indexed slot is filled")
 }
 
-fn place<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
-    let (chunk, at) = (slot as usize / SLOTS, slot as usize % SLOTS);
+fn slot_mut<T>(all: &mut Vec<Vec<Option<T>>>, slot: u32) -> &mut Option<T> {
+    let (chunk, at) = (slot as usize / SLOTS_PER_CHUNK, slot as usize % SLOTS_PER_CHUNK);
     if chunk == all.len() {
         // The first chunk grows on demand, because most servers in a simulation hold few names.
-        all.push(Vec::with_capacity(if chunk == 0 { 0 } else { SLOTS }));
+        all.push(Vec::with_capacity(if chunk == 0 { 0 } else { SLOTS_PER_CHUNK }));
     }
     if at == all[chunk].len() {
         all[chunk].push(None);
@@ -148,7 +150,7 @@ impl RecordPool {
         }
         // A panic elsewhere cannot leave the pool inconsistent, so poisoning is ignored.
         let mut pool = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let pooled = pool.place(record.owner, record.version);
+        let pooled = pool.entry_mut(record.owner, record.version);
         match pooled.upgrade().map(|record| SharedRecord { record, stamp }) {
             Some(known) if *known.get() == record => known,
             Some(_) => SharedRecord { record: Arc::new(record), stamp },
@@ -162,13 +164,13 @@ impl RecordPool {
 }
 
 impl PooledRecords {
-    fn place(&mut self, owner: Owner, version: VersionId) -> &mut Weak<NameRecord> {
+    fn entry_mut(&mut self, owner: Owner, version: VersionId) -> &mut Weak<NameRecord> {
         if self.rows.len() > 2 * self.kept {
             self.sweep();
         }
-        let row = self.rows.entry((owner.0.to_bits(), version.0 / VERSIONS as u64));
-        let row = row.or_insert_with(|| Box::new([const { Weak::new() }; VERSIONS]));
-        let at = (version.0 % VERSIONS as u64) as usize;
+        let row = self.rows.entry((owner.0.to_bits(), version.0 / VERSIONS_PER_ROW as u64));
+        let row = row.or_insert_with(|| Box::new([const { Weak::new() }; VERSIONS_PER_ROW]));
+        let at = (version.0 % VERSIONS_PER_ROW as u64) as usize;
         row.get(at + 4).into_iter().for_each(|soon| prefetch_record(soon.as_ptr()));
         &mut row[at]
     }
@@ -237,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn replicas_are_one_record_and_what_nobody_has_is_forgotten() {
+    fn replicas_share_one_record_and_unused_records_are_removed() {
         let pool = RecordPool::default();
         for version in 0..10_000 {
             let [original, replica] =

@@ -93,11 +93,11 @@ impl<K: Copy + Ord> SortedIndex<K> {
 
     /// Returns the keys in `low..=high`, in ascending order.
     pub(super) fn range(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = K> + '_ {
-        self.pieces(low, high).flatten().copied()
+        self.range_slices(low, high).flatten().copied()
     }
 
     /// Returns the keys in `low..=high` in ascending order, as one slice per chunk.
-    pub(super) fn pieces(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = &[K]> {
+    pub(super) fn range_slices(&self, low: K, high: K) -> impl DoubleEndedIterator<Item = &[K]> {
         let first = self.chunk_of(&low);
         let last = if low <= high { self.chunk_of(&high) + 1 } else { first };
         let chunks = self.chunks.get(first..last.min(self.chunks.len())).unwrap_or_default();

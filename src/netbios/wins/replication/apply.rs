@@ -7,10 +7,10 @@
 use super::conflict::{ChallengeVerdict, ConflictRules, ReplicaDecision, after_challenge, decide};
 use super::merge::{Merge, MergedOwner, merge};
 use crate::wins::core::{ChallengeOutcome, Core, Ctx, ReleaseDemand, ReplicaChallenge};
-use crate::wins::io::{About, Observation, WinsEvent};
+use crate::wins::io::{EventSubject, Observation, WinsEvent};
 use crate::wins::members::{MEMBERS_MAX, Members};
 use crate::wins::partners::{ReplicationScope, owner_wanted};
-use crate::wins::planted::WinsMistake;
+use crate::wins::planted::WinsInjectedBug;
 use crate::wins::profile::WinsProfile;
 use crate::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
 use crate::wire::replication::{ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicaState};
@@ -21,15 +21,15 @@ use winstorm_wire::{ScopeId, Suffix};
 
 /// The result of applying a replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Applied {
+pub(super) enum ApplyOutcome {
     /// The database changed.
     Stored,
     /// The database did not change, or has not changed yet.
-    Not,
+    Unchanged,
     /// The replica was invalid and was discarded.
     Refused,
     /// A local version id is needed and none is available. Retry later.
-    Later,
+    Deferred,
 }
 
 /// Converts `record` to its wire form. The `replica` flag is set unless `own` owns the record.
@@ -125,7 +125,7 @@ pub(super) fn in_scope(scope: ReplicationScope, record: &NameRecord) -> bool {
 
 /// Converts a pulled record and removes unwanted members. Returns `None` if the record should not
 /// be applied.
-pub(super) fn admitted(
+pub(super) fn admit_replica(
     wire: &ReplicaRecord,
     owner: Owner,
     scope: ReplicationScope,
@@ -136,8 +136,8 @@ pub(super) fn admitted(
 }
 
 /// Applies one replica.
-pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
-    let rules = ConflictRules::of(&ctx.core.profile);
+pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
+    let rules = ConflictRules::for_profile(&ctx.core.profile);
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope);
     // Q190506: an active special group without members.
     let impossible = ctx.core.profile.bad_replica_stops_pull
@@ -156,7 +156,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
         };
     };
     if stored == incoming {
-        return Applied::Not;
+        return ApplyOutcome::Unchanged;
     }
     match decision {
         ReplicaDecision::Replace => store(Some(&stored), incoming, ctx),
@@ -165,7 +165,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
                 // Q136571: the replica's owner is asked to raise the version, so that all servers
                 // learn of it. The message layout is not public and a real partner could misread an
                 // invented one, so the request is only logged.
-                let about = About::name(incoming.name, incoming.owner.address());
+                let about = EventSubject::name(incoming.name, incoming.owner.address());
                 ctx.log_about(WinsEvent::AskedToRaise, about);
             }
             demand_release(ctx.core, &stored, Some(&incoming));
@@ -173,7 +173,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
         }
         ReplicaDecision::Keep => keep(&incoming, ctx),
         ReplicaDecision::KeepStatic => {
-            let about = About::name(incoming.name, incoming.owner.address());
+            let about = EventSubject::name(incoming.name, incoming.owner.address());
             ctx.log_about(WinsEvent::StaticClash, about);
             keep(&incoming, ctx)
         }
@@ -182,7 +182,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
             keep_with_new_version(stored, &incoming, push, ctx)
         }
         ReplicaDecision::Challenge
-            if ctx.core.profile.planted.contains(&WinsMistake::ReplicaOverwritesOwner) =>
+            if ctx.core.profile.planted.contains(&WinsInjectedBug::ReplicaOverwritesOwner) =>
         {
             store(Some(&stored), incoming, ctx)
         }
@@ -190,7 +190,7 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
             let addresses = super::conflict::challenge_targets(&rules, &stored, &incoming);
             ctx.core.wait_for_decision(&incoming);
             ctx.core.challenges_wanted.push(ReplicaChallenge { incoming, addresses });
-            Applied::Not
+            ApplyOutcome::Unchanged
         }
         ReplicaDecision::Merge => join(&rules, stored, incoming, ctx),
         ReplicaDecision::Refuse => refuse(&incoming, ctx),
@@ -199,7 +199,11 @@ pub(super) fn apply(incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
 
 /// Restamps an owned record that was recovered from a partner, so that it ages as if registered at
 /// `wall`.
-pub fn as_own(mut record: NameRecord, profile: &WinsProfile, wall: WallTime) -> NameRecord {
+pub fn restamp_as_owned(
+    mut record: NameRecord,
+    profile: &WinsProfile,
+    wall: WallTime,
+) -> NameRecord {
     let life = match record.state {
         RecordState::Active => profile.renewal_interval,
         RecordState::Released => profile.extinction_interval,
@@ -242,11 +246,11 @@ fn drop_unwanted_members(core: &mut Core, record: &mut NameRecord) -> bool {
 }
 
 /// Applies the outcome of a challenge that a replica caused.
-pub(super) fn challenged(
+pub(super) fn apply_challenge_outcome(
     challenge: ReplicaChallenge,
     outcome: ChallengeOutcome,
     ctx: &mut Ctx<'_>,
-) -> Applied {
+) -> ApplyOutcome {
     let incoming = challenge.incoming;
     let stored = ctx.core.names.get(&incoming.name, &incoming.scope).map(Cow::into_owned);
     let (Some(stored), false) = (stored, outcome == ChallengeOutcome::Changed) else {
@@ -258,7 +262,7 @@ pub(super) fn challenged(
         ChallengeOutcome::Held { addresses, .. } => Some(addresses.as_slice()),
         _ => None,
     };
-    let rules = ConflictRules::of(&ctx.core.profile);
+    let rules = ConflictRules::for_profile(&ctx.core.profile);
     match after_challenge(&rules, &stored, &incoming, answer) {
         ChallengeVerdict::Replace { demand } => {
             if demand && incoming.kind == NameKind::Multihomed {
@@ -273,7 +277,7 @@ pub(super) fn challenged(
         }
         ChallengeVerdict::KeepNewVersion => {
             let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
-                return Applied::Later;
+                return ApplyOutcome::Deferred;
             };
             let (mut kept, own) = (stored, ctx.core.own);
             let covered = |member: &Member| {
@@ -288,7 +292,7 @@ pub(super) fn challenged(
             demand_release(ctx.core, &elsewhere, None);
             ctx.core.put(kept, ctx.out);
             keep(&incoming, ctx);
-            Applied::Stored
+            ApplyOutcome::Stored
         }
         ChallengeVerdict::Keep { demand } => {
             if demand {
@@ -308,29 +312,29 @@ pub(super) fn challenged(
     }
 }
 
-fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+fn store(stored: Option<&NameRecord>, incoming: NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let (name, owner, version) = (incoming.name, incoming.owner, incoming.version);
     if stored.is_some_and(|stored| stored.owner != owner && stored.is_active()) {
         ctx.observe(Observation::Conflict { name, incoming: owner, kept: false });
     }
     ctx.core.put(incoming, ctx.out);
     ctx.observe(Observation::ReplicaApplied { name, owner, version });
-    Applied::Stored
+    ApplyOutcome::Stored
 }
 
-fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let (name, owner) = (incoming.name, incoming.owner);
     ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
-    Applied::Not
+    ApplyOutcome::Unchanged
 }
 
-fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> Applied {
+fn refuse(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     if incoming.owner != ctx.core.own {
-        let about = About::name(incoming.name, incoming.owner.address());
+        let about = EventSubject::name(incoming.name, incoming.owner.address());
         ctx.log_about(WinsEvent::BadReplica, about);
-        return Applied::Refused;
+        return ApplyOutcome::Refused;
     }
-    Applied::Not
+    ApplyOutcome::Unchanged
 }
 
 fn keep_with_new_version(
@@ -338,9 +342,9 @@ fn keep_with_new_version(
     incoming: &NameRecord,
     push: bool,
     ctx: &mut Ctx<'_>,
-) -> Applied {
+) -> ApplyOutcome {
     let Some(version) = ctx.core.assign_version(stored.name, ctx.out) else {
-        return Applied::Later;
+        return ApplyOutcome::Deferred;
     };
     stored.version = version;
     // MS-WINSRA C5: a tombstone applies to the members that were registered at its owner.
@@ -358,7 +362,7 @@ fn keep_with_new_version(
         ctx.core.changes.urgent = ctx.core.changes.urgent.saturating_add(1);
     }
     keep(incoming, ctx);
-    Applied::Stored
+    ApplyOutcome::Stored
 }
 
 fn join(
@@ -366,7 +370,7 @@ fn join(
     mut stored: NameRecord,
     incoming: NameRecord,
     ctx: &mut Ctx<'_>,
-) -> Applied {
+) -> ApplyOutcome {
     let is_own = stored.owner == ctx.core.own;
     let (members, under) = match merge(rules.merge_takes_over, ctx.core.own, &stored, &incoming) {
         // The bug of Q190506: the record is taken over with a new version although the list did not
@@ -385,7 +389,7 @@ fn join(
     let (owner, version) = match under {
         MergedOwner::Own => match ctx.core.assign_version(stored.name, ctx.out) {
             Some(version) => (ctx.core.own, version),
-            None => return Applied::Later,
+            None => return ApplyOutcome::Deferred,
         },
         MergedOwner::Incoming => (incoming.owner, incoming.version),
         MergedOwner::Stored => (stored.owner, stored.version),
@@ -413,7 +417,7 @@ fn join(
     if under == MergedOwner::Incoming {
         ctx.observe(Observation::ReplicaApplied { name, owner, version });
     }
-    Applied::Stored
+    ApplyOutcome::Stored
 }
 
 /// Queues release demands for the addresses of `stored`, except those that `unless` also lists.
@@ -421,7 +425,7 @@ fn join(
 /// If `unless` is a group, no address is exempt: the member at that address still holds the name as
 /// a unique name.
 fn demand_release(core: &mut Core, stored: &NameRecord, unless: Option<&NameRecord>) {
-    let unless = unless.filter(|incoming| incoming.kind.is_held());
+    let unless = unless.filter(|incoming| incoming.kind.has_single_holder());
     let kept = |address| unless.is_some_and(|incoming| incoming.has_address(address));
     for address in stored.addresses().filter(|&address| !kept(address)) {
         core.demands_wanted.push(ReleaseDemand {

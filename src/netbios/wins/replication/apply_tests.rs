@@ -13,7 +13,7 @@ const THIRD: Owner = Owner(Ipv4Addr::new(10, 9, 9, 3));
 impl Bench {
     /// Creates a server that receives no input after it starts, not even from its disk, so that
     /// work queued by a replica stays visible.
-    fn still(version: WinsVersion, pack: u8) -> Bench {
+    fn isolated(version: WinsVersion, pack: u8) -> Bench {
         let mut bench = Bench::new(WinsProfile::new(version, pack));
         bench.disk_works = false;
         bench
@@ -24,7 +24,7 @@ impl Bench {
     }
 
     /// Converts a record from its wire form and applies it.
-    fn take(&mut self, wire: &ReplicaRecord, owner: Owner) -> Applied {
+    fn apply_wire_record(&mut self, wire: &ReplicaRecord, owner: Owner) -> ApplyOutcome {
         let record =
             from_wire(wire, owner, &self.server.core.profile, WALL).expect("a state there is");
         let applied = apply(record, &mut self.ctx());
@@ -33,7 +33,7 @@ impl Bench {
     }
 
     /// Returns the addresses for which a release demand is queued.
-    fn told(&self) -> Vec<Ipv4Addr> {
+    fn release_targets(&self) -> Vec<Ipv4Addr> {
         self.server.core.demands_wanted.iter().map(|demand| demand.address).collect()
     }
 }
@@ -66,13 +66,13 @@ fn stored(
 // rule: replica/active-stamp, member/stamp-replica, version/same/replica-stored
 #[test]
 fn an_active_replica_is_stamped_with_the_verification_interval() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     assert_eq!(
-        bench.take(&wire("A", 77, ReplicaAddresses::Unique(host(1))), OTHER),
-        Applied::Stored
+        bench.apply_wire_record(&wire("A", 77, ReplicaAddresses::Unique(host(1))), OTHER),
+        ApplyOutcome::Stored
     );
     let list = vec![ReplicaMember { owner: THIRD.address(), address: host(2) }];
-    bench.take(&wire("D#1C", 78, ReplicaAddresses::SpecialGroup(list)), OTHER);
+    bench.apply_wire_record(&wire("D#1C", 78, ReplicaAddresses::SpecialGroup(list)), OTHER);
     let verify = WALL + bench.server.core.profile.verification_interval;
     for (text, version) in [("A", 77), ("D#1C", 78)] {
         let record = bench.get(text).unwrap();
@@ -89,10 +89,10 @@ fn an_active_replica_is_stamped_with_the_verification_interval() {
 #[test]
 fn a_pulled_tombstone_lives_for_the_extinction_timeout_since_the_fix() {
     for (pack, early) in [(2, true), (6, false)] {
-        let mut bench = Bench::still(WinsVersion::Nt40, pack);
+        let mut bench = Bench::isolated(WinsVersion::Nt40, pack);
         let mut record = wire("A", 7, ReplicaAddresses::Unique(host(1)));
         record.state = ReplicaState::Tombstone;
-        bench.take(&record, OTHER);
+        bench.apply_wire_record(&record, OTHER);
         let profile = &bench.server.core.profile;
         let life = if early { profile.verification_interval } else { profile.extinction_timeout };
         assert_eq!(bench.get("A").unwrap().stamp, WALL + life, "SP{pack}");
@@ -102,10 +102,10 @@ fn a_pulled_tombstone_lives_for_the_extinction_timeout_since_the_fix() {
 // rule: static/replica-no-ageing
 #[test]
 fn a_static_replica_carries_the_mark_and_no_stamp() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut record = wire("A", 7, ReplicaAddresses::Unique(host(1)));
     record.is_static = true;
-    bench.take(&record, OTHER);
+    bench.apply_wire_record(&record, OTHER);
     let record = bench.get("A").unwrap();
     assert!(record.is_static() && record.stamp == WallTime::NEVER);
     assert_eq!(bench.server.core.names.expired(None, WallTime(u64::MAX - 1)).count(), 0);
@@ -114,7 +114,7 @@ fn a_static_replica_carries_the_mark_and_no_stamp() {
 // rule: suffix/scope-cut
 #[test]
 fn a_long_scope_is_cut_at_237_bytes() {
-    let bench = Bench::still(WinsVersion::W2k3, 0);
+    let bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut text = [b'x'; 250];
     (50..250).step_by(50).for_each(|at| text[at] = b'.');
     let mut record = wire("A", 7, ReplicaAddresses::Unique(host(1)));
@@ -126,12 +126,12 @@ fn a_long_scope_is_cut_at_237_bytes() {
 // rule: state/reserved, state/bad-replica
 #[test]
 fn a_replica_in_no_good_state_is_not_stored() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut record = wire("A", 7, ReplicaAddresses::Unique(host(1)));
     record.state = ReplicaState::Reserved;
     assert!(from_wire(&record, OTHER, &bench.server.core.profile, WALL).is_none());
     record.state = ReplicaState::Released;
-    assert_eq!(bench.take(&record, OTHER), Applied::Refused);
+    assert_eq!(bench.apply_wire_record(&record, OTHER), ApplyOutcome::Refused);
     assert!(bench.get("A").is_none() && bench.saw(WinsEvent::BadReplica));
     assert_eq!(WinsEvent::BadReplica.number(WinsVersion::Nt35), Some(4247));
     assert_eq!(WinsEvent::BadReplica.number(WinsVersion::W2k), Some(4268));
@@ -140,18 +140,18 @@ fn a_replica_in_no_good_state_is_not_stored() {
 // rule: replica/stamp-on-replace
 #[test]
 fn a_replica_that_is_kept_out_leaves_the_stamp_as_it_was() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     bench.server.core.put(
         stored("G", (NameKind::Group, RecordState::Active), OTHER, &[(1, OTHER)]),
         &mut bench.out,
     );
     let before = bench.get("G").unwrap().clone();
     let intruder = wire("G", 70, ReplicaAddresses::Unique(host(2)));
-    assert_eq!(bench.take(&intruder, THIRD), Applied::Not);
+    assert_eq!(bench.apply_wire_record(&intruder, THIRD), ApplyOutcome::Unchanged);
     assert_eq!(bench.get("G"), Some(&before));
     // A record from the same owner replaces the stored one, and only then is the time stamp
     // renewed.
-    bench.take(&wire("G", 71, ReplicaAddresses::NormalGroup(host(1))), OTHER);
+    bench.apply_wire_record(&wire("G", 71, ReplicaAddresses::NormalGroup(host(1))), OTHER);
     let verify = WALL + bench.server.core.profile.verification_interval;
     assert_eq!(bench.get("G").unwrap().stamp, verify);
 }
@@ -159,11 +159,11 @@ fn a_replica_that_is_kept_out_leaves_the_stamp_as_it_was() {
 // rule: conflict/static/logged
 #[test]
 fn a_clash_with_a_static_record_is_logged() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut fixed = stored("A", (NameKind::Unique, RecordState::Active), OTHER, &[(1, OTHER)]);
     fixed.origin = Origin::Static;
     bench.server.core.put(fixed, &mut bench.out);
-    bench.take(&wire("A", 9, ReplicaAddresses::Unique(host(2))), THIRD);
+    bench.apply_wire_record(&wire("A", 9, ReplicaAddresses::Unique(host(2))), THIRD);
     assert!(bench.saw(WinsEvent::StaticClash));
     assert_eq!(WinsEvent::StaticClash.number(WinsVersion::Nt35), Some(4142));
     assert_eq!(WinsEvent::StaticClash.number(WinsVersion::W2k3), Some(4155));
@@ -172,7 +172,7 @@ fn a_clash_with_a_static_record_is_logged() {
 // rule: version/new/conflict-won
 #[test]
 fn an_own_active_record_that_meets_a_tombstone_gets_a_new_version() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     bench.server.core.put(
         stored("A", (NameKind::Unique, RecordState::Active), OWN, &[(1, OWN)]),
         &mut bench.out,
@@ -180,7 +180,7 @@ fn an_own_active_record_that_meets_a_tombstone_gets_a_new_version() {
     let mut dead = wire("A", 9, ReplicaAddresses::Unique(host(1)));
     dead.state = ReplicaState::Tombstone;
     let next = bench.server.core.own_maximum().next();
-    assert_eq!(bench.take(&dead, OTHER), Applied::Stored);
+    assert_eq!(bench.apply_wire_record(&dead, OTHER), ApplyOutcome::Stored);
     let record = bench.get("A").unwrap();
     assert_eq!((record.owner, record.version, record.state), (OWN, next, RecordState::Active));
 }
@@ -188,14 +188,14 @@ fn an_own_active_record_that_meets_a_tombstone_gets_a_new_version() {
 // rule: conflict/challenge/c5-tombstone
 #[test]
 fn a_multihomed_tombstone_takes_the_members_its_owner_had_registered() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let multihomed = (NameKind::Multihomed, RecordState::Active);
     bench.server.core.put(stored("M", multihomed, OWN, &[(1, OWN), (2, OTHER)]), &mut bench.out);
     let list = vec![ReplicaMember { owner: OTHER.address(), address: host(2) }];
     let mut dead = wire("M", 9, ReplicaAddresses::Multihomed(list));
     dead.state = ReplicaState::Tombstone;
     let next = bench.server.core.own_maximum().next();
-    bench.take(&dead, OTHER);
+    bench.apply_wire_record(&dead, OTHER);
     let record = bench.get("M").unwrap();
     assert_eq!(record.addresses().collect::<Vec<_>>(), [host(1)]);
     assert_eq!((record.owner, record.version, record.state), (OWN, next, RecordState::Active));
@@ -203,20 +203,20 @@ fn a_multihomed_tombstone_takes_the_members_its_owner_had_registered() {
 
 // rule: conflict/nt35/own-a-a
 #[test]
-fn in_3_51_a_replica_beats_the_living_holder_who_is_told_to_give_up() {
-    let mut bench = Bench::still(WinsVersion::Nt351, 5);
+fn in_3_51_a_replica_beats_the_active_holder_which_gets_a_release_demand() {
+    let mut bench = Bench::isolated(WinsVersion::Nt351, 5);
     bench.server.core.put(
         stored("A", (NameKind::Unique, RecordState::Active), OWN, &[(1, OWN)]),
         &mut bench.out,
     );
     assert_eq!(
-        bench.take(&wire("A", 9, ReplicaAddresses::Unique(host(2))), OTHER),
-        Applied::Stored
+        bench.apply_wire_record(&wire("A", 9, ReplicaAddresses::Unique(host(2))), OTHER),
+        ApplyOutcome::Stored
     );
     let record = bench.get("A").unwrap();
     assert_eq!((record.owner, record.addresses().next()), (OTHER, Some(host(2))));
     assert!(bench.server.core.challenges_wanted.is_empty(), "nobody is asked");
-    assert_eq!(bench.told(), [host(1)]);
+    assert_eq!(bench.release_targets(), [host(1)]);
 }
 
 #[test]
@@ -224,36 +224,36 @@ fn a_group_takes_the_name_from_its_holder_also_where_that_is_a_member() {
     let held = (NameKind::Unique, RecordState::Active);
     let list = vec![ReplicaMember { owner: OTHER.address(), address: host(1) }];
     for group in [ReplicaAddresses::NormalGroup(host(1)), ReplicaAddresses::SpecialGroup(list)] {
-        let mut bench = Bench::still(WinsVersion::W2k3, 0);
+        let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
         bench.server.core.put(stored("A", held, OWN, &[(1, OWN)]), &mut bench.out);
-        assert_eq!(bench.take(&wire("A", 9, group), OTHER), Applied::Stored);
-        assert_eq!(bench.told(), [host(1)]);
+        assert_eq!(bench.apply_wire_record(&wire("A", 9, group), OTHER), ApplyOutcome::Stored);
+        assert_eq!(bench.release_targets(), [host(1)]);
     }
 }
 
 #[test]
-fn a_holder_that_keeps_its_name_is_not_told_to_release_it_but_the_other_one_is() {
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+fn only_the_losing_holder_gets_a_release_demand() {
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let held = (NameKind::Unique, RecordState::Active);
     bench.server.core.put(stored("A", held, OWN, &[(1, OWN)]), &mut bench.out);
-    bench.take(&wire("A", 9, ReplicaAddresses::Unique(host(2))), OTHER);
+    bench.apply_wire_record(&wire("A", 9, ReplicaAddresses::Unique(host(2))), OTHER);
     let challenge = bench.server.core.challenges_wanted.pop().expect("the holder is asked");
     let outcome = ChallengeOutcome::Held { by: host(1), addresses: vec![host(2)] };
-    challenged(challenge, outcome, &mut bench.ctx());
+    apply_challenge_outcome(challenge, outcome, &mut bench.ctx());
     assert_eq!(bench.get("A").unwrap().addresses().next(), Some(host(1)), "it keeps the name");
-    assert_eq!(bench.told(), [host(2)]);
+    assert_eq!(bench.release_targets(), [host(2)]);
 }
 
 // rule: conflict/nt35/multihomed-same-owner
 #[test]
 fn in_3_51_the_same_owner_replaces_its_multihomed_record() {
-    let mut bench = Bench::still(WinsVersion::Nt351, 5);
+    let mut bench = Bench::isolated(WinsVersion::Nt351, 5);
     let multihomed = (NameKind::Multihomed, RecordState::Active);
     bench
         .server
         .core
         .put(stored("M", multihomed, OTHER, &[(1, OTHER), (2, OTHER)]), &mut bench.out);
-    bench.take(&wire("M", 9, ReplicaAddresses::Unique(host(3))), OTHER);
+    bench.apply_wire_record(&wire("M", 9, ReplicaAddresses::Unique(host(3))), OTHER);
     let record = bench.get("M").unwrap();
     assert_eq!((record.kind, record.addresses().next()), (NameKind::Unique, Some(host(3))));
 }
@@ -268,17 +268,17 @@ fn a_merged_group_is_stamped_as_our_newest_member_if_it_is_ours() {
         let list = vec![ReplicaMember { owner: owner.address(), address: host(n) }];
         wire("D#1C", 9, ReplicaAddresses::SpecialGroup(list))
     };
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     let mut ours = stored("D#1C", group, OWN, &[(1, OWN), (2, OWN)]);
     ours.members.find_mut(host(2)).unwrap().stamp = WallTime(70);
     bench.server.core.put(ours, &mut bench.out);
-    bench.take(&joining(OTHER, 3), OTHER);
+    bench.apply_wire_record(&joining(OTHER, 3), OTHER);
     let record = bench.get("D#1C").unwrap();
     assert_eq!((record.owner, record.stamp, record.members.len()), (OWN, WallTime(70), 3));
     // The union of two replicas is owned locally although it has no locally registered member.
-    let mut bench = Bench::still(WinsVersion::W2k3, 0);
+    let mut bench = Bench::isolated(WinsVersion::W2k3, 0);
     bench.server.core.put(stored("D#1C", group, OTHER, &[(1, OTHER)]), &mut bench.out);
-    bench.take(&joining(THIRD, 3), THIRD);
+    bench.apply_wire_record(&joining(THIRD, 3), THIRD);
     let record = bench.get("D#1C").unwrap();
     let verify = WALL + bench.server.core.profile.verification_interval;
     assert_eq!((record.owner, record.stamp), (OWN, verify));

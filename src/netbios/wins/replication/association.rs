@@ -33,7 +33,7 @@ pub(super) enum AssociationState {
 
 /// The purpose of an association.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum AssociationUse {
+pub(super) enum AssociationPurpose {
     /// Outgoing, for pulls and for notifications with opcodes 8 and 9.
     Pull,
     /// Outgoing, for a single notification with opcode 4 or 5. The peer then pulls over the same
@@ -50,7 +50,7 @@ pub(super) enum AssociationUse {
 pub(super) struct Association {
     pub(super) stream: StreamId,
     pub(super) peer: Ipv4Addr,
-    pub(super) purpose: AssociationUse,
+    pub(super) purpose: AssociationPurpose,
     pub(super) state: AssociationState,
     /// The local handle, which the peer puts in its messages.
     pub(super) handle: u32,
@@ -66,9 +66,9 @@ pub(super) struct Association {
 }
 
 /// The effect of a message on the start handshake.
-pub(super) enum Started {
+pub(super) enum StartOutcome {
     /// The message is not a start message, or must be ignored.
-    No,
+    Ignored,
     /// The message is a start request. The caller must send this response.
     Answer(Message),
     /// The peer accepted the start request.
@@ -79,12 +79,12 @@ impl Association {
     pub(super) fn new(
         stream: StreamId,
         peer: Ipv4Addr,
-        purpose: AssociationUse,
+        purpose: AssociationPurpose,
         handle: u32,
         deadline: SimTime,
     ) -> Association {
         let state = match purpose {
-            AssociationUse::Serve => AssociationState::Accepted,
+            AssociationPurpose::Serve => AssociationState::Accepted,
             _ => AssociationState::Connecting,
         };
         Association {
@@ -112,22 +112,22 @@ impl Association {
     }
 
     /// Handles `message` if it is a start message. `minor` is the local minor version.
-    pub(super) fn start(&mut self, message: &Message, minor: u16) -> Started {
+    pub(super) fn start(&mut self, message: &Message, minor: u16) -> StartOutcome {
         match (&message.body, self.state) {
             (
                 ReplicationBody::StartRequest(start),
                 AssociationState::Accepted | AssociationState::Open,
-            ) if self.purpose == AssociationUse::Serve && start.major == VERSION_MAJOR => {
+            ) if self.purpose == AssociationPurpose::Serve && start.major == VERSION_MAJOR => {
                 self.open(start);
-                Started::Answer(Message::start_response(self.peer_handle, self.handle, minor))
+                StartOutcome::Answer(Message::start_response(self.peer_handle, self.handle, minor))
             }
             (ReplicationBody::StartResponse(start), AssociationState::Starting)
                 if start.major == VERSION_MAJOR && message.handle == self.handle =>
             {
                 self.open(start);
-                Started::Open
+                StartOutcome::Open
             }
-            _ => Started::No,
+            _ => StartOutcome::Ignored,
         }
     }
 
@@ -155,14 +155,14 @@ mod tests {
 
     const PEER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
-    fn association(purpose: AssociationUse) -> Association {
+    fn association(purpose: AssociationPurpose) -> Association {
         Association::new(StreamId(1), PEER, purpose, 77, SimTime(9))
     }
 
     // rule: assoc/handle, assoc/major, assoc/wrong-handle
     #[test]
     fn an_accepted_association_answers_every_start_with_the_same_handle() {
-        let mut served = association(AssociationUse::Serve);
+        let mut served = association(AssociationPurpose::Serve);
         assert!(!served.accepts(&Message::map_request(77)), "nothing before the start");
         let mut strange = Message::start_request(5, VERSION_MINOR_W2K);
         strange.body = ReplicationBody::StartRequest(Start {
@@ -170,10 +170,15 @@ mod tests {
             major: 5,
             minor: VERSION_MINOR_W2K,
         });
-        assert!(matches!(served.start(&strange, 5), Started::No), "another major is dropped");
+        assert!(
+            matches!(served.start(&strange, 5), StartOutcome::Ignored),
+            "another major is dropped"
+        );
         for sender in [5, 6] {
             let request = Message::start_request(sender, VERSION_MINOR_W2K);
-            let Started::Answer(answer) = served.start(&request, 1) else { panic!("no answer") };
+            let StartOutcome::Answer(answer) = served.start(&request, 1) else {
+                panic!("no answer")
+            };
             assert_eq!(answer, Message::start_response(sender, 77, 1));
         }
         assert!(served.is_open() && served.is_persistent());
@@ -186,7 +191,7 @@ mod tests {
     #[test]
     fn minor_versions_count_as_the_nearest_lower_one() {
         for (minor, taken) in [(0, 1), (1, 1), (4, 1), (5, 5), (9, 5)] {
-            let mut served = association(AssociationUse::Serve);
+            let mut served = association(AssociationPurpose::Serve);
             served.start(&Message::start_request(5, minor), 5);
             assert_eq!(served.peer_minor, taken, "minor {minor}");
         }
@@ -195,12 +200,12 @@ mod tests {
     // rule: assoc/initiator
     #[test]
     fn only_the_start_response_to_our_handle_opens_what_we_started() {
-        let mut ours = association(AssociationUse::Pull);
-        assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), Started::No));
+        let mut ours = association(AssociationPurpose::Pull);
+        assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), StartOutcome::Ignored));
         ours.state = AssociationState::Starting;
-        assert!(matches!(ours.start(&Message::start_request(3, 5), 5), Started::No));
-        assert!(matches!(ours.start(&Message::start_response(1, 3, 5), 5), Started::No));
-        assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), Started::Open));
+        assert!(matches!(ours.start(&Message::start_request(3, 5), 5), StartOutcome::Ignored));
+        assert!(matches!(ours.start(&Message::start_response(1, 3, 5), 5), StartOutcome::Ignored));
+        assert!(matches!(ours.start(&Message::start_response(77, 3, 5), 5), StartOutcome::Open));
         assert_eq!((ours.peer_handle, ours.deadline), (3, None));
     }
 }

@@ -134,7 +134,7 @@ const OWN_PUSH: ConflictTable = [
 
 /// The table for an owned record before 4.0 SP5: an active special group rejects a tombstone
 /// without notifying partners.
-const OWN_SILENT: ConflictTable = with(OWN_PUSH, 6, 5, K);
+const OWN_SILENT: ConflictTable = with_cell(OWN_PUSH, 6, 5, K);
 
 /// The table for a stored replica against another owner's replica, in NT 3.51 SP2 and later
 /// (Q136571).
@@ -160,7 +160,7 @@ const REPLICA_NT351: ConflictTable = [
 
 /// `REPLICA_NT351` with the bug of Q135277: no unique or multihomed replica replaces an active
 /// multihomed one.
-const REPLICA_NT35: ConflictTable = with(with(REPLICA_NT351, 9, 0, K), 9, 6, K);
+const REPLICA_NT35: ConflictTable = with_cell(with_cell(REPLICA_NT351, 9, 0, K), 9, 6, K);
 
 /// The table for an owned record against a replica in NT 3.5 and 3.51, where the replica wins
 /// (Q136571).
@@ -181,14 +181,19 @@ const OWN_NT35: ConflictTable = [
     [R, R, R, R, R, R, R, R], // MT
 ];
 
-const fn with(mut table: ConflictTable, row: usize, column: usize, cell: Cell) -> ConflictTable {
+const fn with_cell(
+    mut table: ConflictTable,
+    row: usize,
+    column: usize,
+    cell: Cell,
+) -> ConflictTable {
     table[row][column] = cell;
     table
 }
 
 impl ConflictRules {
     /// Returns the rules for a server with `profile`.
-    pub fn of(profile: &WinsProfile) -> ConflictRules {
+    pub fn for_profile(profile: &WinsProfile) -> ConflictRules {
         ConflictRules {
             replica: match (profile.replica_beats_own, profile.multihomed_replicas_stick) {
                 (true, true) => &REPLICA_NT35,
@@ -246,7 +251,7 @@ pub fn decide(
         return decision;
     }
     let table = if stored.owner == own { rules.own } else { rules.replica };
-    match cell(table, (stored.kind, state_met(stored)), (incoming.kind, incoming.state)) {
+    match cell(table, (stored.kind, conflict_state(stored)), (incoming.kind, incoming.state)) {
         R => ReplicaDecision::Replace,
         D => ReplicaDecision::ReplaceDemandRelease,
         K => ReplicaDecision::Keep,
@@ -260,8 +265,8 @@ pub fn decide(
 
 /// Returns the state of `stored` for conflict resolution: an active special group without members
 /// counts as released.
-fn state_met(stored: &NameRecord) -> RecordState {
-    if stored.is_deserted() { RecordState::Released } else { stored.state }
+fn conflict_state(stored: &NameRecord) -> RecordState {
+    if stored.is_empty_group() { RecordState::Released } else { stored.state }
 }
 
 /// Decides conflicts in which either record is static (MS-WINSRA figures 3 and 6). Returns `None`

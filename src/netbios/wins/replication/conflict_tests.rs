@@ -105,7 +105,7 @@ fn expected(letter: char) -> ReplicaDecision {
 }
 
 fn check(version: WinsVersion, pack: u8, owner: Owner, columns: &Columns) {
-    let rules = ConflictRules::of(&WinsProfile::new(version, pack));
+    let rules = ConflictRules::for_profile(&WinsProfile::new(version, pack));
     for (column, results) in columns {
         let results: Vec<char> = results.chars().filter(|c| *c != ' ').collect();
         assert_eq!(results.len(), STATES.len());
@@ -148,7 +148,7 @@ fn every_cell_against_our_own_record() {
 #[test]
 fn faults_of_old_versions_differ_in_exactly_their_cells() {
     let decision = |version, pack, stored: &NameRecord, code| {
-        let rules = ConflictRules::of(&WinsProfile::new(version, pack));
+        let rules = ConflictRules::for_profile(&WinsProfile::new(version, pack));
         decide(&rules, false, OWN, Some(stored), &record(code, B, &[(2, B)]))
     };
     let multihomed = record("MA", A, &[(1, A)]);
@@ -163,7 +163,7 @@ fn faults_of_old_versions_differ_in_exactly_their_cells() {
 // rule: conflict/order/same-owner, conflict/order/never-own, conflict/order/new
 #[test]
 fn the_same_owner_always_replaces_and_ourselves_never() {
-    let rules = ConflictRules::of(&WinsProfile::default());
+    let rules = ConflictRules::for_profile(&WinsProfile::default());
     for row in STATES {
         for column in STATES {
             let (stored, incoming) = (record(row, B, &[(1, B)]), record(column, B, &[(2, B)]));
@@ -185,7 +185,7 @@ fn the_same_owner_always_replaces_and_ourselves_never() {
 // rule: conflict/static/user-group, conflict/static/1c-merges-35, conflict/static/1c-bug-sp4
 #[test]
 fn statics() {
-    let rules = ConflictRules::of(&WinsProfile::default());
+    let rules = ConflictRules::for_profile(&WinsProfile::default());
     let fixed = |mut record: NameRecord| {
         record.origin = Origin::Static;
         record
@@ -231,7 +231,7 @@ fn statics() {
         (WinsVersion::Nt40, 4, ReplicaDecision::Merge),
         (WinsVersion::Nt40, 5, ReplicaDecision::KeepStatic),
     ] {
-        let rules = ConflictRules::of(&WinsProfile::new(version, pack));
+        let rules = ConflictRules::for_profile(&WinsProfile::new(version, pack));
         let stored = fixed(record("SA", A, &[(1, A)]));
         assert_eq!(decide(&rules, false, OWN, Some(&stored), &dynamic("SA")), decision);
     }
@@ -241,7 +241,7 @@ fn statics() {
 #[test]
 fn only_members_that_the_replica_does_not_account_for_are_challenged() {
     let host = |n| Ipv4Addr::new(10, 1, 1, n);
-    let winsra = ConflictRules::of(&WinsProfile::new(WinsVersion::W2k, 0));
+    let winsra = ConflictRules::for_profile(&WinsProfile::new(WinsVersion::W2k, 0));
     let asked =
         |stored: &NameRecord, incoming: &NameRecord| challenge_targets(&winsra, stored, incoming);
     let own = record("UA", OWN, &[(1, OWN)]);
@@ -257,7 +257,7 @@ fn only_members_that_the_replica_does_not_account_for_are_challenged() {
 // rule: conflict/challenge/not-ours
 #[test]
 fn answers_to_a_challenge() {
-    let rules = |version| ConflictRules::of(&WinsProfile::new(version, 0));
+    let rules = |version| ConflictRules::for_profile(&WinsProfile::new(version, 0));
     let (stored, incoming) = (record("UA", OWN, &[(1, OWN)]), record("UA", B, &[(2, B)]));
     let host = |n| Ipv4Addr::new(10, 1, 1, n);
     let verdict = |version, answer: Option<&[Ipv4Addr]>| {
@@ -278,7 +278,7 @@ fn answers_to_a_challenge() {
 // rule: conflict/merge/before-sp4, conflict/merge/example-disjoint, conflict/merge/example-moved
 // rule: conflict/merge/example-left, conflict/merge/example-nothing
 #[test]
-fn special_groups_merge_as_the_table_says() {
+fn special_groups_merge_according_to_the_table() {
     let (b3, b4, a3, a4) = ((13, B), (14, B), (3, A), (4, A));
     let (x3, x4) = ((23, X), (24, X));
     let case = |stored: &[(u8, Owner)], incoming: &[(u8, Owner)]| {

@@ -16,7 +16,7 @@ use winstorm_base::SimDuration;
 ///
 /// A limit is needed because any host can send announcements. The value is the limit on configured
 /// partners before 4.0 SP4 (Q191428).
-pub const FOUND_MAX: usize = 30;
+pub const DISCOVERED_PARTNERS_MAX: usize = 30;
 /// The pull interval for discovered partners. The Windows value is not public; its administration
 /// tool suggests half an hour for configured partners.
 const INTERVAL: SimDuration = SimDuration::from_mins(30);
@@ -35,7 +35,7 @@ impl Replication {
     }
 
     /// Adds or removes partners in response to another server's announcement.
-    pub(super) fn announced(&mut self, announcement: &Announcement, ctx: &mut Ctx<'_>) {
+    pub(super) fn on_announcement(&mut self, announcement: &Announcement, ctx: &mut Ctx<'_>) {
         if !ctx.core.profile.use_found_partners {
             return;
         }
@@ -43,15 +43,15 @@ impl Replication {
             if address == ctx.core.own.address() {
                 continue;
             }
-            match (announcement.up, self.partner(address)) {
-                (true, None) if self.found.len() < FOUND_MAX => {
-                    self.found.insert(address);
+            match (announcement.up, self.partner_index(address)) {
+                (true, None) if self.discovered_partners.len() < DISCOVERED_PARTNERS_MAX => {
+                    self.discovered_partners.insert(address);
                     self.partners.push(Partner::both_ways(address, INTERVAL));
                     let next_pull = Some(ctx.now.time + INTERVAL);
                     self.states.push(PartnerState { next_pull, ..PartnerState::default() });
                     self.enqueue_standard(vec![address]);
                 }
-                (false, Some(index)) if self.found.remove(&address) => {
+                (false, Some(index)) if self.discovered_partners.remove(&address) => {
                     self.partners.remove(index);
                     self.states.remove(index);
                     self.jobs.iter_mut().for_each(|job| job.drop_partner(address));

@@ -31,12 +31,12 @@ pub(super) struct Job {
     pub(super) waiting: Option<PullWait>,
     /// The notifier's own connection, if the roles on it are reversed so that this server pulls
     /// over it.
-    pub(super) turned: Option<StreamId>,
+    pub(super) reversed_stream: Option<StreamId>,
     /// Whether a lost association has already been reopened once.
     pub(super) reopened: bool,
     pub(super) answered: u32,
     /// The partners whose map has arrived and that have not failed since.
-    pub(super) heard: Vec<Ipv4Addr>,
+    pub(super) responded: Vec<Ipv4Addr>,
     pub(super) stored: u32,
     /// The number of replicas compared, in a verification.
     pub(super) compared: usize,
@@ -69,13 +69,13 @@ impl Job {
     ///
     /// The notification must be persistent, come from the same partner, and have the same
     /// propagation settings.
-    pub(super) fn replaces(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
+    pub(super) fn can_absorb(&self, sender: Ipv4Addr, notification: &Notification) -> bool {
         let kind = JobKind::Notified {
             from: sender,
             propagate: notification.propagate,
             initiator: notification.initiator,
         };
-        notification.persistent && self.turned.is_none() && self.kind == kind
+        notification.persistent && self.reversed_stream.is_none() && self.kind == kind
     }
 
     /// Merges a partner's owner-version map into the offers, keeping the highest version for each
@@ -108,11 +108,11 @@ impl Job {
     }
 
     /// Returns `true` if the pull is waiting for a response on `stream`.
-    pub(super) fn awaits(&self, stream: StreamId) -> bool {
+    pub(super) fn awaits_response(&self, stream: StreamId) -> bool {
         self.waiting.is_some_and(|w| !w.opening && w.stream == stream)
     }
 
-    pub(super) fn verifies(&self) -> bool {
+    pub(super) fn is_verification(&self) -> bool {
         matches!(self.kind, JobKind::Verify { .. })
     }
 
@@ -120,7 +120,7 @@ impl Job {
     pub(super) fn drop_partner(&mut self, partner: Ipv4Addr) {
         self.waiting = None;
         self.to_ask.retain(|&asked| asked != partner);
-        self.heard.retain(|&heard| heard != partner);
+        self.responded.retain(|&heard| heard != partner);
         self.offers.retain(|_, offer| offer.1 != partner || self.plan.is_some());
         if let Some(plan) = &mut self.plan {
             plan.retain(|fetch| fetch.from != partner);

@@ -35,17 +35,17 @@ mod schedule;
 mod serve;
 mod verify;
 
-pub use self::apply::{as_own, from_wire};
-pub use self::discovery::FOUND_MAX;
+pub use self::apply::{from_wire, restamp_as_owned};
+pub use self::discovery::DISCOVERED_PARTNERS_MAX;
 pub use self::pull::NAME_LEN_MAX;
 
-use self::association::{Association, AssociationState, AssociationUse, Started};
+use self::association::{Association, AssociationPurpose, AssociationState, StartOutcome};
 use self::job::{Job, JobKind};
 use self::push::PendingPush;
 use self::recovery::Recovery;
 use self::verify::Verification;
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
-use super::io::{About, StreamId, WinsEvent, WinsOutput};
+use super::io::{EventSubject, StreamId, WinsEvent, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
 use super::record::{NameRecord, Owner};
 use crate::wire::discovery::Announcement;
@@ -62,7 +62,7 @@ use winstorm_base::{SimDuration, SimTime, earliest};
 pub const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// The maximum time between two requests from a notified peer that is pulling over the same
 /// connection.
-pub const TURNED_TIMEOUT: SimDuration = SimDuration::from_mins(10);
+pub const NOTIFIED_PEER_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 /// The maximum number of simultaneous associations. Further connections are closed immediately
 /// (events 4265 and 4266 in version 3.5).
 pub const ASSOCIATIONS_MAX: usize = 256;
@@ -74,7 +74,7 @@ pub const JOBS_MAX: usize = 256;
 const DEFERRED_MAX: usize = 10_000;
 /// The number of pull intervals to skip once the retries for a partner are exhausted. The value
 /// that Windows uses is unknown.
-pub const REST_INTERVALS: u32 = 3;
+pub const BACKOFF_INTERVALS: u32 = 3;
 
 /// The run-time state of a configured partner.
 #[derive(Clone, Debug, Default)]
@@ -84,7 +84,7 @@ struct PartnerState {
     /// The number of consecutive failed pulls.
     failures: u32,
     /// The number of pull intervals still to skip.
-    rest: u32,
+    intervals_to_skip: u32,
     /// Whether the interval to the next pull starts when the current pull ends.
     drifts: bool,
     /// The times of recent communication failures, oldest first.
@@ -109,10 +109,10 @@ pub struct Replication {
     /// The partner that last supplied each owner's records.
     sources: BTreeMap<Owner, Ipv4Addr>,
     /// The partners that were discovered through multicast announcements.
-    found: BTreeSet<Ipv4Addr>,
+    discovered_partners: BTreeSet<Ipv4Addr>,
     next_announcement: Option<SimTime>,
     /// The next time at which owners without records are removed.
-    next_cleaning: Option<SimTime>,
+    next_owner_cleanup: Option<SimTime>,
     streams_opened: u32,
     handles_given: u32,
 }
@@ -128,7 +128,7 @@ impl Ctx<'_> {
         SimDuration(self.now.wall.0 % SimDuration::from_days(1).0)
     }
 
-    /// Returns which records are replicated with `partner` (`ReplicationType`, 4.0 and later).
+    /// Returns which records are replicated with `partner_index` (`ReplicationType`, 4.0 and later).
     fn scope(&self, partner: Option<&Partner>) -> ReplicationScope {
         match partner {
             _ if !self.core.profile.knows_replication_type => ReplicationScope::All,
@@ -139,7 +139,7 @@ impl Ctx<'_> {
     }
 
     /// Returns the minor protocol version of this server.
-    fn minor(&self) -> u16 {
+    fn minor_version(&self) -> u16 {
         match self.core.profile.persistent_associations {
             true => VERSION_MINOR_W2K,
             false => VERSION_MINOR_NT4,
@@ -174,11 +174,11 @@ impl Replication {
         self.begin_recovery(ctx);
         self.announce(true, ctx);
         self.schedule_check(ctx);
-        self.next_cleaning = Some(ctx.now.time + ctx.core.profile.verification_interval);
+        self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
         self.schedule_pulls(ctx);
-        for index in 0..self.used(ctx) {
+        for index in 0..self.usable_partner_count(ctx) {
             if self.partners[index].push.as_ref().is_some_and(|push| push.at_start) {
-                self.notify(index, PendingPush::whole(ctx), ctx);
+                self.notify(index, PendingPush::all_owners(ctx), ctx);
             }
         }
         self.advance(ctx);
@@ -191,7 +191,7 @@ impl Replication {
             ctx.out.push(WinsOutput::StreamClose { stream });
         }
         let mut partners = std::mem::take(&mut self.partners);
-        partners.retain(|partner| !self.found.contains(&partner.address));
+        partners.retain(|partner| !self.discovered_partners.contains(&partner.address));
         let (streams_opened, handles_given) = (self.streams_opened, self.handles_given);
         *self = Replication { streams_opened, handles_given, ..Replication::new(partners) };
     }
@@ -199,11 +199,11 @@ impl Replication {
     /// Accepts an incoming connection, or closes it if there are too many associations.
     pub(super) fn stream_opened(&mut self, stream: StreamId, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
         if self.associations.len() >= ASSOCIATIONS_MAX {
-            ctx.log_about(WinsEvent::ConnectionAborted, About::peer(peer));
+            ctx.log_about(WinsEvent::ConnectionAborted, EventSubject::peer(peer));
             return ctx.out.push(WinsOutput::StreamClose { stream });
         }
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
-        let served = Association::new(stream, peer, AssociationUse::Serve, handle, deadline);
+        let served = Association::new(stream, peer, AssociationPurpose::Serve, handle, deadline);
         self.associations.insert(stream, served);
     }
 
@@ -214,7 +214,7 @@ impl Replication {
         };
         association.state = AssociationState::Starting;
         association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
-        let request = Message::start_request(association.handle, ctx.minor());
+        let request = Message::start_request(association.handle, ctx.minor_version());
         ctx.send(stream, &request);
     }
 
@@ -228,18 +228,18 @@ impl Replication {
             match association.reader.next_frame() {
                 Ok(None) => return,
                 Ok(Some(frame)) => match Message::decode(frame) {
-                    Ok(message) => self.message(stream, message, ctx),
+                    Ok(message) => self.on_message(stream, message, ctx),
                     Err(_) => return self.abort(stream, ctx),
                 },
                 Err(_) => {
-                    ctx.log_about(WinsEvent::MessageTooLong, About::peer(association.peer));
+                    ctx.log_about(WinsEvent::MessageTooLong, EventSubject::peer(association.peer));
                     return self.abort(stream, ctx);
                 }
             }
         }
     }
 
-    /// Pulls from `partner` at an administrator's request, or from all pull partners if it is
+    /// Pulls from `partner_index` at an administrator's request, or from all pull partners if it is
     /// `None`.
     pub(super) fn pull_now(&mut self, partner: Option<Ipv4Addr>, ctx: &mut Ctx<'_>) {
         ctx.core.counters.last.replication_admin = Some(ctx.now.wall);
@@ -249,7 +249,7 @@ impl Replication {
         self.advance(ctx);
     }
 
-    /// Notifies `partner` at an administrator's request, or all push partners if it is `None`.
+    /// Notifies `partner_index` at an administrator's request, or all push partners if it is `None`.
     ///
     /// With `propagate`, only this server's own versions are announced (MS-WINSRA 3.3.5.1).
     pub(super) fn push_now(
@@ -258,12 +258,12 @@ impl Replication {
         propagate: bool,
         ctx: &mut Ctx<'_>,
     ) {
-        for index in 0..self.used(ctx) {
+        for index in 0..self.usable_partner_count(ctx) {
             let address = self.partners[index].address;
             if self.partners[index].push.is_some() && partner.is_none_or(|one| one == address) {
                 let pending = match propagate {
                     true => PendingPush::own_only(ctx),
-                    false => PendingPush::whole(ctx),
+                    false => PendingPush::all_owners(ctx),
                 };
                 self.notify(index, pending, ctx);
             }
@@ -277,7 +277,7 @@ impl Replication {
     pub(super) fn set_partners(&mut self, partners: Vec<Partner>, ctx: &mut Ctx<'_>) {
         self.states = partners.iter().map(|_| PartnerState::default()).collect();
         self.partners = partners;
-        self.found.clear();
+        self.discovered_partners.clear();
         self.begin_recovery(ctx);
         let known = |peer| self.partners.iter().any(|partner| partner.address == peer);
         let strangers = self.associations.values().filter(|a| !known(a.peer)).map(|a| a.stream);
@@ -298,7 +298,8 @@ impl Replication {
         let incoming = challenge.incoming.clone();
         ctx.core.decide(&incoming);
         let owner = incoming.owner;
-        if apply::challenged(challenge, outcome, ctx) == apply::Applied::Later {
+        if apply::apply_challenge_outcome(challenge, outcome, ctx) == apply::ApplyOutcome::Deferred
+        {
             self.defer(incoming, ctx.core);
         }
         ctx.core.settle_maximum(owner, ctx.out);
@@ -321,7 +322,7 @@ impl Replication {
                 let again = record.clone();
                 ctx.core.decide(&again);
                 let owner = again.owner;
-                if apply::apply(record, ctx) == apply::Applied::Later {
+                if apply::apply(record, ctx) == apply::ApplyOutcome::Deferred {
                     self.defer(again, ctx.core);
                 }
                 ctx.core.settle_maximum(owner, ctx.out);
@@ -345,7 +346,7 @@ impl Replication {
         if self.next_announcement.is_some_and(|at| at <= ctx.now.time) {
             self.announce(true, ctx);
         }
-        if self.next_cleaning.is_some_and(|at| at <= ctx.now.time) {
+        if self.next_owner_cleanup.is_some_and(|at| at <= ctx.now.time) {
             self.forget_unused_owners(ctx);
         }
         self.advance(ctx);
@@ -353,7 +354,7 @@ impl Replication {
 
     /// Returns the earliest deadline, if any.
     pub fn next_deadline(&self) -> Option<SimTime> {
-        let own = [self.verification.next_check(), self.next_announcement, self.next_cleaning];
+        let own = [self.verification.next_check(), self.next_announcement, self.next_owner_cleanup];
         let mut next = earliest(&own);
         for state in &self.states {
             next = earliest(&[next, state.next_pull]);
@@ -368,8 +369,9 @@ impl Replication {
     ///
     /// Partners are kept, because their next map would only add them again.
     fn forget_unused_owners(&mut self, ctx: &mut Ctx<'_>) {
-        self.next_cleaning = Some(ctx.now.time + ctx.core.profile.verification_interval);
-        let keep = |owner: Owner| owner == ctx.core.own || self.partner(owner.address()).is_some();
+        self.next_owner_cleanup = Some(ctx.now.time + ctx.core.profile.verification_interval);
+        let keep =
+            |owner: Owner| owner == ctx.core.own || self.partner_index(owner.address()).is_some();
         let owners = ctx.core.names.owners().map(|(owner, _)| owner);
         let unused: Vec<Owner> = owners.filter(|&owner| !keep(owner)).collect();
         for owner in unused {
@@ -380,7 +382,7 @@ impl Replication {
     }
 
     /// Returns the number of partners that take part in replication, which may be capped (Q191428).
-    fn used(&self, ctx: &Ctx<'_>) -> usize {
+    fn usable_partner_count(&self, ctx: &Ctx<'_>) -> usize {
         self.partners.len().min(ctx.core.profile.partners_max)
     }
 
@@ -391,9 +393,9 @@ impl Replication {
     }
 
     /// Handles a datagram received on UDP port 42, ignoring anything but announcements.
-    pub(super) fn discovered(&mut self, bytes: &[u8], ctx: &mut Ctx<'_>) {
+    pub(super) fn on_discovery_datagram(&mut self, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Ok(announcement) = Announcement::decode(bytes) {
-            self.announced(&announcement, ctx);
+            self.on_announcement(&announcement, ctx);
         }
     }
 
@@ -403,11 +405,11 @@ impl Replication {
     /// This is the `MemberPrec` setting of the partner that supplied the owner's records (Q135922).
     pub fn members_first(&self, owner: Ipv4Addr) -> bool {
         let from = self.sources.get(&Owner(owner)).copied().unwrap_or(owner);
-        let partner = self.partner(from).map(|index| &self.partners[index]);
+        let partner = self.partner_index(from).map(|index| &self.partners[index]);
         partner.and_then(|partner| partner.pull.as_ref()).is_some_and(|pull| pull.members_first)
     }
 
-    fn partner(&self, address: Ipv4Addr) -> Option<usize> {
+    fn partner_index(&self, address: Ipv4Addr) -> Option<usize> {
         self.partners.iter().position(|partner| partner.address == address)
     }
 
@@ -417,7 +419,12 @@ impl Replication {
     }
 
     /// Opens an association.
-    fn connect(&mut self, peer: Ipv4Addr, purpose: AssociationUse, ctx: &mut Ctx<'_>) -> StreamId {
+    fn connect(
+        &mut self,
+        peer: Ipv4Addr,
+        purpose: AssociationPurpose,
+        ctx: &mut Ctx<'_>,
+    ) -> StreamId {
         let stream = StreamId(StreamId::OUTGOING.0 | (self.streams_opened & 0x7FFF_FFFF));
         self.streams_opened = self.streams_opened.wrapping_add(1);
         let (handle, deadline) = (self.new_handle(), ctx.now.time + REQUEST_TIMEOUT);
@@ -427,26 +434,26 @@ impl Replication {
         stream
     }
 
-    fn message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
+    fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
         let Some(association) = self.associations.get_mut(&stream) else { return };
-        let about = About::peer(association.peer);
+        let about = EventSubject::peer(association.peer);
         if !message.is_wins() {
             // Windows 2000 treats such a message as a query for an empty name.
             return match ctx.core.profile.answers_strange_messages {
-                true => ctx.send(stream, &strange_answer()),
+                true => ctx.send(stream, &non_wins_response()),
                 false => ctx.log_about(WinsEvent::NotWinsMessage, about),
             };
         }
-        match association.start(&message, ctx.minor()) {
-            Started::Answer(answer) => return ctx.send(stream, &answer),
-            Started::Open => return self.opened(stream, ctx),
-            Started::No => {}
+        match association.start(&message, ctx.minor_version()) {
+            StartOutcome::Answer(answer) => return ctx.send(stream, &answer),
+            StartOutcome::Open => return self.on_association_opened(stream, ctx),
+            StartOutcome::Ignored => {}
         }
         if !association.accepts(&message) {
             return self.wrong_handle(stream, &message, ctx);
         }
-        if association.purpose == AssociationUse::Notify {
-            association.deadline = Some(ctx.now.time + TURNED_TIMEOUT);
+        if association.purpose == AssociationPurpose::Notify {
+            association.deadline = Some(ctx.now.time + NOTIFIED_PEER_TIMEOUT);
         }
         match message.body {
             ReplicationBody::Stop(reason) => {
@@ -454,13 +461,19 @@ impl Replication {
                     ctx.log_about(WinsEvent::ConnectionAborted, about);
                 }
                 ctx.out.push(WinsOutput::StreamClose { stream });
-                self.lose(stream, ctx);
+                self.on_association_lost(stream, ctx);
             }
             ReplicationBody::MapRequest => self.serve_map(stream, ctx),
             ReplicationBody::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
-            ReplicationBody::Notification(notification) => self.notified(stream, notification, ctx),
-            ReplicationBody::MapResponse { owners, .. } => self.take_map(stream, &owners, ctx),
-            ReplicationBody::RecordsResponse(records) => self.take_records(stream, &records, ctx),
+            ReplicationBody::Notification(notification) => {
+                self.on_notification(stream, notification, ctx)
+            }
+            ReplicationBody::MapResponse { owners, .. } => {
+                self.on_map_response(stream, &owners, ctx)
+            }
+            ReplicationBody::RecordsResponse(records) => {
+                self.on_records_response(stream, &records, ctx)
+            }
             ReplicationBody::StartRequest(_)
             | ReplicationBody::StartResponse(_)
             | ReplicationBody::UnknownOpcode { .. }
@@ -476,7 +489,7 @@ impl Replication {
     fn wrong_handle(&mut self, stream: StreamId, message: &Message, ctx: &mut Ctx<'_>) {
         let Some(peer) = self.associations.get(&stream).map(|a| a.peer) else { return };
         let meant = self.associations.values().find(|other| {
-            other.purpose == AssociationUse::Serve
+            other.purpose == AssociationPurpose::Serve
                 && other.is_open()
                 && (other.handle, other.peer) == (message.handle, peer)
         });
@@ -488,7 +501,7 @@ impl Replication {
     }
 
     /// Continues after the peer has accepted the start request.
-    fn opened(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+    fn on_association_opened(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(association) = self.associations.get(&stream) else { return };
         let peer = association.peer;
         self.flush_notification(peer, ctx);
@@ -497,7 +510,7 @@ impl Replication {
         } else if self.current.is_none() {
             // The association was opened only for a notification, and an NT 4.0 peer was notified
             // on another one.
-            self.close_unless_kept(ctx);
+            self.close_non_persistent(ctx);
         }
     }
 
@@ -510,7 +523,7 @@ impl Replication {
             }
             ctx.out.push(WinsOutput::StreamClose { stream });
         }
-        self.lose(stream, ctx);
+        self.on_association_lost(stream, ctx);
     }
 
     /// Closes an association gracefully.
@@ -523,19 +536,19 @@ impl Replication {
     }
 
     /// Removes a lost association and informs any pull or notification that was waiting for it.
-    pub(super) fn lose(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+    pub(super) fn on_association_lost(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
-        if lost.purpose != AssociationUse::Serve && (waited || !lost.is_open()) {
+        if lost.purpose != AssociationPurpose::Serve && (waited || !lost.is_open()) {
             self.communication_failed(lost.peer, ctx.now.time);
         }
-        if lost.purpose != AssociationUse::Serve
+        if lost.purpose != AssociationPurpose::Serve
             && !lost.is_open()
-            && let Some(index) = self.partner(lost.peer)
+            && let Some(index) = self.partner_index(lost.peer)
         {
             self.states[index].pending = None;
         }
-        if lost.purpose == AssociationUse::Notify && lost.is_open() {
+        if lost.purpose == AssociationPurpose::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);
         }
         self.job_lost(stream, lost.proven, ctx);
@@ -543,7 +556,7 @@ impl Replication {
     }
 
     fn communication_failed(&mut self, peer: Ipv4Addr, now: SimTime) {
-        if let Some(index) = self.partner(peer) {
+        if let Some(index) = self.partner_index(peer) {
             let failed_at = &mut self.states[index].failed_at;
             failed_at.push_back(now);
             while failed_at.len() > push::FAILURES_MAX + 1 {
@@ -562,7 +575,7 @@ impl Replication {
 
 /// Returns the Windows 2000 response to a message whose reserved word lacks the WINS bits: a
 /// negative name service response, preceded by a length and a header.
-fn strange_answer() -> Message {
+fn non_wins_response() -> Message {
     Message {
         reserved: 0x8583,
         handle: 0,

@@ -11,12 +11,12 @@
 //! pull. If an association that worked before is lost on its next use, it is reopened once, because
 //! the peer may only have restarted.
 
-use super::apply::{Applied, admitted, apply, from_wire};
+use super::apply::{ApplyOutcome, admit_replica, apply, from_wire};
 use super::job::{Fetch, Job, JobKind, PullWait};
 use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{AssociationUse, Ctx, REQUEST_TIMEOUT, REST_INTERVALS, Replication};
-use crate::wins::io::{About, Observation, StreamId, WinsEvent};
+use super::{AssociationPurpose, BACKOFF_INTERVALS, Ctx, REQUEST_TIMEOUT, Replication};
+use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::partners::owner_wanted;
 use crate::wins::record::{NameRecord, VersionId};
 use crate::wire::replication::{Message, OwnerRecord, ReplicaRecord};
@@ -48,10 +48,10 @@ impl Replication {
                 return;
             }
             if let Some(&partner) = job.to_ask.front() {
-                self.ask(partner, None, ctx);
+                self.send_request(partner, None, ctx);
             } else if let Some(plan) = &job.plan {
                 match plan.front().copied() {
-                    Some(fetch) => self.ask(fetch.from, Some(fetch), ctx),
+                    Some(fetch) => self.send_request(fetch.from, Some(fetch), ctx),
                     None => self.finish_job(ctx),
                 }
             } else {
@@ -64,11 +64,11 @@ impl Replication {
     /// association first if necessary.
     ///
     /// Afterwards the job is either waiting, or has dropped a partner that cannot be reached.
-    fn ask(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
-        let turned = self.current.as_ref().and_then(|job| job.turned);
-        let purpose = match self.current.as_ref().is_some_and(Job::verifies) {
-            true => AssociationUse::Verify,
-            false => AssociationUse::Pull,
+    fn send_request(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
+        let turned = self.current.as_ref().and_then(|job| job.reversed_stream);
+        let purpose = match self.current.as_ref().is_some_and(Job::is_verification) {
+            true => AssociationPurpose::Verify,
+            false => AssociationPurpose::Pull,
         };
         let found = match turned {
             Some(stream) => self.associations.get(&stream),
@@ -150,26 +150,35 @@ impl Replication {
     }
 
     /// Handles an owner-version map response.
-    pub(super) fn take_map(&mut self, stream: StreamId, owners: &[OwnerRecord], ctx: &mut Ctx<'_>) {
-        let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
+    pub(super) fn on_map_response(
+        &mut self,
+        stream: StreamId,
+        owners: &[OwnerRecord],
+        ctx: &mut Ctx<'_>,
+    ) {
+        let Some(job) = self.current.as_mut().filter(|job| job.awaits_response(stream)) else {
+            return;
+        };
         if let Some(partner) = job.to_ask.pop_front() {
             job.offer(partner, owners);
-            job.heard.push(partner);
-            self.recovery.hear(partner, owners, ctx.core.own);
-            self.answered(stream, partner);
+            job.responded.push(partner);
+            self.recovery.on_map(partner, owners, ctx.core.own);
+            self.mark_answered(stream, partner);
         }
         self.advance(ctx);
     }
 
     /// Handles a name records response.
-    pub(super) fn take_records(
+    pub(super) fn on_records_response(
         &mut self,
         stream: StreamId,
         records: &[ReplicaRecord],
         ctx: &mut Ctx<'_>,
     ) {
-        let Some(job) = self.current.as_mut().filter(|job| job.awaits(stream)) else { return };
-        let verifies = job.verifies();
+        let Some(job) = self.current.as_mut().filter(|job| job.awaits_response(stream)) else {
+            return;
+        };
+        let verifies = job.is_verification();
         // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
         if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
@@ -179,23 +188,23 @@ impl Replication {
             return self.abort(stream, ctx);
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
-        self.answered(stream, fetch.from);
+        self.mark_answered(stream, fetch.from);
         if verifies {
-            self.take_verification(fetch, records, ctx);
+            self.verify_records(fetch, records, ctx);
         } else {
             self.apply_records(fetch, records, ctx);
         }
         self.advance(ctx);
     }
 
-    fn answered(&mut self, stream: StreamId, partner: Ipv4Addr) {
+    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr) {
         if let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
             association.deadline = None;
         }
-        if let Some(index) = self.partner(partner) {
+        if let Some(index) = self.partner_index(partner) {
             self.states[index].failures = 0;
-            self.states[index].rest = 0;
+            self.states[index].intervals_to_skip = 0;
         }
         if let Some(job) = &mut self.current {
             job.waiting = None;
@@ -205,9 +214,9 @@ impl Replication {
     }
 
     fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
-        let partner = self.partner(fetch.from).map(|index| &self.partners[index]);
+        let partner = self.partner_index(fetch.from).map(|index| &self.partners[index]);
         let scope = ctx.scope(partner);
-        let about = About::peer(fetch.from);
+        let about = EventSubject::peer(fetch.from);
         if records.is_empty() {
             ctx.log_about(WinsEvent::NoRecordsInRange, about);
         } else {
@@ -220,7 +229,7 @@ impl Replication {
         ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
         if fetch.refill {
             let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
-            let stored = self.take_own(fetch, upto, records, scope, ctx);
+            let stored = self.recover_own_records(fetch, upto, records, scope, ctx);
             if let Some(job) = &mut self.current {
                 job.stored += stored;
             }
@@ -233,18 +242,18 @@ impl Replication {
             if let Some(soon) = records.get(n + 4) {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
-            let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
+            let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             let again = record.clone();
             match apply(record, ctx) {
-                Applied::Stored => stored += 1,
-                Applied::Later => self.defer(again, ctx.core),
-                Applied::Refused if ctx.core.profile.bad_replica_stops_pull => {
-                    let about = About::name(wire.name, fetch.from);
+                ApplyOutcome::Stored => stored += 1,
+                ApplyOutcome::Deferred => self.defer(again, ctx.core),
+                ApplyOutcome::Refused if ctx.core.profile.bad_replica_stops_pull => {
+                    let about = EventSubject::name(wire.name, fetch.from);
                     ctx.log_about(WinsEvent::GroupReplicaFailed, about);
                     stopped = true;
                     break;
                 }
-                Applied::Not | Applied::Refused => {}
+                ApplyOutcome::Unchanged | ApplyOutcome::Refused => {}
             }
         }
         if let Some(job) = &mut self.current {
@@ -274,7 +283,7 @@ impl Replication {
     }
 
     /// Compares the records received in a verification with the local replicas.
-    fn take_verification(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
+    fn verify_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let held: Vec<NameRecord> = records
             .iter()
             .filter_map(|wire| from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall))
@@ -291,17 +300,17 @@ impl Replication {
     /// notification if required.
     fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
         let Some(job) = self.current.take() else { return };
-        match job.turned {
+        match job.reversed_stream {
             Some(stream) => self.finish(stream, ctx),
-            None => self.close_unless_kept(ctx),
+            None => self.close_non_persistent(ctx),
         }
         if matches!(job.kind, JobKind::Notified { .. }) {
             ctx.core.counters.last.replication_network = Some(ctx.now.wall);
         }
         match job.kind {
             JobKind::Standard => {
-                for &partner in &job.heard {
-                    if let Some(index) = self.partner(partner) {
+                for &partner in &job.responded {
+                    if let Some(index) = self.partner_index(partner) {
                         self.states[index].last_pull = ctx.now.time;
                     }
                 }
@@ -309,18 +318,19 @@ impl Replication {
                 let retries = ctx.core.profile.pull_retries;
                 let mut pulled_from =
                     self.partners.iter().zip(&self.states).filter(|(p, _)| p.pull.is_some());
-                let gave_up = pulled_from.all(|(_, s)| s.failures > retries || s.rest > 0);
+                let gave_up =
+                    pulled_from.all(|(_, s)| s.failures > retries || s.intervals_to_skip > 0);
                 if job.answered > 0 || gave_up {
                     ctx.core.paused = false;
                 }
             }
             JobKind::Notified { from, propagate: true, initiator } if job.stored > 0 => {
-                self.pass_on(initiator, from, ctx);
+                self.propagate_notification(initiator, from, ctx);
             }
             JobKind::Notified { .. } => {}
             JobKind::Verify { owner } => {
                 if job.answered == 0 && ctx.core.names.maximum(owner) > VersionId::ZERO {
-                    ctx.log_about(WinsEvent::NotVerified, About::peer(owner.address()));
+                    ctx.log_about(WinsEvent::NotVerified, EventSubject::peer(owner.address()));
                 }
                 self.owner_verified(owner, job.compared, ctx);
             }
@@ -328,9 +338,9 @@ impl Replication {
     }
 
     /// Closes the open pull and verification associations that are not persistent.
-    pub(super) fn close_unless_kept(&mut self, ctx: &mut Ctx<'_>) {
+    pub(super) fn close_non_persistent(&mut self, ctx: &mut Ctx<'_>) {
         let keeps = |association: &super::Association| {
-            let partner = self.partner(association.peer).map(|index| &self.partners[index]);
+            let partner = self.partner_index(association.peer).map(|index| &self.partners[index]);
             association.is_persistent()
                 && ctx.core.profile.persistent_associations
                 && partner.is_some_and(|partner| partner.persistent)
@@ -340,9 +350,9 @@ impl Replication {
             .values()
             .filter(|a| a.is_open())
             .filter(|a| match a.purpose {
-                AssociationUse::Pull => !keeps(a),
-                AssociationUse::Verify => true,
-                AssociationUse::Notify | AssociationUse::Serve => false,
+                AssociationPurpose::Pull => !keeps(a),
+                AssociationPurpose::Verify => true,
+                AssociationPurpose::Notify | AssociationPurpose::Serve => false,
             })
             .map(|a| a.stream)
             .collect();
@@ -356,7 +366,7 @@ impl Replication {
     pub(super) fn job_lost(&mut self, stream: StreamId, proven: bool, ctx: &mut Ctx<'_>) {
         let Some(job) = &mut self.current else { return };
         let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
-        if proven && !job.reopened && job.turned.is_none() {
+        if proven && !job.reopened && job.reversed_stream.is_none() {
             job.reopened = true;
             job.waiting = None;
             return;
@@ -367,15 +377,15 @@ impl Replication {
     }
 
     /// Counts a failed standard pull. Once the retries are exhausted, the partner is skipped for
-    /// `REST_INTERVALS` intervals.
+    /// `BACKOFF_INTERVALS` intervals.
     fn pull_failed(&mut self, partner: Ipv4Addr, standard: bool, ctx: &mut Ctx<'_>) {
-        let Some(index) = self.partner(partner).filter(|_| standard) else { return };
+        let Some(index) = self.partner_index(partner).filter(|_| standard) else { return };
         let state = &mut self.states[index];
         state.failures += 1;
         if state.failures > ctx.core.profile.pull_retries {
             state.failures = 0;
-            state.rest = REST_INTERVALS;
-            ctx.log_about(WinsEvent::PullFailed, About::peer(partner));
+            state.intervals_to_skip = BACKOFF_INTERVALS;
+            ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
         }
     }
 }

@@ -10,9 +10,9 @@
 //! single message on the notifier's pull association. Otherwise a connection is opened for the
 //! notification, and the partner pulls over it.
 
-use super::{AssociationUse, Ctx, Replication, TURNED_TIMEOUT};
+use super::{AssociationPurpose, Ctx, NOTIFIED_PEER_TIMEOUT, Replication};
 use crate::wins::core::OwnChanges;
-use crate::wins::io::{About, Observation, WinsEvent};
+use crate::wins::io::{EventSubject, Observation, WinsEvent};
 use crate::wins::record::Owner;
 use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
@@ -33,7 +33,7 @@ pub(super) struct PendingPush {
 
 impl PendingPush {
     /// Creates a non-propagating notification that announces every owner.
-    pub(super) fn whole(ctx: &Ctx<'_>) -> PendingPush {
+    pub(super) fn all_owners(ctx: &Ctx<'_>) -> PendingPush {
         PendingPush { propagate: false, initiator: ctx.core.own.address() }
     }
 
@@ -43,7 +43,7 @@ impl PendingPush {
     }
 
     /// Creates a notification that continues the propagation started by `initiator`.
-    pub(super) fn passed_on(initiator: Ipv4Addr) -> PendingPush {
+    pub(super) fn propagated(initiator: Ipv4Addr) -> PendingPush {
         PendingPush { propagate: true, initiator }
     }
 }
@@ -51,7 +51,7 @@ impl PendingPush {
 impl Replication {
     /// Counts local changes and notifies the partners whose push triggers have fired.
     pub(super) fn push_triggers(&mut self, changes: OwnChanges, ctx: &mut Ctx<'_>) {
-        for index in 0..self.used(ctx) {
+        for index in 0..self.usable_partner_count(ctx) {
             let Some(push) = &self.partners[index].push else { continue };
             let at_least = ctx.core.profile.update_count_min;
             let count = match ctx.core.profile.update_count_ignored {
@@ -68,21 +68,26 @@ impl Replication {
             if moved || changes.urgent > 0 {
                 self.notify(index, PendingPush::own_only(ctx), ctx);
             } else if reached {
-                self.notify(index, PendingPush::whole(ctx), ctx);
+                self.notify(index, PendingPush::all_owners(ctx), ctx);
             }
         }
     }
 
     /// Propagates a notification to every push partner except `sender`.
-    pub(super) fn pass_on(&mut self, initiator: Ipv4Addr, sender: Ipv4Addr, ctx: &mut Ctx<'_>) {
+    pub(super) fn propagate_notification(
+        &mut self,
+        initiator: Ipv4Addr,
+        sender: Ipv4Addr,
+        ctx: &mut Ctx<'_>,
+    ) {
         let initiator = match ctx.core.profile.propagation_circulates {
             true => ctx.core.own.address(),
             false => initiator,
         };
-        for index in 0..self.used(ctx) {
+        for index in 0..self.usable_partner_count(ctx) {
             let partner = &self.partners[index];
             if partner.push.is_some() && partner.address != sender {
-                self.notify(index, PendingPush::passed_on(initiator), ctx);
+                self.notify(index, PendingPush::propagated(initiator), ctx);
             }
         }
     }
@@ -94,7 +99,7 @@ impl Replication {
         if state.failed_at.iter().filter(recent).count() > FAILURES_MAX {
             return ctx.log_about(
                 WinsEvent::NotificationSkipped,
-                About::peer(self.partners[index].address),
+                EventSubject::peer(self.partners[index].address),
             );
         }
         // A propagating notification takes precedence over a plain one. Among equals, the newest
@@ -108,13 +113,13 @@ impl Replication {
 
     /// Sends the pending notification for `peer`, or starts to open an association for it.
     pub(super) fn flush_notification(&mut self, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
-        let Some(index) = self.partner(peer) else { return };
+        let Some(index) = self.partner_index(peer) else { return };
         let Some(pending) = self.states[index].pending else { return };
         let find =
             |purpose| self.associations.values().find(|a| a.peer == peer && a.purpose == purpose);
         let keeps_open =
             self.partners[index].persistent && ctx.core.profile.persistent_associations;
-        let (pull, notify) = (find(AssociationUse::Pull), find(AssociationUse::Notify));
+        let (pull, notify) = (find(AssociationPurpose::Pull), find(AssociationPurpose::Notify));
         let usable = match (pull, notify) {
             (Some(pull), _) if keeps_open && !pull.is_open() => return,
             (Some(pull), _) if keeps_open && pull.is_persistent() => Some(pull),
@@ -126,13 +131,13 @@ impl Replication {
         };
         let Some(usable) = usable else {
             let purpose = match keeps_open && pull.is_none() {
-                true => AssociationUse::Pull,
-                false => AssociationUse::Notify,
+                true => AssociationPurpose::Pull,
+                false => AssociationPurpose::Notify,
             };
             self.connect(peer, purpose, ctx);
             return;
         };
-        let persistent = usable.purpose == AssociationUse::Pull;
+        let persistent = usable.purpose == AssociationPurpose::Pull;
         let (stream, handle) = (usable.stream, usable.peer_handle);
         let PendingPush { propagate, .. } = pending;
         ctx.observe(Observation::Notified { partner: peer, propagate });
@@ -141,7 +146,7 @@ impl Replication {
         self.states[index].pending = None;
         if !persistent && let Some(association) = self.associations.get_mut(&stream) {
             association.proven = true;
-            association.deadline = Some(ctx.now.time + TURNED_TIMEOUT);
+            association.deadline = Some(ctx.now.time + NOTIFIED_PEER_TIMEOUT);
         }
     }
 

@@ -10,10 +10,10 @@
 //! versions that the partner already holds for other records. They get new versions; otherwise no
 //! partner would ever request them.
 
-use super::apply::{admitted, as_own};
+use super::apply::{admit_replica, restamp_as_owned};
 use super::job::{Fetch, Job, JobKind};
 use super::{Ctx, Replication};
-use crate::wins::io::About;
+use crate::wins::io::EventSubject;
 use crate::wins::partners::ReplicationScope;
 use crate::wins::record::{NameKind, NameRecord, Owner, VersionId};
 use crate::wire::replication::{OwnerRecord, ReplicaRecord};
@@ -27,25 +27,25 @@ use winstorm_wire::{NetbiosName, ScopeId};
 pub(super) struct Recovery {
     /// The pull partners that have not been asked for this server's records since it started with
     /// an empty database.
-    unheard: BTreeSet<Ipv4Addr>,
+    pending_partners: BTreeSet<Ipv4Addr>,
     /// The highest version of this server in each pending partner's map, where that map has
     /// arrived.
     offers: BTreeMap<Ipv4Addr, VersionId>,
     /// The version up to which the partners' copies of owned records match the local ones.
     known: VersionId,
     /// The owned records that need a new version.
-    behind: BTreeSet<(NetbiosName, ScopeId)>,
+    to_renumber: BTreeSet<(NetbiosName, ScopeId)>,
 }
 
 impl Recovery {
     /// Returns `true` if no record is waiting for a new version.
     pub(super) fn is_idle(&self) -> bool {
-        self.behind.is_empty()
+        self.to_renumber.is_empty()
     }
 
     /// Records the highest version of `own` in the map received from the partner `from`.
-    pub(super) fn hear(&mut self, from: Ipv4Addr, owners: &[OwnerRecord], own: Owner) {
-        if !self.unheard.contains(&from) {
+    pub(super) fn on_map(&mut self, from: Ipv4Addr, owners: &[OwnerRecord], own: Owner) {
+        if !self.pending_partners.contains(&from) {
             return;
         }
         match owners.iter().find(|record| Owner(record.owner) == own) {
@@ -53,7 +53,7 @@ impl Recovery {
                 self.offers.insert(from, VersionId(ours.version_max));
             }
             _ => {
-                self.unheard.remove(&from);
+                self.pending_partners.remove(&from);
             }
         }
     }
@@ -68,9 +68,9 @@ impl Recovery {
 
     /// Marks all partners that made an offer as done, after the best offer has been fetched up to
     /// `upto`.
-    fn heard(&mut self, upto: VersionId) {
+    fn complete_offers(&mut self, upto: VersionId) {
         for from in std::mem::take(&mut self.offers).into_keys() {
-            self.unheard.remove(&from);
+            self.pending_partners.remove(&from);
         }
         self.known = self.known.max(upto);
     }
@@ -83,9 +83,9 @@ impl Replication {
         let partners: BTreeSet<Ipv4Addr> = pulled.map(|partner| partner.address).collect();
         if ctx.core.names.is_empty() {
             let known = ctx.core.own_maximum();
-            self.recovery = Recovery { unheard: partners, known, ..Recovery::default() };
+            self.recovery = Recovery { pending_partners: partners, known, ..Recovery::default() };
         } else {
-            self.recovery.unheard.retain(|address| partners.contains(address));
+            self.recovery.pending_partners.retain(|address| partners.contains(address));
             self.recovery.offers.retain(|address, _| partners.contains(address));
         }
     }
@@ -103,10 +103,10 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let last = ctx.core.own_maximum();
-        ctx.core.repair_counter(seen, About::peer(by), ctx.out);
+        ctx.core.repair_counter(seen, EventSubject::peer(by), ctx.out);
         if seen > last && !asks {
             let since = self.entered_since(self.recovery.known.next(), last, ctx);
-            self.recovery.behind.extend(since);
+            self.recovery.to_renumber.extend(since);
             self.recovery.known = seen;
         }
     }
@@ -128,7 +128,7 @@ impl Replication {
     /// `fetch.min..=upto`.
     ///
     /// Returns the number of records recovered.
-    pub(super) fn take_own(
+    pub(super) fn recover_own_records(
         &mut self,
         fetch: Fetch,
         upto: VersionId,
@@ -140,9 +140,9 @@ impl Replication {
         let mut behind = self.entered_since(first, upto, ctx);
         let mut stored = 0;
         for wire in records {
-            let Some(record) = admitted(wire, fetch.owner, scope, ctx) else { continue };
+            let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             let key = (record.name, record.scope.clone());
-            let record = as_own(record, &ctx.core.profile, ctx.now.wall);
+            let record = restamp_as_owned(record, &ctx.core.profile, ctx.now.wall);
             match ctx.core.names.get(&key.0, &key.1) {
                 None => {
                     ctx.core.put(record, ctx.out);
@@ -152,7 +152,7 @@ impl Replication {
                     behind.remove(&key);
                 }
                 Some(ours) => {
-                    if let Some(joined) = joined(&ours, record, ctx) {
+                    if let Some(joined) = merge_recovered(&ours, record, ctx) {
                         ctx.core.put(joined, ctx.out);
                         behind.insert(key);
                         stored += 1;
@@ -160,9 +160,9 @@ impl Replication {
                 }
             }
         }
-        self.recovery.behind.extend(behind);
+        self.recovery.to_renumber.extend(behind);
         if upto >= fetch.max {
-            self.recovery.heard(upto);
+            self.recovery.complete_offers(upto);
         }
         stored
     }
@@ -170,7 +170,7 @@ impl Replication {
     /// Assigns new versions to the queued records for as long as versions are available.
     pub(super) fn renumber(&mut self, ctx: &mut Ctx<'_>) {
         while ctx.core.versions_available() > 0
-            && let Some((name, scope)) = self.recovery.behind.pop_first()
+            && let Some((name, scope)) = self.recovery.to_renumber.pop_first()
         {
             let stored = ctx.core.names.get(&name, &scope);
             let Some(mut record) = stored.filter(|r| r.owner == ctx.core.own).map(Cow::into_owned)
@@ -198,7 +198,7 @@ fn is_same(ours: &NameRecord, theirs: &NameRecord) -> bool {
 ///
 /// A recovered static mapping takes precedence, because an administrator entered it. A recovered
 /// group supplies the members that have not registered again yet.
-fn joined(ours: &NameRecord, lost: NameRecord, ctx: &Ctx<'_>) -> Option<NameRecord> {
+fn merge_recovered(ours: &NameRecord, lost: NameRecord, ctx: &Ctx<'_>) -> Option<NameRecord> {
     let own = ctx.core.own;
     if ours.owner != own || ours.is_static() || !lost.is_active() {
         return None;

@@ -11,7 +11,7 @@
 //! 4.0 SP4, where it is measured from the end of that pull (Q196209).
 
 use super::{Ctx, Job, JobKind, Replication};
-use crate::wins::io::{About, WinsEvent};
+use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::partners::{PullPartner, ReplicationScope};
 use crate::wins::profile::WinsProfile;
 use std::net::Ipv4Addr;
@@ -40,7 +40,7 @@ impl Replication {
     pub(super) fn schedule_pulls(&mut self, ctx: &mut Ctx<'_>) {
         let mut at_start = Vec::new();
         let time_of_day = ctx.time_of_day();
-        let used = self.used(ctx);
+        let used = self.usable_partner_count(ctx);
         let mut partial = false;
         for (partner, state) in self.partners.iter().zip(&mut self.states).take(used) {
             partial |= ctx.scope(Some(partner)) != ReplicationScope::All;
@@ -49,7 +49,7 @@ impl Replication {
                 at_start.push(partner.address);
             }
             if pull.first_at.is_none() && ctx.core.profile.blank_start_time_is_error {
-                ctx.log_about(WinsEvent::BadStartTime, About::peer(partner.address));
+                ctx.log_about(WinsEvent::BadStartTime, EventSubject::peer(partner.address));
             }
             let wait = first_pull(pull, &ctx.core.profile, time_of_day);
             state.next_pull = wait.map(|wait| ctx.now.time + wait);
@@ -67,14 +67,14 @@ impl Replication {
             let Some(at) = state.next_pull.filter(|&at| at <= ctx.now.time) else { continue };
             let every = partner.pull.as_ref().and_then(|pull| pull.interval);
             let every = every.filter(|every| !every.is_zero());
-            let rests = state.rest > 0;
+            let rests = state.intervals_to_skip > 0;
             state.drifts = ctx.core.profile.pulls_drift && !rests;
             state.next_pull = every.filter(|_| !state.drifts).map(|every| {
                 let missed = ctx.now.time.since(at).nanos() / every.nanos();
                 at + every * (missed + 1)
             });
             if rests {
-                state.rest -= 1;
+                state.intervals_to_skip -= 1;
             } else {
                 due.push(partner.address);
             }

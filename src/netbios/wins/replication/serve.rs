@@ -4,8 +4,8 @@
 //! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
 
 use super::apply::{in_scope, to_wire};
-use super::{AssociationUse, Ctx, JOBS_MAX, Job, JobKind, Replication};
-use crate::wins::io::{About, Observation, StreamId, WinsEvent};
+use super::{AssociationPurpose, Ctx, JOBS_MAX, Job, JobKind, Replication};
+use crate::wins::io::{EventSubject, Observation, StreamId, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::wire::replication::{Message, Notification, OwnerRecord};
 use std::borrow::Cow;
@@ -29,10 +29,10 @@ impl Replication {
     /// association and returns `None`.
     fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
         let peer = self.associations.get(&stream)?.peer;
-        if self.partner(peer).is_some() || !ctx.core.profile.only_configured_partners {
+        if self.partner_index(peer).is_some() || !ctx.core.profile.only_configured_partners {
             return Some(peer);
         }
-        ctx.log_about(event, About::peer(peer));
+        ctx.log_about(event, EventSubject::peer(peer));
         self.abort(stream, ctx);
         None
     }
@@ -53,7 +53,7 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
-        let partner = self.partner(peer).map(|index| &self.partners[index]);
+        let partner = self.partner_index(peer).map(|index| &self.partners[index]);
         let statics = match partner {
             Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
             None => ctx.core.profile.statics_to_strangers,
@@ -67,7 +67,7 @@ impl Replication {
         let deserted_too = ctx.core.profile.bad_replica_stops_pull;
         let visible = |record: &Cow<'_, NameRecord>| {
             record.state != RecordState::Released
-                && (deserted_too || !record.is_deserted())
+                && (deserted_too || !record.is_empty_group())
                 && in_scope(scope, record)
         };
         let own = ctx.core.own;
@@ -80,7 +80,7 @@ impl Replication {
         let handle = self.associations[&stream].peer_handle;
         let records: Vec<_> = records.collect();
         if records.is_empty() {
-            ctx.log_about(WinsEvent::RangeEmpty, About::peer(peer));
+            ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
             if ctx.core.profile.empty_range_is_error {
                 return self.abort(stream, ctx);
             }
@@ -90,25 +90,25 @@ impl Replication {
     }
 
     /// Handles an update notification by queuing a pull from its sender.
-    pub(super) fn notified(
+    pub(super) fn on_notification(
         &mut self,
         stream: StreamId,
         notification: Notification,
         ctx: &mut Ctx<'_>,
     ) {
         let Some(association) = self.associations.get(&stream) else { return };
-        if association.purpose != AssociationUse::Serve {
+        if association.purpose != AssociationPurpose::Serve {
             return;
         }
         let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };
-        ctx.core.log_detail(WinsEvent::NotificationAccepted, About::peer(from), ctx.out);
+        ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
         let turned = (!notification.persistent).then_some(stream);
         if self.jobs.len() >= JOBS_MAX {
             return if turned.is_some() {
                 self.abort(stream, ctx)
             };
         }
-        let waiting = self.jobs.iter_mut().find(|job| job.replaces(from, &notification));
+        let waiting = self.jobs.iter_mut().find(|job| job.can_absorb(from, &notification));
         match waiting {
             Some(job) => job.offer(from, &notification.owners),
             None => {
@@ -118,7 +118,7 @@ impl Replication {
                     initiator: notification.initiator,
                 };
                 let mut job = Job::new(kind, Vec::new());
-                job.turned = turned;
+                job.reversed_stream = turned;
                 job.offer(from, &notification.owners);
                 self.jobs.push_back(job);
             }

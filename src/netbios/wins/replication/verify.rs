@@ -12,7 +12,7 @@
 
 use super::job::Fetch;
 use super::{Ctx, Job, JobKind, Replication};
-use crate::wins::io::{About, WinsEvent};
+use crate::wins::io::{EventSubject, WinsEvent};
 use crate::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
@@ -21,7 +21,7 @@ use winstorm_base::{SimDuration, SimTime};
 
 /// A verification run over a list of owners.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Run {
+struct VerificationRun {
     /// The owners still to be verified.
     owners: VecDeque<Owner>,
     /// The number of records compared so far.
@@ -35,12 +35,12 @@ struct Run {
 /// The current verification run and the schedule of consistency checks.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verification {
-    run: Option<Run>,
+    run: Option<VerificationRun>,
     next_check: Option<SimTime>,
     /// The last owner of a check that ended early.
     resume_after: Option<Owner>,
     /// The round-robin counter that selects a partner for owners that are not pull partners.
-    turn: usize,
+    round_robin: usize,
 }
 
 impl Verification {
@@ -90,8 +90,9 @@ impl Replication {
             let done = owners.iter().filter(|&&owner| owner <= last).count();
             owners.rotate_left(done);
         }
-        self.verification.run = Some(Run { owners, compared: 0, limit, is_check: true });
-        if !self.jobs.iter().chain(&self.current).any(Job::verifies) {
+        self.verification.run =
+            Some(VerificationRun { owners, compared: 0, limit, is_check: true });
+        if !self.jobs.iter().chain(&self.current).any(Job::is_verification) {
             self.next_owner(ctx);
         }
     }
@@ -111,7 +112,7 @@ impl Replication {
             return;
         }
         let limit = Some(ctx.core.profile.verify_records_max as usize);
-        let run = Run { owners: owners.into(), compared: 0, limit, is_check: false };
+        let run = VerificationRun { owners: owners.into(), compared: 0, limit, is_check: false };
         self.verification.run = Some(run);
         self.next_owner(ctx);
     }
@@ -161,8 +162,8 @@ impl Replication {
             self.partners.iter().filter(|p| p.pull.is_some()).map(|p| p.address).collect();
         let mut from = owner.address();
         if ctx.core.profile.verify_with_partners && !sources.contains(&from) {
-            from = *sources.get(self.verification.turn % sources.len().max(1))?;
-            self.verification.turn = self.verification.turn.wrapping_add(1);
+            from = *sources.get(self.verification.round_robin % sources.len().max(1))?;
+            self.verification.round_robin = self.verification.round_robin.wrapping_add(1);
         }
         Some(Fetch { from, owner, min: VersionId::FIRST, max, refill: false })
     }
@@ -210,7 +211,7 @@ pub(super) fn compare(
             None => {
                 ctx.core.delete(&record.name, &record.scope, ctx.out);
                 if let Some(&other) = by_version.get(&record.version) {
-                    let about = About::name(record.name, record.owner.address());
+                    let about = EventSubject::name(record.name, record.owner.address());
                     ctx.log_about(WinsEvent::SameVersionOtherName, about);
                     super::apply::apply(other.clone(), ctx);
                 }

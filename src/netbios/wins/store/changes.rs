@@ -8,14 +8,14 @@ use winstorm_base::{BigEndian, Outbox};
 
 /// The buffer capacity in bytes that is retained between commits, enough for a few thousand
 /// changes.
-const GATHERED_KEPT: usize = 256 << 10;
+const BUFFER_CAPACITY_KEPT: usize = 256 << 10;
 
 /// Changes in arrival order, appended to a single buffer and deduplicated when they are written.
 ///
 /// Most requests produce a change, and one commit covers many requests. A request therefore pays
 /// only for copying a record, and the commit pays for sorting.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Gathered {
+pub(super) struct ChangeBuffer {
     /// The changes, in the journal's encoding.
     bytes: Vec<u8>,
     changes: usize,
@@ -42,7 +42,7 @@ enum Tag {
     Reserve = 5,
 }
 
-impl Gathered {
+impl ChangeBuffer {
     pub(super) fn is_empty(&self) -> bool {
         self.changes == 0
     }
@@ -53,7 +53,7 @@ impl Gathered {
     }
 
     /// Appends `op`, whose bytes are in `out`.
-    pub(super) fn gather(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
+    pub(super) fn push(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) {
         self.changes += 1;
         let buf = &mut self.bytes;
         match *op {
@@ -71,12 +71,12 @@ impl Gathered {
     }
 
     /// Applies the buffered changes on top of `changes` and empties the buffer.
-    pub(super) fn settle(&mut self, changes: &mut Changes) {
+    pub(super) fn drain_into(&mut self, changes: &mut Changes) {
         let decoded = changes.decode(&self.bytes);
         decoded.expect("what was gathered is in the journal's form");
         self.bytes.clear();
         // Release the capacity that a burst of requests left behind.
-        self.bytes.shrink_to(GATHERED_KEPT);
+        self.bytes.shrink_to(BUFFER_CAPACITY_KEPT);
         self.changes = 0;
     }
 }

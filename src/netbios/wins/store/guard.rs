@@ -16,11 +16,11 @@ const PAGE: u64 = 4096;
 #[derive(Debug)]
 pub(super) struct Overlay<B> {
     below: B,
-    above: Mutex<Above>,
+    above: Mutex<OverlayState>,
 }
 
 #[derive(Debug)]
-struct Above {
+struct OverlayState {
     len: u64,
     /// The length of the underlying file, or the shortest length it was truncated to. Beyond it,
     /// bytes not in `pages` are zero.
@@ -31,11 +31,11 @@ struct Above {
 impl<B: StorageBackend> Overlay<B> {
     pub(super) fn new(below: B) -> io::Result<Overlay<B>> {
         let len = below.len()?;
-        let above = Mutex::new(Above { len, below_len: len, pages: BTreeMap::new() });
+        let above = Mutex::new(OverlayState { len, below_len: len, pages: BTreeMap::new() });
         Ok(Overlay { below, above })
     }
 
-    fn above(&self) -> MutexGuard<'_, Above> {
+    fn above(&self) -> MutexGuard<'_, OverlayState> {
         // Nothing panics while holding the lock. If something did, the overlay would be discarded
         // anyway.
         self.above.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
@@ -66,7 +66,7 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
         if above.pages.is_empty() && offset + out.len() as u64 <= above.below_len {
             return self.below.read(offset, out);
         }
-        for (page, start, range) in parts(offset, out.len()) {
+        for (page, start, range) in split_at_pages(offset, out.len()) {
             let out = &mut out[range];
             match above.pages.get(&page) {
                 Some(bytes) => out.copy_from_slice(&bytes[start..start + out.len()]),
@@ -99,7 +99,7 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
         let mut above = self.above();
         above.len = above.len.max(offset + data.len() as u64);
-        for (page, start, range) in parts(offset, data.len()) {
+        for (page, start, range) in split_at_pages(offset, data.len()) {
             if !above.pages.contains_key(&page) {
                 let bytes = self.load(page, above.below_len)?;
                 above.pages.insert(page, bytes);
@@ -115,7 +115,10 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
 
 /// Splits a byte range at page boundaries. Yields the page number, the offset within the page, and
 /// the matching part of `0..len`.
-fn parts(offset: u64, len: usize) -> impl Iterator<Item = (u64, usize, std::ops::Range<usize>)> {
+fn split_at_pages(
+    offset: u64,
+    len: usize,
+) -> impl Iterator<Item = (u64, usize, std::ops::Range<usize>)> {
     let mut done = 0;
     std::iter::from_fn(move || {
         if done == len {

@@ -54,7 +54,7 @@ pub(super) struct JournalContents {
 
 /// A contiguous range of the file that holds frames not yet in the database.
 #[derive(Debug)]
-struct JournalPiece {
+struct JournalSegment {
     start: u64,
     end: u64,
     last: u64,
@@ -69,7 +69,7 @@ pub(super) struct StoreJournal {
     step: u64,
     /// The sequence number of the last frame written.
     last: u64,
-    pieces: VecDeque<JournalPiece>,
+    segments: VecDeque<JournalSegment>,
     /// Whether the next frame starts a new segment.
     cut: bool,
     /// The byte range of the last frame. It is preserved until a later frame is durable, so a
@@ -152,7 +152,7 @@ impl JournalContents {
 
     /// Returns the commits up to `base` that are still in the journal, oldest first. The database
     /// should hold them too, but may be damaged.
-    pub(super) fn upto(&self, base: u64) -> impl Iterator<Item = (u64, Changes)> + '_ {
+    pub(super) fn commits_up_to(&self, base: u64) -> impl Iterator<Item = (u64, Changes)> + '_ {
         self.frames.range(..=base).filter_map(|(&sequence, frame)| {
             let mut changes = Changes::default();
             self.decode(frame, &mut changes).ok()?;
@@ -216,7 +216,7 @@ impl StoreJournal {
             len,
             step,
             last,
-            pieces: VecDeque::new(),
+            segments: VecDeque::new(),
             cut: false,
             last_frame,
             buf: Vec::new(),
@@ -232,7 +232,7 @@ impl StoreJournal {
 
     /// Returns the size in bytes of the frames that the database does not hold yet.
     pub(super) fn used(&self) -> u64 {
-        self.pieces.iter().map(|piece| piece.end - piece.start).sum()
+        self.segments.iter().map(|piece| piece.end - piece.start).sum()
     }
 
     /// Writes `changes` durably as one frame.
@@ -256,7 +256,7 @@ impl StoreJournal {
         let crc = checksum(&buf);
         buf[24..28].copy_from_slice(&crc.to_be_bytes());
         buf.resize(len.next_multiple_of(SECTOR), 0);
-        let at = self.place(buf.len() as u64);
+        let at = self.choose_offset(buf.len() as u64);
         assert!(
             at.is_multiple_of(SECTOR as u64),
             "a frame is looked for only where a sector begins"
@@ -266,13 +266,13 @@ impl StoreJournal {
         written.map_err(from_io)?;
         self.last = sequence;
         self.last_frame = at..at + len.next_multiple_of(SECTOR) as u64;
-        match self.pieces.back_mut() {
+        match self.segments.back_mut() {
             Some(piece) if piece.end == at && !self.cut => {
                 (piece.end, piece.last) = (self.last_frame.end, sequence)
             }
             _ => {
-                let piece = JournalPiece { start: at, end: self.last_frame.end, last: sequence };
-                self.pieces.push_back(piece);
+                let piece = JournalSegment { start: at, end: self.last_frame.end, last: sequence };
+                self.segments.push_back(piece);
                 self.cut = false;
             }
         }
@@ -296,14 +296,14 @@ impl StoreJournal {
 
     /// Returns the offset for a frame of `size` bytes: after the last frame, or at the start of the
     /// file if that is free again.
-    fn place(&self, size: u64) -> u64 {
+    fn choose_offset(&self, size: u64) -> u64 {
         let behind = self.last_frame.end;
-        let in_use = self.pieces.iter().map(|piece| piece.start..piece.end);
+        let in_use = self.segments.iter().map(|piece| piece.start..piece.end);
         let in_use: Vec<_> = in_use.chain([self.last_frame.clone()]).collect();
         let free = |at: u64| in_use.iter().all(|used| at + size <= used.start || at >= used.end);
         // Prefer the start of the file only if no segment is in use or the file would otherwise
         // have to grow.
-        let candidates = match self.pieces.is_empty() || behind + size > self.len {
+        let candidates = match self.segments.is_empty() || behind + size > self.len {
             true => [0, behind],
             false => [behind, 0],
         };
@@ -313,7 +313,7 @@ impl StoreJournal {
 
     /// Frees the segments up to `sequence`, which the database now holds.
     pub(super) fn free(&mut self, sequence: u64) {
-        self.pieces.retain(|piece| piece.last > sequence);
+        self.segments.retain(|piece| piece.last > sequence);
     }
 
     /// Ends the current segment, so that it can be freed independently of later frames. Returns its
@@ -327,7 +327,7 @@ impl StoreJournal {
     pub(super) fn clear(&mut self) -> Result<(), StoreError> {
         self.backend.set_len(0).and_then(|()| self.backend.sync_data()).map_err(from_io)?;
         (self.len, self.last_frame) = (0, 0..0);
-        self.pieces.clear();
+        self.segments.clear();
         Ok(())
     }
 }

@@ -4,13 +4,13 @@
 use super::tests::{Memory, put, record};
 use super::*;
 use crate::wins::NameRecord;
-use winstorm_base::Streams;
+use winstorm_base::RngFactory;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
 
 /// A database file and its journal.
 #[derive(Clone, Default)]
-pub(super) struct Pair {
+pub(super) struct StoreFiles {
     pub file: Memory,
     pub journal: Memory,
 }
@@ -19,15 +19,15 @@ pub(super) fn options() -> StoreOptions {
     StoreOptions { address: Some(ADDRESS), cache_bytes: 1 << 20, ..StoreOptions::default() }
 }
 
-impl Pair {
+impl StoreFiles {
     pub(super) fn open(&self) -> Result<WinsStore, StoreError> {
         WinsStore::open_journaled(self.file.clone(), self.journal.clone(), &options())
     }
 
     /// Copies both files as they are now, which is the state that a killed process would leave.
-    pub(super) fn image(&self) -> Pair {
+    pub(super) fn image(&self) -> StoreFiles {
         let copy = |memory: &Memory| Memory(Arc::new(std::sync::Mutex::new(memory.bytes())));
-        Pair { file: copy(&self.file), journal: copy(&self.journal) }
+        StoreFiles { file: copy(&self.file), journal: copy(&self.journal) }
     }
 
     fn digest(&self) -> (Vec<u8>, Vec<u8>) {
@@ -57,9 +57,9 @@ fn delete(store: &mut WinsStore, n: u32) {
 
 #[test]
 fn a_killed_server_loses_nothing_that_was_committed() {
-    let mut pair = Pair::default();
+    let mut pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
-    let mut chance = Streams::new(1).stream("commits");
+    let mut chance = RngFactory::new(1).stream("commits");
     let mut model = std::collections::BTreeMap::new();
     for commit in 0..120 {
         for _ in 0..chance.between(1, 30) {
@@ -107,7 +107,7 @@ fn a_killed_server_loses_nothing_that_was_committed() {
 
 #[test]
 fn a_closed_database_is_complete_without_its_journal() {
-    let pair = Pair::default();
+    let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     (0..50).for_each(|n| put(&mut store, &record(n, u64::from(n))));
     store.commit().unwrap();
@@ -121,7 +121,7 @@ fn a_closed_database_is_complete_without_its_journal() {
 
 #[test]
 fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone() {
-    let pair = Pair::default();
+    let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     for n in 0..6 {
         put(&mut store, &record(n, u64::from(n)));
@@ -129,7 +129,7 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     }
     let whole = pair.image();
     assert_eq!(records(&whole.image().open().unwrap()).len(), 6);
-    let without = Pair { file: whole.image().file, journal: Memory::default() };
+    let without = StoreFiles { file: whole.image().file, journal: Memory::default() };
     let older = whole.image();
     // The third commit's frame: one sector each, after the empty first one.
     older.journal.0.lock().unwrap()[3 * 512 + 40] ^= 1;
@@ -148,7 +148,7 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
 // rule: backup/foreign
 #[test]
 fn the_database_of_another_server_is_refused_unless_it_is_adopted() {
-    let pair = Pair::default();
+    let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     put(&mut store, &record(1, 1));
     store.close().unwrap();
@@ -169,7 +169,7 @@ fn the_database_of_another_server_is_refused_unless_it_is_adopted() {
 // rule: backup/open-copy
 #[test]
 fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps() {
-    let pair = Pair::default();
+    let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     (0..300).for_each(|n| put(&mut store, &record(n, 1)));
     reserve(&mut store, 4000);
@@ -183,9 +183,9 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
     let backup = store.begin_backup().unwrap();
     store.commit().unwrap();
     store.checkpoint_now().unwrap();
-    let copy = Pair::default();
+    let copy = StoreFiles::default();
     assert_eq!(backup.write(copy.file.clone()).unwrap(), 290);
-    let identity = |pair: &Pair| identify(&pair.file).unwrap().unwrap();
+    let identity = |pair: &StoreFiles| identify(&pair.file).unwrap().unwrap();
     assert_eq!(identity(&copy), StoreIdentity { address: Some(ADDRESS), is_backup: true });
     // A backup is recognized without any option. Once it is in use, the counter does not jump
     // again.
@@ -204,12 +204,12 @@ fn a_backup_holds_what_was_committed_when_it_began_and_a_restored_counter_jumps(
 
 #[test]
 fn foreign_files_and_other_formats_stay_as_they_are() {
-    let text = Pair::default();
+    let text = StoreFiles::default();
     *text.file.0.lock().unwrap() = b"[subnet]\nnorth = ...".repeat(400);
     assert!(matches!(text.open(), Err(StoreError::Foreign)));
     assert_eq!(text.file.bytes(), b"[subnet]\nnorth = ...".repeat(400));
 
-    let older = Pair::default();
+    let older = StoreFiles::default();
     {
         let database = Builder::new().create_with_backend(older.file.clone()).unwrap();
         let transaction = database.begin_write().unwrap();
@@ -224,7 +224,7 @@ fn foreign_files_and_other_formats_stay_as_they_are() {
 
 #[test]
 fn a_database_killed_right_after_its_start_or_soon_keeps_everything() {
-    let mut pair = Pair::default();
+    let mut pair = StoreFiles::default();
     for life in 0..6 {
         // Run with zero, one or two commits, so that the last frame is sometimes the first in the
         // journal.

@@ -43,9 +43,9 @@ mod tables;
 
 pub use self::backup::Backup;
 pub use self::error::StoreError;
-pub use self::salvage::{Salvaged, StoreIdentity, identify, restore, salvage};
+pub use self::salvage::{SalvageReport, StoreIdentity, identify, restore, salvage};
 
-use self::changes::{Changes, Gathered};
+use self::changes::{ChangeBuffer, Changes};
 use self::error::{damaged, from_io, from_redb};
 use self::guard::Overlay;
 use self::journal::{JournalContents, StoreJournal};
@@ -90,7 +90,7 @@ const MAGIC_BYTES: usize = 9;
 
 /// A summary of what a commit wrote.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Committed {
+pub struct CommitSummary {
     /// The ticket of the last change that the commit made durable, for
     /// [`super::WinsInput::Durable`].
     pub ticket: u64,
@@ -141,23 +141,23 @@ impl Default for StoreOptions {
 pub struct WinsStore {
     database: Arc<Database>,
     /// Uncommitted changes, in arrival order.
-    incoming: Gathered,
+    incoming: ChangeBuffer,
     /// Uncommitted changes that a failed commit has already deduplicated.
     gathered: Changes,
     applied: u64,
     meta: Meta,
-    journaled: Option<Journaled>,
+    journaled: Option<JournalState>,
 }
 
 /// The additional state of a store that has a journal.
 #[derive(Debug)]
-struct Journaled {
+struct JournalState {
     journal: StoreJournal,
     checkpoint_at: u64,
     /// Committed changes that are neither in the database file nor part of a running checkpoint.
     newer: Changes,
     /// The changes that the running checkpoint is writing to the database file.
-    on_the_way: Option<Arc<Changes>>,
+    checkpointing: Option<Arc<Changes>>,
     /// Whether a write has failed, leaving the contents of the files unknown.
     failed: bool,
 }
@@ -213,9 +213,9 @@ impl WinsStore {
         Ok(WinsStore::new(database, meta.in_use(false), None))
     }
 
-    fn new(database: Database, meta: Meta, journaled: Option<Journaled>) -> WinsStore {
+    fn new(database: Database, meta: Meta, journaled: Option<JournalState>) -> WinsStore {
         let database = Arc::new(database);
-        let (incoming, gathered) = (Gathered::default(), Changes::default());
+        let (incoming, gathered) = (ChangeBuffer::default(), Changes::default());
         WinsStore { database, incoming, gathered, applied: 0, meta, journaled }
     }
 
@@ -263,11 +263,11 @@ impl WinsStore {
         if meta != before {
             tables::write(&database, &Changes::default(), Some(&meta), last).map_err(from_redb)?;
         }
-        let journaled = Journaled {
+        let journaled = JournalState {
             journal,
             checkpoint_at: options.journal_bytes,
             newer: Changes::default(),
-            on_the_way: None,
+            checkpointing: None,
             failed: false,
         };
         Ok(WinsStore::new(database, meta, Some(journaled)))
@@ -278,7 +278,7 @@ impl WinsStore {
     /// Returns the change's ticket. Tickets count from 1 each time the database is opened.
     pub fn apply(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>) -> u64 {
         self.applied += 1;
-        self.incoming.gather(op, out);
+        self.incoming.push(op, out);
         self.applied
     }
 
@@ -307,13 +307,13 @@ impl WinsStore {
     ///
     /// Returns an error if the disk is full or fails. The changes stay buffered, so the caller may
     /// choose to commit them to a reopened database. This store refuses further writes.
-    pub fn commit(&mut self) -> Result<Committed, StoreError> {
+    pub fn commit(&mut self) -> Result<CommitSummary, StoreError> {
         if self.is_clean() {
-            return Ok(Committed { ticket: self.applied, ..Committed::default() });
+            return Ok(CommitSummary { ticket: self.applied, ..CommitSummary::default() });
         }
-        self.incoming.settle(&mut self.gathered);
+        self.incoming.drain_into(&mut self.gathered);
         self.meta.reserved = self.gathered.reserved.unwrap_or_default().max(self.meta.reserved);
-        let committed = Committed {
+        let committed = CommitSummary {
             ticket: self.applied,
             records: self.gathered.records.len(),
             owners: self.gathered.owners.len(),
@@ -341,7 +341,7 @@ impl WinsStore {
     /// is done.
     pub fn checkpoint_due(&self) -> bool {
         self.journaled.as_ref().is_some_and(|journaled| {
-            journaled.on_the_way.is_none() && journaled.journal.used() >= journaled.checkpoint_at
+            journaled.checkpointing.is_none() && journaled.journal.used() >= journaled.checkpoint_at
         })
     }
 
@@ -351,11 +351,11 @@ impl WinsStore {
     /// failed.
     pub fn begin_checkpoint(&mut self) -> Option<StoreCheckpoint> {
         let journaled = self.journaled.as_mut()?;
-        if journaled.on_the_way.is_some() || journaled.newer.is_empty() || journaled.failed {
+        if journaled.checkpointing.is_some() || journaled.newer.is_empty() || journaled.failed {
             return None;
         }
         let changes = Arc::new(std::mem::take(&mut journaled.newer));
-        journaled.on_the_way = Some(changes.clone());
+        journaled.checkpointing = Some(changes.clone());
         let meta = Meta { sequence: journaled.journal.cut(), ..self.meta };
         Some(StoreCheckpoint { database: self.database.clone(), changes, meta })
     }
@@ -365,7 +365,7 @@ impl WinsStore {
         self.meta.sequence = checkpoint.meta.sequence;
         if let Some(journaled) = &mut self.journaled {
             journaled.journal.free(checkpoint.meta.sequence);
-            journaled.on_the_way = None;
+            journaled.checkpointing = None;
         }
     }
 
@@ -387,7 +387,7 @@ impl WinsStore {
     pub fn close(mut self) -> Result<(), StoreError> {
         self.commit()?;
         let Some(mut journaled) = self.journaled.take() else { return Ok(()) };
-        let mut changes = match journaled.on_the_way.take() {
+        let mut changes = match journaled.checkpointing.take() {
             Some(changes) => Arc::unwrap_or_clone(changes),
             None => Changes::default(),
         };
@@ -427,11 +427,11 @@ impl WinsStore {
     /// Returns the committed changes that are not yet in the database file, oldest first.
     fn newer(&self) -> Vec<&Changes> {
         let Some(journaled) = &self.journaled else { return Vec::new() };
-        journaled.on_the_way.as_deref().into_iter().chain([&journaled.newer]).collect()
+        journaled.checkpointing.as_deref().into_iter().chain([&journaled.newer]).collect()
     }
 }
 
-impl Journaled {
+impl JournalState {
     /// Writes `changes` to the journal and moves them to `newer`, leaving `changes` empty.
     fn append(&mut self, changes: &mut Changes, reserved: VersionId) -> Result<(), StoreError> {
         if self.failed {

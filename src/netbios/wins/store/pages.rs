@@ -145,7 +145,7 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
         depth: u32,
         visitor: &mut dyn Visitor,
     ) -> Result<(), StoreError> {
-        let Some(place) = self.place(number).filter(|_| depth < DEPTH_MAX) else {
+        let Some(place) = self.byte_range(number).filter(|_| depth < DEPTH_MAX) else {
             visitor.missing(range);
             return Ok(());
         };
@@ -171,7 +171,7 @@ impl<'a, B: StorageBackend> Pages<'a, B> {
     ///
     /// A page number holds a 20-bit index, a 20-bit region and, in its top 5 bits, the size
     /// exponent.
-    fn place(&self, number: u64) -> Option<Range<u64>> {
+    fn byte_range(&self, number: u64) -> Option<Range<u64>> {
         let field = |at: usize| self.header[at..].first_chunk().map(|b| u32::from_le_bytes(*b));
         let (header_pages, data_pages) = (u64::from(field(16)?), u64::from(field(20)?));
         let order = (number >> 59) as u32;
@@ -233,7 +233,7 @@ pub(super) fn leaf(bytes: &[u8], widths: Widths) -> (Vec<PageEntry<'_>>, bool) {
     let keys = 4 + key_ends + value_ends;
     let end = |from: usize, fixed: Option<usize>, table: usize, n: usize| match fixed {
         Some(width) => Some(from + width * (n + 1)),
-        None => word(bytes, table + 4 * n),
+        None => read_u32_le(bytes, table + 4 * n),
     };
     let key_end = |n: usize| end(keys, widths.key, 4, n);
     let Some(values) = count.checked_sub(1).and_then(key_end) else { return (entries, false) };
@@ -267,7 +267,7 @@ fn branch(
     let keys = ends + if fixed_key.is_none() { 4 * count } else { 0 };
     let key_end = |n: usize| match fixed_key {
         Some(width) => Some(keys + width * (n + 1)),
-        None => word(bytes, ends + 4 * n),
+        None => read_u32_le(bytes, ends + 4 * n),
     };
     let mut children = Vec::new();
     let (mut above, mut start) = (range.above.clone(), keys);
@@ -293,6 +293,6 @@ fn branch(
     (count > 0).then_some(children)
 }
 
-fn word(bytes: &[u8], at: usize) -> Option<usize> {
+fn read_u32_le(bytes: &[u8], at: usize) -> Option<usize> {
     Some(u32::from_le_bytes(*bytes.get(at..)?.first_chunk()?) as usize)
 }

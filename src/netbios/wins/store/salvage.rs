@@ -28,7 +28,7 @@ use std::net::Ipv4Addr;
 
 /// A report of what [`salvage`] recovered and what was lost.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Salvaged {
+pub struct SalvageReport {
     /// The number of records in the new database.
     pub recovered: u64,
     /// The number of recovered records that come from possibly stale pages or journal frames, and
@@ -60,26 +60,27 @@ pub fn salvage(
     journal: &impl StorageBackend,
     target: impl StorageBackend,
     address: Option<Ipv4Addr>,
-) -> Result<Salvaged, StoreError> {
+) -> Result<SalvageReport, StoreError> {
     let pages = Pages::new(file)?;
     let found = JournalContents::read(journal)?;
     let mut walk = Walk::default();
-    let tables = choose(pages.tables());
+    let tables = choose_tables(pages.tables());
     let meta = read_meta(&pages, tables.get(META.name()))?;
     let records = tables.get(RECORDS.name());
     match records {
-        Some(&root) => pages.walk(root, UNFIXED, &mut walk)?,
+        Some(&root) => pages.walk(root, VARIABLE_WIDTHS, &mut walk)?,
         None => walk.missing.push(KeyRange { above: None, upto: None }),
     }
     let expected = records.map(|root| root.entries);
-    let mut salvaged = Salvaged { damaged_pages: walk.missing.len() as u64, ..Salvaged::default() };
+    let mut salvaged =
+        SalvageReport { damaged_pages: walk.missing.len() as u64, ..SalvageReport::default() };
     let newest = walk.records.values().map(|&(sequence, _)| sequence).max().unwrap_or(0);
     let base = meta.map_or(newest, |meta| meta.sequence);
     salvaged.from_old_pages = search(&pages, &found, base, &mut walk)?;
     let in_tables = walk.records.len() as u64;
     salvaged.lost = expected.map(|expected| expected.saturating_sub(in_tables));
     let (newer, lost_commits) = found.salvage(base);
-    follow(newer, &mut walk.records);
+    replay(newer, &mut walk.records);
     // Only the metadata shows which commit the tables end with, and whether a journal should exist.
     let has_end = meta.is_some_and(|meta| !meta.journal || found.last() >= Some(base));
     salvaged.lost_commits = has_end.then_some(lost_commits);
@@ -100,7 +101,7 @@ pub fn salvage(
         let backup = meta.is_some_and(|meta| meta.backup);
         Meta { reserved, address, sequence: last, journal: false, backup }
     })
-    .map(|recovered| Salvaged { recovered, ..salvaged })
+    .map(|recovered| SalvageReport { recovered, ..salvaged })
 }
 
 /// The owner of a database file, and whether the file is a backup.
@@ -120,7 +121,7 @@ pub struct StoreIdentity {
 /// Returns an error if the file cannot be read or is in another format.
 pub fn identify(file: &impl StorageBackend) -> Result<Option<StoreIdentity>, StoreError> {
     let pages = Pages::new(file)?;
-    let meta = read_meta(&pages, choose(pages.tables()).get(META.name()))?;
+    let meta = read_meta(&pages, choose_tables(pages.tables()).get(META.name()))?;
     Ok(meta.map(|meta| StoreIdentity { address: meta.address, is_backup: meta.backup }))
 }
 
@@ -151,12 +152,12 @@ pub fn restore(
     let found = JournalContents::read(journal)?;
     let pages = Pages::new(file)?;
     let mut walk = Walk::default();
-    let tables = choose(pages.tables());
+    let tables = choose_tables(pages.tables());
     // Treat metadata in another format as missing.
     let meta = read_meta(&pages, tables.get(META.name())).unwrap_or_default();
     let root = tables.get(RECORDS.name());
     if let Some(&root) = root {
-        pages.walk(root, UNFIXED, &mut walk)?;
+        pages.walk(root, VARIABLE_WIDTHS, &mut walk)?;
     }
     let last = found.last().max(meta.map(|meta| meta.sequence)).unwrap_or(0);
     // If the backup is ahead, it comes from another incarnation of the database and sequence
@@ -168,7 +169,7 @@ pub fn restore(
     if !whole {
         let snapshot = copy.begin_read().map_err(|error| from_redb(error.into()))?;
         tables::each_record(&snapshot, &mut |key, sealed| {
-            let (sequence, body) = believe(key, sealed)
+            let (sequence, body) = validate_record(key, sealed)
                 .ok_or_else(|| super::damaged("a record does not fit its checksum"))?;
             records.insert(key.to_vec(), (if comparable { sequence } else { 0 }, body.to_vec()));
             Ok(())
@@ -180,7 +181,7 @@ pub fn restore(
         }
     }
     let known = if comparable { copied.sequence } else { 0 };
-    follow(found.salvage(meta.map_or(known, |meta| meta.sequence)).0, &mut records);
+    replay(found.salvage(meta.map_or(known, |meta| meta.sequence)).0, &mut records);
     write(target, &records, |highest| {
         let stored = meta.map_or(VersionId::ZERO, |meta| meta.reserved);
         let known = stored.max(copied.reserved).max(found.reserved()).max(highest);
@@ -195,7 +196,7 @@ pub fn restore(
     })
 }
 
-const UNFIXED: Widths = Widths { key: None, value: None };
+const VARIABLE_WIDTHS: Widths = Widths { key: None, value: None };
 
 #[derive(Debug, Default)]
 struct Walk {
@@ -207,7 +208,7 @@ impl Visitor for Walk {
     fn leaf(&mut self, entries: &[(&[u8], &[u8])], whole: bool) -> bool {
         let mut good = whole;
         for (key, sealed) in entries {
-            match believe(key, sealed) {
+            match validate_record(key, sealed) {
                 Some((sequence, body)) => {
                     self.records.insert(key.to_vec(), (sequence, body.to_vec()));
                 }
@@ -222,7 +223,7 @@ impl Visitor for Walk {
 }
 
 /// Returns the sequence number and body of a stored record if it matches its checksum and decodes.
-fn believe<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
+fn validate_record<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
     let (sequence, body) = unseal(key, sealed)?;
     NameRecord::decode(&[key, body].concat()).ok()?;
     Some((sequence, body))
@@ -230,7 +231,7 @@ fn believe<'a>(key: &[u8], sealed: &'a [u8]) -> Option<(u64, &'a [u8])> {
 
 /// Returns the tables of the current commit, or those of the previous commit if the current one has
 /// no records table.
-fn choose(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Root> {
+fn choose_tables(mut slots: Vec<BTreeMap<String, Root>>) -> BTreeMap<String, Root> {
     let good = slots.iter().position(|tables| tables.contains_key(RECORDS.name()));
     good.map_or_else(BTreeMap::new, |slot| slots.swap_remove(slot))
 }
@@ -279,20 +280,20 @@ fn search(
     let mut copies = Records::new();
     for at in pages.all() {
         let bytes = pages.read(at)?;
-        let (entries, _) = pages::leaf(&bytes, UNFIXED);
+        let (entries, _) = pages::leaf(&bytes, VARIABLE_WIDTHS);
         for (key, sealed) in entries {
             if walk.records.contains_key(key)
                 || !walk.missing.iter().any(|range| range.contains(key))
             {
                 continue;
             }
-            let Some((sequence, body)) = believe(key, sealed) else { continue };
+            let Some((sequence, body)) = validate_record(key, sealed) else { continue };
             if copies.get(key).is_none_or(|&(older, _)| older < sequence) {
                 copies.insert(key.to_vec(), (sequence, body.to_vec()));
             }
         }
     }
-    for (sequence, changes) in found.upto(base) {
+    for (sequence, changes) in found.commits_up_to(base) {
         for (key, body) in &changes.records {
             let wanted = !walk.records.contains_key(&**key)
                 && walk.missing.iter().any(|range| range.contains(key))
@@ -314,7 +315,7 @@ fn search(
 /// Replays `commits` onto `records`, skipping changes that are not newer than the stored record.
 ///
 /// If the metadata is lost, the tables may be ahead of a commit that is still in the journal.
-fn follow(commits: Vec<(u64, Changes)>, records: &mut Records) {
+fn replay(commits: Vec<(u64, Changes)>, records: &mut Records) {
     for (sequence, changes) in commits {
         for (key, body) in changes.records {
             if records.get(&*key).is_some_and(|&(stored, _)| stored >= sequence) {

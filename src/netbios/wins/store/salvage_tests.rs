@@ -1,22 +1,22 @@
 //! Tests that damage every page of a database: nothing panics, no invalid record is accepted, and
 //! intact records are recovered.
 
-use super::journal_tests::{Pair, options, records};
+use super::journal_tests::{StoreFiles, options, records};
 use super::pages::{Pages, Widths, leaf};
 use super::tables::unseal;
 use super::tests::{Memory, put, record};
 use super::*;
 use crate::wins::NameRecord;
 use std::collections::{BTreeMap, BTreeSet};
-use winstorm_base::{Stream, Streams};
+use winstorm_base::{RngFactory, RngStream};
 
 const RECORDS: u32 = 2000;
 const PAGE: usize = 4096;
 
 /// A database of 2,000 records, with every record that was ever stored in it and its final
 /// contents.
-struct Used {
-    pair: Pair,
+struct PopulatedStore {
+    pair: StoreFiles,
     stored: BTreeSet<Vec<u8>>,
     content: Vec<NameRecord>,
 }
@@ -27,11 +27,11 @@ fn bytes(record: &NameRecord) -> Vec<u8> {
     bytes
 }
 
-fn used(close: bool) -> Used {
-    let pair = Pair::default();
+fn populated_store(close: bool) -> PopulatedStore {
+    let pair = StoreFiles::default();
     let mut store = pair.open().unwrap();
     let mut stored = BTreeSet::new();
-    let mut chance = Streams::new(7).stream("use");
+    let mut chance = RngFactory::new(7).stream("use");
     let mut add = |store: &mut WinsStore, record: NameRecord| {
         stored.insert(bytes(&record));
         put(store, &record);
@@ -55,11 +55,11 @@ fn used(close: bool) -> Used {
         // Take the files as a killed process would leave them.
         false => pair.image(),
     };
-    Used { pair, stored, content }
+    PopulatedStore { pair, stored, content }
 }
 
 /// Returns, for each record, the pages that hold its latest revision.
-fn places(used: &Used) -> BTreeMap<Vec<u8>, BTreeSet<usize>> {
+fn pages_by_record(used: &PopulatedStore) -> BTreeMap<Vec<u8>, BTreeSet<usize>> {
     let mut places: BTreeMap<Vec<u8>, BTreeSet<usize>> = BTreeMap::new();
     let pages = Pages::new(&used.pair.file).unwrap();
     for at in pages.all() {
@@ -82,7 +82,7 @@ enum Damage {
     Truncate,
 }
 
-fn harm(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut Stream) {
+fn damage_page(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut RngStream) {
     let range = page * PAGE..((page + 1) * PAGE).min(image.len());
     match damage {
         Damage::Flip => {
@@ -101,7 +101,12 @@ fn harm(image: &mut Vec<u8>, page: usize, damage: Damage, chance: &mut Stream) {
 }
 
 /// Opens and salvages the damaged files. Returns `true` if the damage was detected.
-fn judge(used: &Used, damaged: &Pair, lost: &BTreeSet<Vec<u8>>, what: &str) -> bool {
+fn check_recovery(
+    used: &PopulatedStore,
+    damaged: &StoreFiles,
+    lost: &BTreeSet<Vec<u8>>,
+    what: &str,
+) -> bool {
     let before = (damaged.file.bytes(), damaged.journal.bytes());
     let target = Memory::default();
     let salvaged = salvage(&damaged.file, &damaged.journal, target.clone(), options().address);
@@ -137,10 +142,10 @@ fn judge(used: &Used, damaged: &Pair, lost: &BTreeSet<Vec<u8>>, what: &str) -> b
 fn every_page_damaged_in_every_way() {
     let mut noticed = BTreeMap::new();
     for close in [true, false] {
-        let used = used(close);
-        let places = places(&used);
+        let used = populated_store(close);
+        let places = pages_by_record(&used);
         let image = used.pair.file.bytes();
-        let mut chance = Streams::new(3).stream("damage");
+        let mut chance = RngFactory::new(3).stream("damage");
         let mut journaled = Changes::default();
         for (_, mut changes) in JournalContents::read(&used.pair.journal).unwrap().salvage(0).0 {
             journaled.append(&mut changes);
@@ -156,7 +161,7 @@ fn every_page_damaged_in_every_way() {
                     continue;
                 }
                 let mut harmed = image.clone();
-                harm(&mut harmed, page, damage, &mut chance);
+                damage_page(&mut harmed, page, damage, &mut chance);
                 let hit = |at: usize| at == page || (damage == Damage::Truncate && at > page);
                 let lost = used.content.iter().map(bytes).filter(|record| {
                     let (key, body) = record.split_at(NameRecord::key_len(record).unwrap());
@@ -169,7 +174,7 @@ fn every_page_damaged_in_every_way() {
                 let what = format!("closed {close}, page {page}, {damage:?}");
                 let lost = lost.collect();
                 *noticed.entry(damage as u8).or_insert(0) +=
-                    u32::from(judge(&used, &damaged, &lost, &what));
+                    u32::from(check_recovery(&used, &damaged, &lost, &what));
             }
         }
     }
@@ -178,7 +183,7 @@ fn every_page_damaged_in_every_way() {
 
 #[test]
 fn a_lost_header_loses_no_records_and_raises_the_counter() {
-    let used = used(true);
+    let used = populated_store(true);
     let damaged = used.pair.image();
     damaged.file.0.lock().unwrap()[..PAGE].fill(0);
     assert!(matches!(damaged.open(), Err(StoreError::Damaged(_))));
@@ -192,7 +197,7 @@ fn a_lost_header_loses_no_records_and_raises_the_counter() {
 
 #[test]
 fn replicas_are_asked_for_again_after_a_salvage() {
-    let used = used(true);
+    let used = populated_store(true);
     let target = Memory::default();
     let other = Some(Ipv4Addr::new(10, 1, 1, 1));
     let found = salvage(&used.pair.file, &used.pair.journal, target.clone(), other).unwrap();
@@ -207,7 +212,7 @@ fn replicas_are_asked_for_again_after_a_salvage() {
         profile: crate::wins::WinsProfile::default(),
         partners: Vec::new(),
     };
-    let chance = Streams::new(1).stream("wins");
+    let chance = RngFactory::new(1).stream("wins");
     let mut server = crate::wins::WinsServer::new(config, chance);
     server.load(loaded);
     assert_eq!(server.core().names.maximum(record(0, 0).owner), VersionId::ZERO);

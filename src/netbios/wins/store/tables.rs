@@ -10,7 +10,7 @@ use super::super::record::{NameRecord, Owner, VersionId};
 use super::super::server::LoadedStore;
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
-use super::{Committed, FORMAT, StoreOptions, VERSION_JUMP};
+use super::{CommitSummary, FORMAT, StoreOptions, VERSION_JUMP};
 use redb::{Database, ReadableDatabase, ReadableTable, Table, TableDefinition};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -176,7 +176,7 @@ pub(super) fn write(
     changes: &Changes,
     meta: Option<&Meta>,
     sequence: u64,
-) -> Result<Committed, redb::Error> {
+) -> Result<CommitSummary, redb::Error> {
     let transaction = database.begin_write()?;
     {
         let mut table = transaction.open_table(RECORDS)?;
@@ -198,7 +198,7 @@ pub(super) fn write(
         }
     }
     transaction.commit()?;
-    Ok(Committed {
+    Ok(CommitSummary {
         ticket: 0,
         records: changes.records.len(),
         owners: changes.owners.len(),

@@ -74,7 +74,7 @@ fn what_was_committed_is_loaded_and_nothing_else() {
     let memory = Memory::default();
     let mut store = WinsStore::open(memory.clone()).unwrap();
     assert_eq!(store.load().unwrap(), LoadedStore::default());
-    assert_eq!(store.commit().unwrap(), Committed::default());
+    assert_eq!(store.commit().unwrap(), CommitSummary::default());
     put(&mut store, &record(1, 1));
     put(&mut store, &record(2, 2));
     let mut out = Outbox::default();
@@ -135,7 +135,7 @@ fn flipped_bytes_are_an_error_or_harmless_but_never_a_panic() {
     let whole = store.load().unwrap();
     drop(store);
     let image = memory.0.lock().unwrap().clone();
-    let mut chance = winstorm_base::Streams::new(1).stream("flips");
+    let mut chance = winstorm_base::RngFactory::new(1).stream("flips");
     let written: Vec<usize> = (0..image.len()).filter(|&at| image[at] != 0).collect();
     let mut refused = 0;
     for round in 0..150 {
@@ -169,7 +169,7 @@ fn a_loaded_server_continues_after_the_reserve() {
         profile: crate::wins::WinsProfile::default(),
         partners: Vec::new(),
     };
-    let mut server = WinsServer::new(config, winstorm_base::Streams::new(1).stream("wins"));
+    let mut server = WinsServer::new(config, winstorm_base::RngFactory::new(1).stream("wins"));
     server.load(store.load().unwrap());
     assert_eq!(server.core().own_maximum(), VersionId(2048));
 }

@@ -82,7 +82,7 @@ fn each_stored_address_is_asked_in_turn() {
 
 // rule: ttl/wack
 #[test]
-fn the_wack_tells_how_long_to_wait_and_repeats_the_flags() {
+fn the_wack_gives_the_wait_time_and_repeats_the_flags() {
     let (mut bench, _) = contested(nt40(), Multihomed, &[1, 5]);
     bench.register(2, "A", Unique);
     let packet = NamePacket::decode(&bench.sent[0].bytes).unwrap();
@@ -103,7 +103,7 @@ fn outcome_negative_answer_frees_the_name() {
 
 // rule: register/outcome-free, challenge/silence
 #[test]
-fn nobody_defends_an_address_that_no_host_can_have() {
+fn an_address_that_no_host_can_have_is_not_defended() {
     for nowhere in [Ipv4Addr::UNSPECIFIED, Ipv4Addr::BROADCAST] {
         let mut bench = Bench::new(nt40());
         bench.seed("A", (Unique, Active, Dynamic), OWN, &[nowhere]);
@@ -179,15 +179,15 @@ fn answers_that_match_nothing_are_thrown_away() {
     bench.holder_answers("B", None);
     assert!(bench.saw(WinsEvent::StrayChallengeAnswer));
     assert_eq!(bench.describe("A", before), "Unique Active own kept [1]");
-    assert_eq!(bench.server.challenges_under_way(), 1);
+    assert_eq!(bench.server.challenges_in_progress(), 1);
     bench.holder_answers("A", None);
-    assert_eq!(bench.server.challenges_under_way(), 0);
+    assert_eq!(bench.server.challenges_in_progress(), 0);
     assert_eq!(bench.describe("A", before), "Unique Active own new renewed [2]");
 }
 
 // rule: challenge/queue
 #[test]
-fn challenges_are_bounded_and_further_requests_fall() {
+fn challenges_are_bounded_and_further_requests_are_dropped() {
     let profile = WinsProfile { challenges_max: 2, ..nt40() };
     let (mut bench, _) = contested(profile, Unique, &[1]);
     assert_eq!(bench.register(2, "A", Unique), Reply::Wack);
@@ -230,9 +230,9 @@ fn a_replica_without_addresses_to_ask_is_free_at_once_and_others_wait_for_room()
     let core = &mut bench.server.core;
     core.challenges_wanted.extend([wanted(vec![host(1)]), wanted(vec![host(1)])]);
     bench.durable();
-    assert_eq!(bench.server.challenges_under_way(), 1);
+    assert_eq!(bench.server.challenges_in_progress(), 1);
     assert_eq!(bench.server.core().challenges_wanted.len(), 1);
     bench.holder_answers("A", Some(&[host(1)]));
     assert_eq!(bench.server.core().challenges_wanted.len(), 0);
-    assert_eq!(bench.server.challenges_under_way(), 1);
+    assert_eq!(bench.server.challenges_in_progress(), 1);
 }

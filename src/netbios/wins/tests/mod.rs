@@ -23,7 +23,7 @@ use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, Ve
 use super::*;
 use crate::wire::replication::Message;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, Streams, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, WallTime};
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose, peek,
@@ -100,7 +100,7 @@ impl Bench {
     fn stopped(profile: WinsProfile) -> Bench {
         let config = WinsConfig { address: OWN, profile, partners: Vec::new() };
         Bench {
-            server: WinsServer::new(config, Streams::new(1).stream("host/wins/wins")),
+            server: WinsServer::new(config, RngFactory::new(1).stream("host/wins/wins")),
             // The host's wall clock deliberately differs from simulated time.
             now: Now { time: SimTime(0), wall: WALL },
             out: Outbox::default(),

@@ -63,7 +63,7 @@ fn a_record_of_another_owner_is_put_in_as_it_is_and_goes_with_its_owner() {
 }
 
 #[test]
-fn the_name_of_the_servers_own_host_stays_static_whatever_migrate_on_says() {
+fn the_name_of_the_servers_own_host_stays_static_regardless_of_migrate_on() {
     let mut bench = Bench::new(WinsProfile { migrate_on: true, ..nt40() });
     let with = |addresses| PutRecord { is_static: true, addresses, ..put("WINS") };
     operate(&mut bench, OperatorAction::PutRecord(with(vec![host(7)])));

@@ -32,7 +32,7 @@ fn connected(profile: WinsProfile, partners: Vec<Partner>) -> Bench {
 }
 
 /// Sends `message` and returns the responses on the stream.
-fn say(bench: &mut Bench, message: &Message) -> Vec<Message> {
+fn exchange(bench: &mut Bench, message: &Message) -> Vec<Message> {
     let (mut bytes, before) = (Vec::new(), bench.streamed.len());
     message.encode(&mut bytes);
     bench.give(WinsInput::StreamData { stream: STREAM, bytes: &bytes });
@@ -42,7 +42,7 @@ fn say(bench: &mut Bench, message: &Message) -> Vec<Message> {
 
 /// Opens the association and returns the server's handle.
 fn open(bench: &mut Bench, minor: u16) -> u32 {
-    let answers = say(bench, &Message::start_request(HANDLE, minor));
+    let answers = exchange(bench, &Message::start_request(HANDLE, minor));
     let [Message { handle: HANDLE, body: ReplicationBody::StartResponse(start), .. }] =
         &answers[..]
     else {
@@ -58,7 +58,7 @@ fn everything(owner: Ipv4Addr) -> OwnerRecord {
 /// Requests all of the server's own records and returns the names in the response.
 fn pulled(bench: &mut Bench) -> Option<Vec<String>> {
     let handle = open(bench, 5);
-    let answers = say(bench, &Message::records_request(handle, everything(OWN)));
+    let answers = exchange(bench, &Message::records_request(handle, everything(OWN)));
     match &answers[..] {
         [Message { body: ReplicationBody::RecordsResponse(records), .. }] => {
             Some(records.iter().map(|record| record.name.to_string()).collect())
@@ -77,12 +77,12 @@ fn closed(bench: &Bench) -> bool {
 fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
     let mut bench = connected(nt40(), vec![partner()]);
     let handle = open(&mut bench, 1);
-    let answers = say(&mut bench, &Message::map_request(handle));
+    let answers = exchange(&mut bench, &Message::map_request(handle));
     let ReplicationBody::MapResponse { owners, .. } = &answers[0].body else {
         panic!("{answers:?}")
     };
     assert_eq!((owners[0].owner, owners[0].version_max), (OWN, 4));
-    let answers = say(&mut bench, &Message::records_request(handle, everything(OWN)));
+    let answers = exchange(&mut bench, &Message::records_request(handle, everything(OWN)));
     let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     let found: Vec<(String, ReplicaState, u64, bool)> =
         records.iter().map(|r| (r.name.to_string(), r.state, r.version, r.replica)).collect();
@@ -97,12 +97,12 @@ fn a_partner_gets_active_records_and_tombstones_in_the_range_it_asks_for() {
     );
     // Request a range, and then a replica, which must carry the replica flag.
     let range = OwnerRecord::new(OWN, 2, 3);
-    let answers = say(&mut bench, &Message::records_request(handle, range));
+    let answers = exchange(&mut bench, &Message::records_request(handle, range));
     let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     assert_eq!(records.iter().map(|r| r.version).collect::<Vec<_>>(), [3]);
     let third = Ipv4Addr::new(10, 9, 9, 3);
     bench.seed("X", (Unique, Active, Dynamic), third, &[host(9)]);
-    let answers = say(&mut bench, &Message::records_request(handle, everything(third)));
+    let answers = exchange(&mut bench, &Message::records_request(handle, everything(third)));
     let ReplicationBody::RecordsResponse(records) = &answers[0].body else { panic!("{answers:?}") };
     assert!(records.len() == 1 && records[0].replica);
 }
@@ -114,13 +114,13 @@ fn handles_and_versions_of_an_association() {
     let mut strange = Message::start_request(HANDLE, 5);
     strange.body =
         ReplicationBody::StartRequest(Start { sender_handle: HANDLE, major: 3, minor: 5 });
-    assert_eq!(say(&mut bench, &strange), [], "another major version is dropped");
+    assert_eq!(exchange(&mut bench, &strange), [], "another major version is dropped");
     let first = open(&mut bench, 3);
     assert_eq!(open(&mut bench, 1), first, "a second start brings the same handle");
-    assert_eq!(say(&mut bench, &Message::map_request(first + 1)), [], "a wrong handle");
-    assert_eq!(say(&mut bench, &Message::stop(first + 1, StopReason::Normal)), []);
+    assert_eq!(exchange(&mut bench, &Message::map_request(first + 1)), [], "a wrong handle");
+    assert_eq!(exchange(&mut bench, &Message::stop(first + 1, StopReason::Normal)), []);
     assert!(!closed(&bench));
-    assert_eq!(say(&mut bench, &Message::stop(first, StopReason::Normal)), [], "not answered");
+    assert_eq!(exchange(&mut bench, &Message::stop(first, StopReason::Normal)), [], "not answered");
     assert!(closed(&bench));
 }
 
@@ -134,7 +134,7 @@ fn a_stranger_may_start_but_not_pull() {
             true => Message::records_request(handle, everything(OWN)),
             false => Message::map_request(handle),
         };
-        let answers = say(&mut bench, &request);
+        let answers = exchange(&mut bench, &request);
         assert!(matches!(answers[0].body, ReplicationBody::Stop(StopReason::Error)), "{answers:?}");
         assert!(closed(&bench) && bench.saw(WinsEvent::PullRefused));
     }
@@ -142,7 +142,7 @@ fn a_stranger_may_start_but_not_pull() {
     assert_eq!(WinsEvent::PullRefused.number(WinsVersion::Nt40), Some(4126));
 }
 
-fn news(propagate: bool, persistent: bool) -> Notification {
+fn update_notification(propagate: bool, persistent: bool) -> Notification {
     let owners = vec![OwnerRecord::new(OTHER, 0, 7)];
     Notification { propagate, persistent, owners, initiator: OTHER }
 }
@@ -152,7 +152,8 @@ fn news(propagate: bool, persistent: bool) -> Notification {
 fn a_strangers_notification_is_dropped() {
     let mut bench = connected(nt40(), Vec::new());
     let handle = open(&mut bench, 5);
-    let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
+    let answers =
+        exchange(&mut bench, &Message::notification(handle, update_notification(false, false)));
     assert!(
         answers.iter().all(|m| !matches!(m.body, ReplicationBody::RecordsRequest(_))),
         "{answers:?}"
@@ -163,7 +164,7 @@ fn a_strangers_notification_is_dropped() {
 
 // rule: peer/open-house, peer/stranger-statics, static/strangers
 #[test]
-fn an_open_house_serves_strangers_and_keeps_statics_back_from_2003_on() {
+fn an_open_server_serves_non_partners_and_withholds_statics_from_2003_on() {
     for (version, statics) in
         [(WinsVersion::Nt40, true), (WinsVersion::W2k, true), (WinsVersion::W2k3, false)]
     {
@@ -178,7 +179,7 @@ fn an_open_house_serves_strangers_and_keeps_statics_back_from_2003_on() {
         let kept = |seen: &Observation| matches!(seen, Observation::StaticsKept { .. });
         assert_eq!(bench.seen.iter().any(kept), !statics, "{version:?}");
         let handle = open(&mut bench, 5);
-        say(&mut bench, &Message::notification(handle, news(false, false)));
+        exchange(&mut bench, &Message::notification(handle, update_notification(false, false)));
         assert!(bench.saw(WinsEvent::NotificationAccepted));
     }
 }
@@ -216,7 +217,8 @@ fn after_a_plain_notification_the_roles_turn_on_its_connection() {
     let mut bench = connected(nt40(), vec![quiet]);
     let handle = open(&mut bench, 1);
     let before = bench.connects.len();
-    let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
+    let answers =
+        exchange(&mut bench, &Message::notification(handle, update_notification(false, false)));
     let [Message { handle: HANDLE, body: ReplicationBody::RecordsRequest(wanted), .. }] =
         &answers[..]
     else {
@@ -224,14 +226,15 @@ fn after_a_plain_notification_the_roles_turn_on_its_connection() {
     };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (OTHER, 1, 7));
     assert_eq!(bench.connects.len(), before, "no connection of its own");
-    let answers = say(&mut bench, &Message::records_response(handle, Vec::new()));
+    let answers = exchange(&mut bench, &Message::records_response(handle, Vec::new()));
     assert!(matches!(answers[0].body, ReplicationBody::Stop(StopReason::Normal)), "{answers:?}");
     assert!(closed(&bench) && bench.saw(WinsEvent::NoRecordsInRange));
     // Repeating the notification causes no further request.
     bench.closed.clear();
     bench.give(WinsInput::StreamOpened { stream: STREAM, peer: OTHER });
     let handle = open(&mut bench, 1);
-    let answers = say(&mut bench, &Message::notification(handle, news(false, false)));
+    let answers =
+        exchange(&mut bench, &Message::notification(handle, update_notification(false, false)));
     assert!(matches!(
         answers[..],
         [Message { body: ReplicationBody::Stop(StopReason::Normal), .. }]
@@ -246,7 +249,8 @@ fn a_notification_to_be_kept_open_is_not_answered_and_pulled_for_elsewhere() {
     let mut bench = connected(WinsProfile::new(WinsVersion::W2k3, 0), vec![quiet]);
     let handle = open(&mut bench, 5);
     assert_eq!(bench.connects.len(), 0);
-    let answers = say(&mut bench, &Message::notification(handle, news(false, true)));
+    let answers =
+        exchange(&mut bench, &Message::notification(handle, update_notification(false, true)));
     assert_eq!(answers, []);
     assert_eq!(bench.connects.iter().map(|c| c.2).collect::<Vec<_>>(), [OTHER]);
     assert!(!closed(&bench));

@@ -89,22 +89,22 @@ impl Bench {
         Some(self.now.time.since(start))
     }
 
-    pub fn say(&mut self, stream: StreamId, message: &Message) {
+    pub fn send_message(&mut self, stream: StreamId, message: &Message) {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
         self.give(WinsInput::StreamData { stream, bytes: &bytes });
     }
 
     /// Removes and returns the messages sent on `stream` since the last call, in order.
-    pub fn heard(&mut self, stream: StreamId) -> Vec<Message> {
+    pub fn take_messages(&mut self, stream: StreamId) -> Vec<Message> {
         let (mine, others) = self.streamed.drain(..).partition(|(on, _)| *on == stream);
         self.streamed = others;
         let mine: Vec<(StreamId, Message)> = mine;
         mine.into_iter().map(|(_, message)| message).collect()
     }
 
-    pub fn heard_one(&mut self, stream: StreamId) -> Message {
-        let mut all = self.heard(stream);
+    pub fn take_one_message(&mut self, stream: StreamId) -> Message {
+        let mut all = self.take_messages(stream);
         assert_eq!(all.len(), 1, "{all:?}");
         all.remove(0)
     }
@@ -120,8 +120,8 @@ impl Bench {
     /// Connects `peer` and starts an association.
     pub fn associate(&mut self, peer: Ipv4Addr, minor: u16) -> Conn {
         let stream = self.connect_from(peer);
-        self.say(stream, &Message::start_request(PEER_HANDLE, minor));
-        let answer = self.heard_one(stream);
+        self.send_message(stream, &Message::start_request(PEER_HANDLE, minor));
+        let answer = self.take_one_message(stream);
         let ReplicationBody::StartResponse(start) = answer.body else { panic!("{answer:?}") };
         assert_eq!(answer.handle, PEER_HANDLE);
         Conn { stream, handle: start.sender_handle }
@@ -132,13 +132,13 @@ impl Bench {
         let at = self.connects.iter().position(|(.., to)| *to == peer);
         let (_, stream, _) = self.connects.remove(at.expect("the server connects to this peer"));
         self.give(WinsInput::StreamConnected { stream });
-        let request = self.heard_one(stream);
+        let request = self.take_one_message(stream);
         let ReplicationBody::StartRequest(start) = request.body else { panic!("{request:?}") };
         assert_eq!(request.handle, 0);
         let handle = start.sender_handle;
         let conn = Conn { stream, handle };
         self.opened.push(conn);
-        self.say(stream, &Message::start_response(handle, PEER_HANDLE, minor));
+        self.send_message(stream, &Message::start_response(handle, PEER_HANDLE, minor));
         conn
     }
 
@@ -166,7 +166,10 @@ impl Bench {
             assert_eq!(message.handle, PEER_HANDLE);
             match message.body {
                 ReplicationBody::MapRequest => {
-                    self.say(conn.stream, &Message::map_response(conn.handle, map.to_vec()));
+                    self.send_message(
+                        conn.stream,
+                        &Message::map_response(conn.handle, map.to_vec()),
+                    );
                 }
                 ReplicationBody::RecordsRequest(wanted) => {
                     asked.push(wanted);
@@ -174,7 +177,10 @@ impl Bench {
                         .iter()
                         .filter(|r| (wanted.version_min..=wanted.version_max).contains(&r.version));
                     let records = fitting.cloned().collect();
-                    self.say(conn.stream, &Message::records_response(conn.handle, records));
+                    self.send_message(
+                        conn.stream,
+                        &Message::records_response(conn.handle, records),
+                    );
                 }
                 ReplicationBody::Stop(StopReason::Normal) => break,
                 other => panic!("{other:?}"),
@@ -204,7 +210,7 @@ impl Bench {
     }
 
     /// Returns the subject of the first log entry for `event`.
-    pub fn about(&self, event: WinsEvent) -> Option<About> {
+    pub fn about(&self, event: WinsEvent) -> Option<EventSubject> {
         self.seen.iter().find_map(|seen| match seen {
             Observation::Logged(logged, about) if *logged == event => Some(*about),
             _ => None,

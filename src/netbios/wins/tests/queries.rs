@@ -62,7 +62,7 @@ fn unique_multihomed_and_special_group() {
 
 // rule: query/status
 #[test]
-fn a_node_status_request_is_not_the_databases_business() {
+fn a_node_status_request_is_not_answered_from_the_database() {
     let mut bench = seeded("A", Unique, Active, &[1]);
     let mut bytes = Vec::new();
     compose::node_status_request(3, &NetbiosName::ANY, &ScopeId::none(), false, &mut bytes);

@@ -3,10 +3,10 @@
 
 use super::played_partners::*;
 use super::{Bench, OWN, host, name, nt40};
-use crate::wins::replication::{FOUND_MAX, NAME_LEN_MAX, REST_INTERVALS};
+use crate::wins::replication::{BACKOFF_INTERVALS, DISCOVERED_PARTNERS_MAX, NAME_LEN_MAX};
 use crate::wins::{
-    About, MulticastSettings, NameKind, OperatorAction, Owner, Partner, RecordState, StoreOp,
-    WinsEvent, WinsInput, WinsProfile, WinsVersion,
+    EventSubject, MulticastSettings, NameKind, OperatorAction, Owner, Partner, RecordState,
+    StoreOp, WinsEvent, WinsInput, WinsProfile, WinsVersion,
 };
 use crate::wire::discovery::Announcement;
 use crate::wire::replication::{
@@ -31,16 +31,17 @@ fn notification(conn: Conn, persistent: bool, propagate: bool, owners: &[OwnerRe
 
 /// Requests the server's owner-version map over `conn` and returns it.
 fn map_of(bench: &mut Bench, conn: Conn) -> Vec<OwnerRecord> {
-    bench.say(conn.stream, &Message::map_request(conn.handle));
-    let ReplicationBody::MapResponse { owners, .. } = bench.heard_one(conn.stream).body else {
+    bench.send_message(conn.stream, &Message::map_request(conn.handle));
+    let ReplicationBody::MapResponse { owners, .. } = bench.take_one_message(conn.stream).body
+    else {
         panic!()
     };
     owners
 }
 
 fn records_of(bench: &mut Bench, conn: Conn, wanted: OwnerRecord) -> Vec<ReplicaRecord> {
-    bench.say(conn.stream, &Message::records_request(conn.handle, wanted));
-    let ReplicationBody::RecordsResponse(records) = bench.heard_one(conn.stream).body else {
+    bench.send_message(conn.stream, &Message::records_request(conn.handle, wanted));
+    let ReplicationBody::RecordsResponse(records) = bench.take_one_message(conn.stream).body else {
         panic!()
     };
     records
@@ -52,21 +53,23 @@ fn a_handle_is_good_on_its_own_connection_and_a_map_request_is_answered_where_it
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let (one, two) = (bench.associate(A, 5), bench.associate(A, 5));
     assert_ne!(one.handle, two.handle);
-    bench.say(one.stream, &Message::start_request(PEER_HANDLE, 5));
-    let ReplicationBody::StartResponse(start) = bench.heard_one(one.stream).body else { panic!() };
+    bench.send_message(one.stream, &Message::start_request(PEER_HANDLE, 5));
+    let ReplicationBody::StartResponse(start) = bench.take_one_message(one.stream).body else {
+        panic!()
+    };
     assert_eq!(start.sender_handle, one.handle, "a second start gets the same handle");
     // With the other connection's handle, only map requests are answered, and on that other
     // connection.
-    bench.say(two.stream, &Message::map_request(one.handle));
-    assert!(bench.heard(two.stream).is_empty());
-    assert!(matches!(bench.heard_one(one.stream).body, ReplicationBody::MapResponse { .. }));
-    bench.say(two.stream, &Message::records_request(one.handle, up_to(OWN, 9)));
-    bench.say(two.stream, &Message::map_request(0));
-    bench.say(two.stream, &Message::stop(one.handle, StopReason::Error));
+    bench.send_message(two.stream, &Message::map_request(one.handle));
+    assert!(bench.take_messages(two.stream).is_empty());
+    assert!(matches!(bench.take_one_message(one.stream).body, ReplicationBody::MapResponse { .. }));
+    bench.send_message(two.stream, &Message::records_request(one.handle, up_to(OWN, 9)));
+    bench.send_message(two.stream, &Message::map_request(0));
+    bench.send_message(two.stream, &Message::stop(one.handle, StopReason::Error));
     let stranger = bench.associate(STRANGER, 5);
-    bench.say(stranger.stream, &Message::map_request(one.handle));
+    bench.send_message(stranger.stream, &Message::map_request(one.handle));
     assert!(bench.streamed.is_empty() && bench.closed.is_empty(), "wrong handles are ignored");
-    bench.say(one.stream, &Message::stop(one.handle, StopReason::Normal));
+    bench.send_message(one.stream, &Message::stop(one.handle, StopReason::Normal));
     assert_eq!(bench.closed, [one.stream], "the right one closes, without an answer");
     assert!(bench.streamed.is_empty());
 }
@@ -78,8 +81,8 @@ fn a_message_without_the_bits_of_wins_is_answered_strangely_or_logged() {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 5);
         let message = Message { reserved: 0x1234, ..Message::map_request(conn.handle) };
-        bench.say(conn.stream, &message);
-        (bench.heard(conn.stream), bench.saw(WinsEvent::NotWinsMessage))
+        bench.send_message(conn.stream, &message);
+        (bench.take_messages(conn.stream), bench.saw(WinsEvent::NotWinsMessage))
     };
     let (answers, _) = strange(w2k3());
     let start = Start { sender_handle: 0x0A, major: 1, minor: 0 };
@@ -99,7 +102,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
         body: ReplicationBody::StartRequest(odd),
         ..Message::start_request(1, VERSION_MINOR_W2K)
     };
-    bench.say(stream, &message);
+    bench.send_message(stream, &message);
     assert!(bench.streamed.is_empty() && bench.closed.is_empty());
     for (minor, persistent) in [(VERSION_MINOR_W2K, true), (4, false), (VERSION_MINOR_NT4, false)] {
         let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
@@ -109,7 +112,7 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
             // The notification uses a dedicated connection, over which the peer then pulls.
             conn = bench.take_connect(A, minor);
         }
-        let told = bench.heard(conn.stream);
+        let told = bench.take_messages(conn.stream);
         let told = told.iter().filter_map(|m| match &m.body {
             ReplicationBody::Notification(notification) => Some(notification.persistent),
             _ => None,
@@ -125,11 +128,11 @@ fn only_the_major_version_two_is_answered_and_the_minor_one_is_never_kept() {
 fn strangers_are_turned_away() {
     let mut bench = Bench::with_partners(w2k3(), vec![partner(A)]);
     let conn = bench.associate(STRANGER, 5);
-    bench.say(conn.stream, &Message::map_request(conn.handle));
-    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Error));
+    bench.send_message(conn.stream, &Message::map_request(conn.handle));
+    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Error));
     assert!(bench.closed.contains(&conn.stream) && bench.saw(WinsEvent::PullRefused));
     let conn = bench.associate(STRANGER, 5);
-    bench.say(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
+    bench.send_message(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
     assert!(bench.saw(WinsEvent::NotificationRefused) && bench.connects.is_empty());
 }
 
@@ -148,7 +151,7 @@ fn with_open_doors_strangers_get_dynamic_records_and_before_2003_static_ones_too
         let all = records_of(&mut bench, conn, OwnerRecord::new(OWN, 1, 0));
         let (fixed, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|r| r.is_static);
         assert_eq!((others.len(), !fixed.is_empty()), (1, with_statics == 2), "{version:?}");
-        bench.say(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
+        bench.send_message(conn.stream, &notification(conn, true, false, &[up_to(STRANGER, 9)]));
         assert!(bench.saw(WinsEvent::NotificationAccepted));
     }
 }
@@ -171,7 +174,7 @@ fn only_dynamic_records_go_to_a_partner_that_wants_no_others_in_the_order_of_ver
 
 // rule: partner/replication-type, event/none-4161
 #[test]
-fn only_domain_names_travel_when_told_and_old_versions_do_not_know_of_it() {
+fn only_domain_names_replicate_when_configured_and_old_versions_ignore_the_setting() {
     let names = |profile: WinsProfile| {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.register(1, "CORP#1B", NameKind::Unique);
@@ -198,27 +201,33 @@ fn each_owner_is_asked_of_the_partner_that_knows_most_and_only_for_what_is_new()
     let mut bench = Bench::with_partners(nt40(), vec![partner(A), partner(B)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let from_a = bench.take_connect(A, VERSION_MINOR_NT4);
-    bench.heard_one(from_a.stream);
+    bench.take_one_message(from_a.stream);
     let map = vec![up_to(STRANGER, 5), up_to(A, 3)];
-    bench.say(from_a.stream, &Message::map_response(from_a.handle, map));
+    bench.send_message(from_a.stream, &Message::map_response(from_a.handle, map));
     let from_b = bench.take_connect(B, VERSION_MINOR_NT4);
-    bench.heard_one(from_b.stream);
+    bench.take_one_message(from_b.stream);
     let map = vec![OwnerRecord::new(STRANGER, 4, 8), up_to(A, 2)];
-    bench.say(from_b.stream, &Message::map_response(from_b.handle, map));
+    bench.send_message(from_b.stream, &Message::map_response(from_b.handle, map));
     let wanted = |message: Message| match message.body {
         ReplicationBody::RecordsRequest(wanted) => {
             (wanted.owner, wanted.version_min, wanted.version_max)
         }
         other => panic!("{other:?}"),
     };
-    assert_eq!(wanted(bench.heard_one(from_a.stream)), (A, 1, 3));
-    bench.say(from_a.stream, &Message::records_response(from_a.handle, vec![unique("A#20", 2, 2)]));
-    assert_eq!(wanted(bench.heard_one(from_b.stream)), (STRANGER, 1, 8));
-    bench.say(from_b.stream, &Message::records_response(from_b.handle, Vec::new()));
+    assert_eq!(wanted(bench.take_one_message(from_a.stream)), (A, 1, 3));
+    bench.send_message(
+        from_a.stream,
+        &Message::records_response(from_a.handle, vec![unique("A#20", 2, 2)]),
+    );
+    assert_eq!(wanted(bench.take_one_message(from_b.stream)), (STRANGER, 1, 8));
+    bench.send_message(from_b.stream, &Message::records_response(from_b.handle, Vec::new()));
     assert_eq!((bench.maximum(A), bench.maximum(STRANGER)), (3, 8), "as announced, holes or not");
     assert!(bench.saw(WinsEvent::NoRecordsInRange));
     for conn in [from_a, from_b] {
-        assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
+        assert_eq!(
+            bench.take_one_message(conn.stream).body,
+            ReplicationBody::Stop(StopReason::Normal)
+        );
         assert!(bench.closed.contains(&conn.stream));
     }
     // With no new versions, no records are requested.
@@ -232,9 +241,12 @@ fn an_empty_range_is_logged_and_was_an_error_in_35() {
     let ask = |profile| {
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         let conn = bench.associate(A, 1);
-        bench.say(conn.stream, &Message::records_request(conn.handle, OwnerRecord::new(OWN, 5, 9)));
+        bench.send_message(
+            conn.stream,
+            &Message::records_request(conn.handle, OwnerRecord::new(OWN, 5, 9)),
+        );
         assert!(bench.saw(WinsEvent::RangeEmpty));
-        bench.heard_one(conn.stream).body
+        bench.take_one_message(conn.stream).body
     };
     assert_eq!(ask(nt40()), ReplicationBody::RecordsResponse(Vec::new()));
     assert_eq!(ask(profile(WinsVersion::Nt35, 0)), ReplicationBody::Stop(StopReason::Error));
@@ -300,10 +312,10 @@ fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
         }
     }
     // The log entry names the partner even though a client is served in the meantime.
-    assert_eq!(bench.about(WinsEvent::NotificationSkipped), Some(About::peer(A)));
+    assert_eq!(bench.about(WinsEvent::NotificationSkipped), Some(EventSubject::peer(A)));
     bench.register(1, "HELD#20", NameKind::Unique);
     bench.release(2, "HELD#20", false);
-    let about = About::name(name("HELD#20"), host(2));
+    let about = EventSubject::name(name("HELD#20"), host(2));
     assert_eq!(bench.about(WinsEvent::ReleaseAddressMismatch), Some(about));
 }
 
@@ -318,7 +330,7 @@ fn a_silent_partner_is_retried_at_its_interval_and_then_left_alone() {
         bench.give(WinsInput::StreamRefused { stream });
     }
     assert!(bench.saw(WinsEvent::PullFailed));
-    let rest = INTERVAL * u64::from(REST_INTERVALS);
+    let rest = INTERVAL * u64::from(BACKOFF_INTERVALS);
     assert_eq!(bench.wait_for_connect(rest), None, "left alone");
     assert!(bench.wait_for_connect(INTERVAL).is_some());
 }
@@ -373,31 +385,38 @@ fn a_notification_without_keeping_open_turns_the_roles_on_its_connection() {
     bench.feed(B, B, &[unique("B#20", 4, 4)]);
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: false });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
+        panic!()
+    };
     assert!(!told.persistent && !told.propagate && told.initiator == OWN);
     let owners: Vec<Ipv4Addr> = told.owners.iter().map(|o| o.owner).collect();
     assert_eq!(owners, [OWN, B], "all owners without propagation");
     let records = records_of(&mut bench, conn, OwnerRecord::new(B, 1, 4));
     assert_eq!(records.len(), 1);
-    bench.say(conn.stream, &Message::stop(conn.handle, StopReason::Normal));
+    bench.send_message(conn.stream, &Message::stop(conn.handle, StopReason::Normal));
     bench.operate(OperatorAction::PushNow { partner: Some(A), propagate: true });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
+        panic!()
+    };
     assert!(told.propagate && told.owners.len() == 1 && told.owners[0].owner == OWN);
     // In the other direction, only the notifier is asked, and only for newer versions.
     let conn = bench.associate(A, VERSION_MINOR_NT4);
-    bench.say(conn.stream, &notification(conn, false, false, &[up_to(A, 2), up_to(B, 4)]));
-    let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+    bench.send_message(conn.stream, &notification(conn, false, false, &[up_to(A, 2), up_to(B, 4)]));
+    let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body else {
         panic!()
     };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 2));
-    bench.say(conn.stream, &Message::records_response(conn.handle, vec![unique("A#20", 2, 2)]));
-    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
+    bench.send_message(
+        conn.stream,
+        &Message::records_response(conn.handle, vec![unique("A#20", 2, 2)]),
+    );
+    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
 }
 
 // rule: partner/address-change, trigger/address-change
 #[test]
-fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
+fn an_address_change_is_pushed_at_once_with_propagation_and_only_own_versions() {
     for told_of_addresses in [true, false] {
         let mut peer = partner(A);
         let push = peer.push.as_mut().expect("a push partner");
@@ -414,7 +433,8 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
         assert_eq!(!bench.connects.is_empty(), told_of_addresses);
         if told_of_addresses {
             let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-            let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else {
+            let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body
+            else {
                 panic!()
             };
             assert!(told.propagate && told.initiator == OWN);
@@ -425,30 +445,35 @@ fn a_new_address_is_told_at_once_with_propagation_and_of_ours_only() {
 
 /// Returns the notifications that the server forwards after a propagating notification from A
 /// yields `records`.
-fn passed_on(profile: WinsProfile, records: &[ReplicaRecord]) -> Vec<(Ipv4Addr, Vec<Ipv4Addr>)> {
+fn forwarded_notifications(
+    profile: WinsProfile,
+    records: &[ReplicaRecord],
+) -> Vec<(Ipv4Addr, Vec<Ipv4Addr>)> {
     let mut bench = Bench::with_partners(profile, vec![partner(A), partner(B)]);
     let conn = bench.associate(A, VERSION_MINOR_NT4);
-    bench.say(conn.stream, &notification(conn, false, true, &[up_to(A, 2)]));
-    bench.heard_one(conn.stream);
-    bench.say(conn.stream, &Message::records_response(conn.handle, records.to_vec()));
+    bench.send_message(conn.stream, &notification(conn, false, true, &[up_to(A, 2)]));
+    bench.take_one_message(conn.stream);
+    bench.send_message(conn.stream, &Message::records_response(conn.handle, records.to_vec()));
     assert!(bench.connects.iter().all(|&(.., to)| to == B), "never back to the sender");
     if bench.connects.is_empty() {
         return Vec::new();
     }
     let conn = bench.take_connect(B, VERSION_MINOR_NT4);
-    let ReplicationBody::Notification(told) = bench.heard_one(conn.stream).body else { panic!() };
+    let ReplicationBody::Notification(told) = bench.take_one_message(conn.stream).body else {
+        panic!()
+    };
     assert!(told.propagate);
     vec![(told.initiator, told.owners.iter().map(|o| o.owner).collect())]
 }
 
 // rule: trigger/propagate, trigger/loop-stops
 #[test]
-fn propagation_goes_on_only_with_news_and_names_where_it_began() {
+fn propagation_continues_only_with_new_records_and_names_its_initiator() {
     let news = [unique("A#20", 2, 2)];
-    assert_eq!(passed_on(nt40(), &news), [(A, vec![A])]);
-    assert_eq!(passed_on(nt40(), &[]), [], "nothing was pulled");
+    assert_eq!(forwarded_notifications(nt40(), &news), [(A, vec![A])]);
+    assert_eq!(forwarded_notifications(nt40(), &[]), [], "nothing was pulled");
     // Q129816: version 3.5 loses the initiator, so a notification can circulate forever.
-    let circulating = passed_on(profile(WinsVersion::Nt35, 0), &news);
+    let circulating = forwarded_notifications(profile(WinsVersion::Nt35, 0), &news);
     assert_eq!(circulating, [(OWN, vec![OWN, A])]);
 }
 
@@ -487,14 +512,14 @@ fn a_name_field_that_is_too_long_costs_the_whole_response_from_windows_2000_on()
         let mut bench = Bench::with_partners(profile, vec![partner(A)]);
         bench.operate(OperatorAction::PullNow { partner: None });
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-        bench.heard_one(conn.stream);
-        bench.say(conn.stream, &Message::map_response(conn.handle, vec![up_to(A, 2)]));
-        bench.heard_one(conn.stream);
+        bench.take_one_message(conn.stream);
+        bench.send_message(conn.stream, &Message::map_response(conn.handle, vec![up_to(A, 2)]));
+        bench.take_one_message(conn.stream);
         let mut long = unique("LONG#20", 2, 2);
         long.scope = ScopeId::replicated(&[b'x'; 250]).unwrap();
         assert!(long.name_len() > NAME_LEN_MAX);
         let records = vec![unique("SHORT#20", 1, 1), long];
-        bench.say(conn.stream, &Message::records_response(conn.handle, records));
+        bench.send_message(conn.stream, &Message::records_response(conn.handle, records));
         (bench.get("SHORT#20").is_some(), bench.maximum(A))
     };
     assert_eq!(pull(nt40()), (true, 2));
@@ -513,12 +538,12 @@ fn verified(profile: WinsProfile, held: &[ReplicaRecord]) -> Bench {
     bench.connects.clear();
     bench.operate(OperatorAction::CheckConsistency);
     let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-    let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+    let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body else {
         panic!()
     };
     assert_eq!((wanted.owner, wanted.version_min, wanted.version_max), (A, 1, 3));
-    bench.say(conn.stream, &Message::records_response(conn.handle, held.to_vec()));
-    assert_eq!(bench.heard_one(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
+    bench.send_message(conn.stream, &Message::records_response(conn.handle, held.to_vec()));
+    assert_eq!(bench.take_one_message(conn.stream).body, ReplicationBody::Stop(StopReason::Normal));
     assert!(bench.closed.contains(&conn.stream), "never kept");
     bench
 }
@@ -557,13 +582,13 @@ fn checks_follow_the_clock_and_drift_before_sp4() {
         // The bench starts at 10:00.
         assert_eq!(bench.wait_for_connect(DAY), Some(hours(16)), "at 02:00");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-        bench.heard_one(conn.stream);
+        bench.take_one_message(conn.stream);
         bench.wait(SECOND * 30);
-        bench.say(
+        bench.send_message(
             conn.stream,
             &Message::records_response(conn.handle, vec![unique("ONE#20", 1, 1)]),
         );
-        bench.heard(conn.stream);
+        bench.take_messages(conn.stream);
         bench.wait_for_connect(DAY * 2).unwrap() + SECOND * 30
     };
     assert_eq!(second_check(4), DAY);
@@ -598,12 +623,13 @@ fn a_check_ends_after_the_owner_that_passes_the_maximum_and_goes_on_with_the_nex
         bench.connects.clear();
         bench.wait_for_connect(DAY * 2).expect("a check");
         let conn = bench.take_connect(A, VERSION_MINOR_W2K);
-        let ReplicationBody::RecordsRequest(wanted) = bench.heard_one(conn.stream).body else {
+        let ReplicationBody::RecordsRequest(wanted) = bench.take_one_message(conn.stream).body
+        else {
             panic!()
         };
         asked.push(wanted.owner);
         let n = owners.iter().position(|&o| o == wanted.owner).unwrap();
-        bench.say(conn.stream, &Message::records_response(conn.handle, held(n)));
+        bench.send_message(conn.stream, &Message::records_response(conn.handle, held(n)));
         assert!(bench.connects.is_empty(), "1001 records pass the least maximum, 1000");
     }
     assert_eq!(asked, [owners[0], owners[1], owners[2], owners[0]]);
@@ -654,7 +680,7 @@ fn announced_servers_become_partners_and_going_down_ends_only_those() {
     for n in 0..200 {
         announce(&mut bench, true, &[Ipv4Addr::new(10, 50, 0, n)]);
     }
-    assert_eq!(known(&bench).len(), 1 + FOUND_MAX);
+    assert_eq!(known(&bench).len(), 1 + DISCOVERED_PARTNERS_MAX);
     let mut deaf = Bench::with_partners(nt40(), Vec::new());
     announce(&mut deaf, true, &[B]);
     assert!(known(&deaf).is_empty());
@@ -677,7 +703,7 @@ fn owners_without_records_are_forgotten_at_the_verify_interval() {
 // rule: partner/pull-at-start, trigger/start-pull, trigger/parameter-changed, partner/push-at-start
 // rule: trigger/start-push
 #[test]
-fn start_and_changed_values_pull_and_start_notifies_where_told() {
+fn start_and_changed_values_pull_and_start_notifies_where_configured() {
     let eager = Partner::both_ways(A, INTERVAL);
     let mut bench = Bench::with_partners(nt40(), vec![eager.clone()]);
     assert_eq!(bench.connects.len(), 1);
@@ -690,7 +716,7 @@ fn start_and_changed_values_pull_and_start_notifies_where_told() {
     lazy.push.as_mut().unwrap().at_start = true;
     let mut bench = Bench::with_partners(nt40(), vec![lazy]);
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    assert!(matches!(bench.heard_one(conn.stream).body, ReplicationBody::Notification(_)));
+    assert!(matches!(bench.take_one_message(conn.stream).body, ReplicationBody::Notification(_)));
 }
 
 // rule: partner/pull-interval, trigger/interval
@@ -700,9 +726,9 @@ fn pulls_follow_at_each_interval_and_drift_in_sp4() {
         let mut bench = Bench::with_partners(profile(WinsVersion::Nt40, sp), vec![partner(A)]);
         assert_eq!(bench.wait_for_connect(DAY), Some(INTERVAL));
         let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-        bench.heard_one(conn.stream);
+        bench.take_one_message(conn.stream);
         bench.wait(SECOND * 40);
-        bench.say(conn.stream, &Message::map_response(conn.handle, Vec::new()));
+        bench.send_message(conn.stream, &Message::map_response(conn.handle, Vec::new()));
         bench.wait_for_connect(DAY).unwrap() + SECOND * 40
     };
     assert_eq!([3, 5].map(second), [INTERVAL; 2]);
@@ -742,7 +768,7 @@ fn a_partner_that_does_not_answer_is_given_up_after_a_minute() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    assert_eq!(bench.heard(conn.stream).len(), 1, "one request at a time");
+    assert_eq!(bench.take_messages(conn.stream).len(), 1, "one request at a time");
     bench.wait(SECOND * 59);
     assert!(bench.closed.is_empty());
     bench.wait(SECOND * 2);
@@ -755,7 +781,7 @@ fn a_partnership_known_on_one_side_only_is_logged() {
     let mut bench = Bench::with_partners(nt40(), vec![partner(A)]);
     bench.operate(OperatorAction::PullNow { partner: None });
     let conn = bench.take_connect(A, VERSION_MINOR_NT4);
-    bench.say(conn.stream, &Message::stop(conn.handle, StopReason::Error));
+    bench.send_message(conn.stream, &Message::stop(conn.handle, StopReason::Error));
     assert!(bench.saw(WinsEvent::ConnectionAborted));
 }
 
@@ -802,11 +828,13 @@ fn what_captured_partners_send_is_taken_and_answered_in_kind() {
     bench.feed(A, A, &records);
     let stream = bench.connect_from(B);
     let start = Message::start_request(PEER_HANDLE, VERSION_MINOR_W2K);
-    bench.say(stream, &Message { reserved: 0xA1B2_78C3, padding: Vec::new(), ..start });
-    let ReplicationBody::StartResponse(start) = bench.heard_one(stream).body else { panic!() };
+    bench.send_message(stream, &Message { reserved: 0xA1B2_78C3, padding: Vec::new(), ..start });
+    let ReplicationBody::StartResponse(start) = bench.take_one_message(stream).body else {
+        panic!()
+    };
     let conn = Conn { stream, handle: start.sender_handle };
     let passed_on = records.map(|record| ReplicaRecord { replica: true, ..record });
     assert_eq!(records_of(&mut bench, conn, OwnerRecord::new(A, 1, 0)), passed_on);
-    bench.say(stream, &Message::records_request(conn.handle, OwnerRecord::new(A, 3, 0)));
-    assert_eq!(bench.heard_one(stream).padding.len(), 48);
+    bench.send_message(stream, &Message::records_request(conn.handle, OwnerRecord::new(A, 3, 0)));
+    assert_eq!(bench.take_one_message(stream).padding.len(), 48);
 }

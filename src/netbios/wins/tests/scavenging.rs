@@ -143,7 +143,7 @@ fn an_administrator_can_force_replica_tombstones_out() {
 
 // rule: scavenge/own-tombstones-wait
 #[test]
-fn own_tombstones_are_not_held_back_unless_the_switch_says_so() {
+fn own_tombstones_are_not_held_back_unless_the_switch_is_on() {
     let base = WinsProfile { scavenge_every: Some(HOUR), ..WinsProfile::new(WinsVersion::W2k3, 0) };
     for (wait, expected) in [(false, true), (true, false)] {
         let mut bench = Bench::new(WinsProfile { own_tombstones_wait: wait, ..base.clone() });

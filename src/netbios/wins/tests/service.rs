@@ -16,7 +16,7 @@ fn nothing_is_answered_before_the_start_and_after_the_stop() {
     bench.give(WinsInput::Stop);
     assert!(bench.saw(WinsEvent::ShuttingDown));
     assert_eq!(bench.register(1, "A", Unique), Reply::Silence);
-    assert_eq!((bench.server.next_deadline(), bench.server.challenges_under_way()), (None, 0));
+    assert_eq!((bench.server.next_deadline(), bench.server.challenges_in_progress()), (None, 0));
 }
 
 // rule: scavenge/first-pass, start/first-scavenge
@@ -28,7 +28,7 @@ fn an_idle_server_has_one_deadline() {
 }
 
 #[test]
-fn registrations_fall_until_the_reserve_is_durable_but_queries_do_not() {
+fn registrations_are_dropped_until_the_reserve_is_durable_but_queries_are_not() {
     let mut bench = Bench::stopped(nt40());
     bench.disk_works = false;
     bench.give(WinsInput::Start);
@@ -85,9 +85,11 @@ fn the_counter_starts_at_its_configured_value() {
 fn a_partner_that_knows_more_of_us_raises_the_counter() {
     let mut bench = Bench::new(nt40());
     let mut out = Outbox::default();
-    bench.server.core.repair_counter(VersionId(90_000), About::peer(OTHER), &mut out);
-    let logged =
-        WinsOutput::Observe(Observation::Logged(WinsEvent::CounterRaised, About::peer(OTHER)));
+    bench.server.core.repair_counter(VersionId(90_000), EventSubject::peer(OTHER), &mut out);
+    let logged = WinsOutput::Observe(Observation::Logged(
+        WinsEvent::CounterRaised,
+        EventSubject::peer(OTHER),
+    ));
     assert!(out.items.contains(&logged));
     bench.tickets += 1; // the reserve in `out`
     assert_eq!(bench.register(1, "A", Unique), Reply::Silence, "the new reserve is not durable");
@@ -110,7 +112,7 @@ fn versions_of_many_registrations_are_distinct_and_ascending() {
 }
 
 #[test]
-fn the_machine_is_a_function_of_its_inputs() {
+fn the_state_machine_is_a_function_of_its_inputs() {
     let run = || {
         let mut bench = Bench::new(WinsProfile { randomize_1c: true, ..nt40() });
         for n in 1..30 {

@@ -38,11 +38,11 @@ fn requests_are_counted_by_kind_and_outcome() {
     bench.seed("S", (Group, Active, Static), OWN, &[host(1)]);
     bench.release(1, "S", true);
     let counters = *bench.server.counters();
-    assert_eq!(counters.registrations, ByKind { unique: 2, group: 2 });
-    assert_eq!(counters.refreshes, ByKind { unique: 1, group: 1 });
-    assert_eq!(counters.conflicts, ByKind { unique: 2, group: 1 });
-    assert_eq!(counters.queries, ByOutcome { ok: 1, failed: 2 });
-    assert_eq!(counters.releases, ByOutcome { ok: 1, failed: 1 });
+    assert_eq!(counters.registrations, KindCounts { unique: 2, group: 2 });
+    assert_eq!(counters.refreshes, KindCounts { unique: 1, group: 1 });
+    assert_eq!(counters.conflicts, KindCounts { unique: 2, group: 1 });
+    assert_eq!(counters.queries, OutcomeCounts { ok: 1, failed: 2 });
+    assert_eq!(counters.releases, OutcomeCounts { ok: 1, failed: 1 });
     assert_eq!((counters.registrations.all(), counters.queries.all()), (4, 3));
     assert_eq!(counters.last.initialisation, Some(WallTime(1_000_000_000_000_000)));
     // A restart resets the counters.
@@ -200,7 +200,7 @@ fn a_paused_server_answers_nothing_before_its_first_replication() {
 
 // rule: timer/adjusted
 #[test]
-fn intervals_are_fitted_to_the_longest_pull_and_the_log_says_so() {
+fn intervals_are_fitted_to_the_longest_pull_and_this_is_logged() {
     let mut bench = with_partner(nt40(), HOUR * 24);
     bench.give(WinsInput::Start);
     assert_eq!(bench.server.core().profile, nt40(), "nothing to be fitted");
@@ -215,11 +215,11 @@ fn intervals_are_fitted_to_the_longest_pull_and_the_log_says_so() {
 
 // rule: start/wrong-owner
 #[test]
-fn an_address_nobody_can_reach_is_logged_at_start() {
+fn an_unreachable_address_is_logged_at_start() {
     let config =
         WinsConfig { address: Ipv4Addr::UNSPECIFIED, profile: nt40(), partners: Vec::new() };
     let mut bench = Bench::stopped(nt40());
-    bench.server = WinsServer::new(config, Streams::new(1).stream("host/wins/wins"));
+    bench.server = WinsServer::new(config, RngFactory::new(1).stream("host/wins/wins"));
     bench.give(WinsInput::Start);
     assert!(bench.saw(WinsEvent::WrongOwnAddress));
     assert!(!Bench::new(nt40()).saw(WinsEvent::WrongOwnAddress));
@@ -245,7 +245,7 @@ fn overflow(bench: &mut Bench, from: u8, bytes: &[u8], queued: u32) -> Reply {
 
 // rule: burst/queries-unaffected, burst/no-conflict-check, burst/client-returns
 #[test]
-fn an_early_answer_stores_nothing_and_asks_nobody() {
+fn an_early_answer_stores_nothing_and_sends_no_challenge() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
     let duplicate = bench.claim(2, &name("A"), Unique, false);
@@ -373,7 +373,7 @@ fn before_sp4_the_next_check_counts_from_the_end_of_the_last() {
 }
 
 #[test]
-fn the_list_of_domain_masters_is_of_one_scope_and_says_when_it_is_cut() {
+fn the_list_of_domain_masters_is_of_one_scope_and_reports_truncation() {
     let mut bench = Bench::new(nt40());
     let sales = ScopeId::new(b"SALES").expect("a scope");
     bench.register(100, "NORTH#1B", Unique);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 /// A test case: the rule, the base name, the suffix, and whether the name is registered as unique,
 /// as a group, or both.
-struct Plain {
+struct SuffixCase {
     rule: &'static str,
     base: &'static [u8],
     suffix: u8,
@@ -13,21 +13,21 @@ struct Plain {
     group: bool,
 }
 
-const fn unique(rule: &'static str, base: &'static [u8], suffix: u8) -> Plain {
-    Plain { rule, base, suffix, unique: true, group: false }
+const fn unique(rule: &'static str, base: &'static [u8], suffix: u8) -> SuffixCase {
+    SuffixCase { rule, base, suffix, unique: true, group: false }
 }
 
-const fn group(rule: &'static str, base: &'static [u8], suffix: u8) -> Plain {
-    Plain { rule, base, suffix, unique: false, group: true }
+const fn group(rule: &'static str, base: &'static [u8], suffix: u8) -> SuffixCase {
+    SuffixCase { rule, base, suffix, unique: false, group: true }
 }
 
 /// Creates a case for a name that can be unique or a group, because sources disagree or software
 /// uses both.
-const fn either(rule: &'static str, base: &'static [u8], suffix: u8) -> Plain {
-    Plain { rule, base, suffix, unique: true, group: true }
+const fn either(rule: &'static str, base: &'static [u8], suffix: u8) -> SuffixCase {
+    SuffixCase { rule, base, suffix, unique: true, group: true }
 }
 
-const PLAIN: [Plain; 33] = [
+const PLAIN: [SuffixCase; 33] = [
     unique("00-computer", b"DESK1", 0x00),
     group("00-domain", b"CORP", 0x00),
     unique("00-iis", b"IS~WEB1", 0x00),
@@ -90,7 +90,7 @@ fn claim_raw(bench: &mut Bench, from: u8, name: &NetbiosName, group: bool) -> Re
 
 // rule: suffix/plain/*
 #[test]
-fn suffixes_without_treatment_are_stored_as_their_group_bit_says() {
+fn ordinary_suffixes_are_stored_according_to_their_group_bit() {
     let rules = include_str!("../../../../tests/wins_rules.txt");
     let documented: BTreeSet<&str> = rules
         .lines()
@@ -98,7 +98,7 @@ fn suffixes_without_treatment_are_stored_as_their_group_bit_says() {
         .collect();
     let shown: BTreeSet<&str> = PLAIN.iter().map(|plain| plain.rule).collect();
     assert_eq!(shown, documented);
-    for Plain { rule, base, suffix, unique, group } in &PLAIN {
+    for SuffixCase { rule, base, suffix, unique, group } in &PLAIN {
         let name = raw(base, *suffix);
         if *unique {
             let mut bench = Bench::new(nt40());

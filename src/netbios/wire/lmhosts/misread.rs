@@ -2,12 +2,12 @@
 //! suffixes (Q150800).
 
 use super::{split_name, split_word};
-use winstorm_wire::WrittenName;
+use winstorm_wire::ParsedName;
 
 /// Returns a warning if `line` has a comment that resembles a keyword, or a misplaced suffix.
 ///
 /// If `to_client` is set, also checks the keywords that matter to a client but not to an import.
-pub fn misread(line: &str, to_client: bool) -> Option<String> {
+pub fn lint_line(line: &str, to_client: bool) -> Option<String> {
     let of_client = |word: &str| {
         let known = ["PRE", "INCLUDE", "BEGIN_ALTERNATE", "END_ALTERNATE"].into_iter();
         let mut near =
@@ -29,7 +29,7 @@ pub fn misread(line: &str, to_client: bool) -> Option<String> {
         let (word, next) = (&after[..end], after[end..].trim_start());
         let group = word.starts_with("DOM:") || word.starts_with("SG:");
         if !group && !["MH", "PRE", "NOFNR"].contains(&word) {
-            return Some(said(word, meant(word, next).or_else(|| of_client(word))?));
+            return Some(said(word, intended_keyword(word, next).or_else(|| of_client(word))?));
         }
         rest = next;
     }
@@ -40,15 +40,17 @@ pub fn misread(line: &str, to_client: bool) -> Option<String> {
 fn misplaced_suffix(name: &str) -> Option<&str> {
     let (_, digits) = name.strip_suffix('"')?.rsplit_once(r"\0x")?;
     let is_no_letter = digits.len() == 2 && u8::from_str_radix(digits, 16).ok()? <= b' ';
-    (is_no_letter && name.parse::<WrittenName>().ok()?.suffix().is_none()).then_some(digits)
+    (is_no_letter && name.parse::<ParsedName>().ok()?.suffix().is_none()).then_some(digits)
 }
 
 /// Returns the keyword that `word` was probably meant to be, if the difference matters.
-fn meant(word: &str, next: &str) -> Option<String> {
+fn intended_keyword(word: &str, next: &str) -> Option<String> {
     let capitals = word.to_ascii_uppercase();
     if let Some((key, name)) = word.split_once(':') {
         let key = key.to_ascii_uppercase();
-        let near = ["DOM", "SG"].into_iter().find(|known| key.len() > 1 && is_near(&key, known));
+        let near = ["DOM", "SG"]
+            .into_iter()
+            .find(|known| key.len() > 1 && is_within_one_edit(&key, known));
         return near.filter(|_| !name.is_empty()).map(|near| format!("#{near}:{name}"));
     }
     match capitals.as_str() {
@@ -64,7 +66,7 @@ fn meant(word: &str, next: &str) -> Option<String> {
 }
 
 /// Returns `true` if the strings differ by at most one substituted, missing or extra letter.
-fn is_near(one: &str, other: &str) -> bool {
+fn is_within_one_edit(one: &str, other: &str) -> bool {
     let same = one.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
     let (one, other) = (&one.as_bytes()[same..], &other.as_bytes()[same..]);
     let ends = one.iter().rev().zip(other.iter().rev()).take_while(|(a, b)| a == b).count();

@@ -4,7 +4,7 @@ use super::{
     Message, Notification, OwnerRecord, ReplicaRecord, ReplicationBody, ReplicationError, Start,
     StopReason,
 };
-use winstorm_base::{ByteReader, Misread};
+use winstorm_base::{BinaryFormatError, ByteReader};
 
 /// Bytes of padding after the version fields of a start message.
 pub(super) const START_PADDING: usize = 21;
@@ -158,8 +158,8 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
 /// A reader for replication messages.
 pub(super) type ReplicationReader<'a> = ByteReader<'a, ReplicationError>;
 
-impl Misread for ReplicationError {
-    const HIGHEST_FIRST: bool = true;
+impl BinaryFormatError for ReplicationError {
+    const BIG_ENDIAN: bool = true;
     fn truncated(len: usize) -> ReplicationError {
         ReplicationError::Truncated(len)
     }
@@ -208,7 +208,7 @@ fn read_list<T>(
     entry: impl Fn(&mut ReplicationReader<'_>) -> Result<T, ReplicationError>,
 ) -> Result<Vec<T>, ReplicationError> {
     let count = reader.u32()? as usize;
-    let mut list = Vec::with_capacity(count.min(reader.left() / len_min));
+    let mut list = Vec::with_capacity(count.min(reader.remaining() / len_min));
     for _ in 0..count {
         list.push(entry(reader)?);
     }

@@ -13,7 +13,7 @@ use thiserror::Error;
 pub struct FrameReader {
     buffer: Vec<u8>,
     /// The offset of the next message in `buffer`.
-    at: usize,
+    position: usize,
     packet_len_max: u32,
 }
 
@@ -46,14 +46,14 @@ impl FrameReader {
     /// Creates a reader that accepts packet lengths up to `packet_len_max` bytes. Does not allocate
     /// until data is fed.
     pub const fn new(packet_len_max: u32) -> FrameReader {
-        FrameReader { buffer: Vec::new(), at: 0, packet_len_max }
+        FrameReader { buffer: Vec::new(), position: 0, packet_len_max }
     }
 
     /// Appends received bytes to the buffer.
     pub fn feed(&mut self, bytes: &[u8]) {
-        if self.at > 0 {
-            self.buffer.drain(..self.at);
-            self.at = 0;
+        if self.position > 0 {
+            self.buffer.drain(..self.position);
+            self.position = 0;
         }
         self.buffer.extend_from_slice(bytes);
     }
@@ -65,7 +65,7 @@ impl FrameReader {
     ///
     /// Returns a [`FrameError`] if the length field exceeds the limit or is smaller than a header.
     pub fn next_frame(&mut self) -> Result<Option<&[u8]>, FrameError> {
-        let Some(length) = self.buffer[self.at..].first_chunk::<LENGTH_LEN>() else {
+        let Some(length) = self.buffer[self.position..].first_chunk::<LENGTH_LEN>() else {
             return Ok(None);
         };
         let claimed = u32::from_be_bytes(*length);
@@ -75,16 +75,16 @@ impl FrameReader {
         if (claimed as usize) < HEADER_LEN {
             return Err(FrameError::TooShort { claimed });
         }
-        let end = self.at + LENGTH_LEN + claimed as usize;
+        let end = self.position + LENGTH_LEN + claimed as usize;
         if self.buffer.len() < end {
             return Ok(None);
         }
-        let start = std::mem::replace(&mut self.at, end);
+        let start = std::mem::replace(&mut self.position, end);
         Ok(Some(&self.buffer[start..end]))
     }
 
     /// Returns the number of buffered bytes not yet returned as a message.
     pub fn pending_len(&self) -> usize {
-        self.buffer.len() - self.at
+        self.buffer.len() - self.position
     }
 }

@@ -30,7 +30,7 @@ pub struct ReplicaRecord {
     pub addresses: ReplicaAddresses,
     /// The reserved bytes of a received record, if they differ from the usual values. `None` in new
     /// records.
-    pub unusual: Option<Box<ReservedBytes>>,
+    pub unusual_reserved: Option<Box<ReservedBytes>>,
 }
 
 /// The state of a name record, in bits 3 and 2 of its flags.
@@ -77,7 +77,7 @@ pub struct ReservedBytes {
     after_count: [u8; 3],
     trailer: [u8; 4],
     /// Whether a `<1B>` name arrived without its first and last bytes swapped.
-    not_exchanged: bool,
+    not_swapped: bool,
 }
 
 impl ReplicaRecord {
@@ -100,7 +100,7 @@ impl ReplicaRecord {
             state: ReplicaState::Active,
             version,
             addresses,
-            unusual: None,
+            unusual_reserved: None,
         }
     }
 
@@ -124,9 +124,9 @@ impl ReplicaRecord {
     /// Appends the encoded record to `out`.
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let usual = ReservedBytes::usual(&self.addresses);
-        let reserved = self.unusual.as_deref().unwrap_or(&usual);
+        let reserved = self.unusual_reserved.as_deref().unwrap_or(&usual);
         let mut raw = *self.name.as_bytes();
-        if self.name.suffix() == Suffix::DOMAIN_MASTER && !reserved.not_exchanged {
+        if self.name.suffix() == Suffix::DOMAIN_MASTER && !reserved.not_swapped {
             raw.swap(0, 15);
         }
         let name_len = self.name_len();
@@ -159,7 +159,7 @@ impl ReplicaRecord {
     pub(super) fn decode(
         reader: &mut ReplicationReader<'_>,
     ) -> Result<ReplicaRecord, ReplicationError> {
-        let start = reader.at();
+        let start = reader.position();
         let name_len = reader.u32()? as usize;
         let (name, scope, not_exchanged) = decode_name(reader, name_len, start)?;
         let mut padding = [0; 4];
@@ -171,8 +171,14 @@ impl ReplicaRecord {
         let version = reader.u64()?;
         let (addresses, after_count) = decode_addresses(reader, flags)?;
         let trailer = reader.array()?;
-        let reserved =
-            ReservedBytes { padding, before_flags, group, after_count, trailer, not_exchanged };
+        let reserved = ReservedBytes {
+            padding,
+            before_flags,
+            group,
+            after_count,
+            trailer,
+            not_swapped: not_exchanged,
+        };
         let usual = reserved == ReservedBytes::usual(&addresses);
         Ok(ReplicaRecord {
             name,
@@ -183,7 +189,7 @@ impl ReplicaRecord {
             state: ReplicaState::from_bits(flags >> 2),
             version,
             addresses,
-            unusual: if usual { None } else { Some(Box::new(reserved)) },
+            unusual_reserved: if usual { None } else { Some(Box::new(reserved)) },
         })
     }
 }
@@ -279,7 +285,7 @@ impl ReservedBytes {
             group: [u8::from(is_group), 0, 0, 0],
             after_count: [0; 3],
             trailer: [0xFF; 4],
-            not_exchanged: false,
+            not_swapped: false,
         }
     }
 }

@@ -64,7 +64,7 @@ pub(super) struct Connection {
     /// keyed by.
     received: u64,
     /// Segments that arrived out of order, keyed by stream position.
-    early: BTreeMap<u64, Vec<u8>>,
+    out_of_order: BTreeMap<u64, Vec<u8>>,
     /// The stream position of the peer's FIN.
     fin_at: Option<u64>,
     peer_closed: bool,
@@ -112,7 +112,7 @@ impl Connection {
             duplicate_acks: 0,
             receive_next: 0,
             received: 0,
-            early: BTreeMap::new(),
+            out_of_order: BTreeMap::new(),
             fin_at: None,
             peer_closed: false,
             unacked_segments: 0,
@@ -228,7 +228,7 @@ impl Connection {
                 return ConnectionFate::Alive;
             }
             if self.state == TcpState::Open {
-                self.tell(StreamEvent::Reset, out);
+                self.report_event(StreamEvent::Reset, out);
             }
             return ConnectionFate::Gone;
         }
@@ -242,12 +242,12 @@ impl Connection {
             if segment.acknowledgement != self.send_max {
                 return ConnectionFate::Alive;
             }
-            self.opened(segment, now);
-            self.tell(StreamEvent::Opened(self.remote, self.local.port()), out);
+            self.establish(segment, now);
+            self.report_event(StreamEvent::Opened(self.remote, self.local.port()), out);
         } else {
-            self.take_ack(segment, payload.is_empty(), now, out);
+            self.process_ack(segment, payload.is_empty(), now, out);
         }
-        self.take_bytes(segment, payload, ahead, now, out);
+        self.process_payload(segment, payload, ahead, now, out);
         self.flush(now, out);
         if self.ack_now {
             self.emit(ACK, self.send_next, 0, out);
@@ -270,7 +270,7 @@ impl Connection {
         }
         if segment.has(RST) && segment.has(ACK) {
             if self.retries >= self.config.connect_retransmissions {
-                self.tell(StreamEvent::Refused, out);
+                self.report_event(StreamEvent::Refused, out);
                 return ConnectionFate::Gone;
             }
             self.retries += 1;
@@ -280,8 +280,8 @@ impl Connection {
             self.wait_until = Some(now + self.config.refused_retry);
         } else if segment.has(SYN) && segment.has(ACK) {
             self.receive_next = segment.sequence.wrapping_add(1);
-            self.opened(segment, now);
-            self.tell(StreamEvent::Connected, out);
+            self.establish(segment, now);
+            self.report_event(StreamEvent::Connected, out);
             self.ack_now = true;
             self.flush(now, out);
             if self.ack_now {
@@ -292,9 +292,9 @@ impl Connection {
     }
 
     /// Completes the handshake once the local SYN has been acknowledged.
-    fn opened(&mut self, segment: &TcpSegment, now: SimTime) {
+    fn establish(&mut self, segment: &TcpSegment, now: SimTime) {
         self.state = TcpState::Open;
-        self.measure(segment.acknowledgement, now);
+        self.sample_round_trip(segment.acknowledgement, now);
         self.send_unacked = self.send_max;
         self.send_next = self.send_max;
         self.peer_window = u32::from(segment.window).max(1);
@@ -302,7 +302,7 @@ impl Connection {
         self.retransmit_at = None;
     }
 
-    fn take_ack(
+    fn process_ack(
         &mut self,
         segment: &TcpSegment,
         is_pure: bool,
@@ -316,7 +316,7 @@ impl Connection {
         }
         self.peer_window = u32::from(segment.window).max(1);
         if before(self.send_unacked, ack) {
-            self.measure(ack, now);
+            self.sample_round_trip(ack, now);
             let acked = ack.wrapping_sub(self.send_unacked) as usize;
             let bytes = acked.min(self.buffer.len());
             self.buffer.drain(..bytes);
@@ -327,19 +327,19 @@ impl Connection {
             }
             self.duplicate_acks = 0;
             self.retries = 0;
-            self.rto = self.estimate();
+            self.rto = self.estimate_rto();
             let outstanding = self.send_unacked != self.send_max;
             self.retransmit_at = outstanding.then(|| now + self.rto);
         } else if ack == self.send_unacked && is_pure && self.send_unacked != self.send_max {
             self.duplicate_acks += 1;
             if self.duplicate_acks == self.config.duplicate_acks {
                 self.timing = None;
-                self.send_first(out);
+                self.retransmit_first(out);
             }
         }
     }
 
-    fn take_bytes(
+    fn process_payload(
         &mut self,
         segment: &TcpSegment,
         payload: &[u8],
@@ -365,21 +365,21 @@ impl Connection {
         if ahead > 0 {
             self.ack_now = true; // A duplicate acknowledgement tells the sender of the hole.
             if !payload.is_empty() {
-                let stored = self.early.entry(position).or_default();
+                let stored = self.out_of_order.entry(position).or_default();
                 if stored.len() < payload.len() {
                     *stored = payload.to_vec();
                 }
             }
         } else if old < payload.len() {
-            self.take_in_order(&payload[old..], out);
-            while let Some((at, bytes)) = self.early.pop_first() {
+            self.deliver_in_order(&payload[old..], out);
+            while let Some((at, bytes)) = self.out_of_order.pop_first() {
                 if at > self.received {
-                    self.early.insert(at, bytes);
+                    self.out_of_order.insert(at, bytes);
                     break;
                 }
                 let old = (self.received - at) as usize;
                 if old < bytes.len() {
-                    self.take_in_order(&bytes[old..], out);
+                    self.deliver_in_order(&bytes[old..], out);
                 }
                 self.ack_now = true;
             }
@@ -391,7 +391,7 @@ impl Connection {
             }
         }
         if self.fin_at == Some(self.received) && !self.peer_closed {
-            self.tell(StreamEvent::Closed, out);
+            self.report_event(StreamEvent::Closed, out);
             self.peer_closed = true;
             self.receive_next = self.receive_next.wrapping_add(1);
             self.ack_now = true;
@@ -405,10 +405,10 @@ impl Connection {
         }
     }
 
-    fn take_in_order(&mut self, bytes: &[u8], out: &mut Outbox<StreamOutput>) {
+    fn deliver_in_order(&mut self, bytes: &[u8], out: &mut Outbox<StreamOutput>) {
         self.received += bytes.len() as u64;
         self.receive_next = self.receive_next.wrapping_add(bytes.len() as u32);
-        self.tell(StreamEvent::Data(bytes.into()), out);
+        self.report_event(StreamEvent::Data(bytes.into()), out);
     }
 
     /// Advances the close once the local FIN is acknowledged. The side that closed first waits for
@@ -484,7 +484,7 @@ impl Connection {
         let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
         if self.retries >= limit {
             if self.state != TcpState::SynReceived {
-                self.tell(StreamEvent::TimedOut, out);
+                self.report_event(StreamEvent::TimedOut, out);
             }
             return ConnectionFate::Gone;
         }
@@ -496,14 +496,14 @@ impl Connection {
         } else {
             self.send_next = self.send_unacked;
             self.duplicate_acks = 0;
-            self.send_first(out);
+            self.retransmit_first(out);
             self.retransmit_at = Some(now + self.rto);
         }
         ConnectionFate::Alive
     }
 
     /// Retransmits the first unacknowledged segment.
-    fn send_first(&mut self, out: &mut Outbox<StreamOutput>) {
+    fn retransmit_first(&mut self, out: &mut Outbox<StreamOutput>) {
         let outstanding = self.send_max.wrapping_sub(self.send_unacked) as usize;
         let count = outstanding.min(self.buffer.len()).min(self.config.segment_bytes_max);
         // A sequence number beyond the end of the buffer belongs to the FIN.
@@ -532,7 +532,7 @@ impl Connection {
         out.push(StreamOutput::Segment { header, payload });
     }
 
-    fn tell(&self, event: StreamEvent, out: &mut Outbox<StreamOutput>) {
+    fn report_event(&self, event: StreamEvent, out: &mut Outbox<StreamOutput>) {
         if !self.user_closed && !self.peer_closed {
             out.push(StreamOutput::Event(self.id, event));
         }
@@ -540,7 +540,7 @@ impl Connection {
 
     /// Updates the round-trip estimate (Jacobson's algorithm) if `ack` covers the segment being
     /// timed.
-    fn measure(&mut self, ack: u32, now: SimTime) {
+    fn sample_round_trip(&mut self, ack: u32, now: SimTime) {
         let Some((_, sent)) = self.timing.take_if(|(end, _)| !before(ack, *end)) else { return };
         let sample = now.since(sent);
         self.round_trip = Some(match self.round_trip {
@@ -550,10 +550,10 @@ impl Connection {
                 ((smooth * 7 + sample) / 8, (spread * 3 + off) / 4)
             }
         });
-        self.rto = self.estimate();
+        self.rto = self.estimate_rto();
     }
 
-    fn estimate(&self) -> SimDuration {
+    fn estimate_rto(&self) -> SimDuration {
         let Some((smooth, spread)) = self.round_trip else { return self.config.initial_rto };
         (smooth + spread * 4).max(self.config.rto_min).min(self.config.rto_max)
     }

@@ -201,7 +201,7 @@ impl TcpConfig {
 /// without a stack use this function too.
 ///
 /// Returns `None` if the packet is not TCP or is itself a reset.
-pub fn refuse(header: &PacketHeader, payload_len: usize) -> Option<PacketHeader> {
+pub fn reset_for_unknown_stream(header: &PacketHeader, payload_len: usize) -> Option<PacketHeader> {
     let Transport::Tcp(segment) = header.transport else { return None };
     if segment.has(TcpSegment::RST) {
         return None;
@@ -273,7 +273,7 @@ impl TcpStack {
             port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
         }
         self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
-        let mut connection = self.make(SocketAddrV4::new(local, port), remote, now);
+        let mut connection = self.new_connection(SocketAddrV4::new(local, port), remote, now);
         connection.send_syn(now, out);
         Ok(self.insert(connection))
     }
@@ -297,7 +297,7 @@ impl TcpStack {
             return Err(StreamError::BufferFull { wanted: bytes.len(), limit });
         }
         connection.send(bytes, now, out);
-        self.note(stream);
+        self.update_deadline(stream);
         Ok(())
     }
 
@@ -309,7 +309,7 @@ impl TcpStack {
         {
             self.forget(stream);
         }
-        self.note(stream);
+        self.update_deadline(stream);
     }
 
     /// Aborts a stream by sending a reset to the peer and discarding any buffered data.
@@ -324,7 +324,7 @@ impl TcpStack {
     pub fn forget(&mut self, id: TcpStreamId) {
         if let Some(gone) = self.connections.remove(&id) {
             self.by_ends.remove(&(gone.local, gone.remote));
-            self.note(id);
+            self.update_deadline(id);
         }
     }
 
@@ -332,7 +332,7 @@ impl TcpStack {
         let id = connection.id;
         self.by_ends.insert((connection.local, connection.remote), id);
         self.connections.insert(id, connection);
-        self.note(id);
+        self.update_deadline(id);
         id
     }
 
@@ -340,7 +340,7 @@ impl TcpStack {
     ///
     /// Closed streams linger for minutes, so scanning all streams for each segment would be too
     /// slow.
-    fn note(&mut self, id: TcpStreamId) {
+    fn update_deadline(&mut self, id: TcpStreamId) {
         let next = self.connections.get(&id).and_then(Connection::next_deadline);
         let old = match next {
             Some(at) => self.due_at.insert(id, at),
@@ -358,7 +358,7 @@ impl TcpStack {
     }
 
     /// Returns the number of streams, including those that only wait for late segments.
-    pub fn streams(&self) -> usize {
+    pub fn stream_count(&self) -> usize {
         self.connections.len()
     }
 
@@ -382,7 +382,7 @@ impl TcpStack {
                 if fate == ConnectionFate::Gone {
                     self.forget(id);
                 }
-                return self.note(id);
+                return self.update_deadline(id);
             }
             // A new SYN may immediately reuse the ports of a stream in TIME-WAIT (RFC 1122
             // 4.2.2.13).
@@ -392,16 +392,21 @@ impl TcpStack {
             && self.listening.contains(&header.destination.port())
             && self.connections.len() < self.config.streams_max;
         if is_welcome {
-            let mut connection = self.make(header.destination, header.source, now);
+            let mut connection = self.new_connection(header.destination, header.source, now);
             connection.accept(&segment, now, out);
             self.insert(connection);
-        } else if let Some(header) = refuse(header, payload.len()) {
+        } else if let Some(header) = reset_for_unknown_stream(header, payload.len()) {
             let payload = out.write(|_| ());
             out.push(StreamOutput::Segment { header, payload });
         }
     }
 
-    fn make(&mut self, local: SocketAddrV4, remote: SocketAddrV4, now: SimTime) -> Connection {
+    fn new_connection(
+        &mut self,
+        local: SocketAddrV4,
+        remote: SocketAddrV4,
+        now: SimTime,
+    ) -> Connection {
         let id = TcpStreamId(self.next_id);
         self.next_id += 1;
         // RFC 793: derive the initial sequence number from a 4-microsecond clock, so that a
@@ -431,7 +436,7 @@ impl Machine for TcpStack {
             {
                 self.forget(id);
             }
-            self.note(id);
+            self.update_deadline(id);
         }
     }
 

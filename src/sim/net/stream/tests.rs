@@ -2,7 +2,7 @@
 
 use super::*;
 use proptest::prelude::*;
-use winstorm_base::{Odds, Stream, Streams, WallTime};
+use winstorm_base::{Odds, RngFactory, RngStream, WallTime};
 
 const SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(10, 0, 0, 2), 42);
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
@@ -18,7 +18,7 @@ struct Pair {
     received: [Vec<u8>; 2],
     /// The time and flags of each segment sent, per side.
     sends: [Vec<(SimTime, u8)>; 2],
-    chance: Stream,
+    rng: RngStream,
     loss: Odds,
     duplicate: Odds,
     reorder: Odds,
@@ -40,7 +40,7 @@ impl Pair {
             events: Default::default(),
             received: Default::default(),
             sends: Default::default(),
-            chance: Streams::new(seed).stream("pipe"),
+            rng: RngFactory::new(seed).stream("pipe"),
             loss: Odds::NEVER,
             duplicate: Odds::NEVER,
             reorder: Odds::NEVER,
@@ -76,9 +76,9 @@ impl Pair {
     fn put(&mut self, side: usize, header: PacketHeader, payload: &[u8]) {
         let Transport::Tcp(segment) = header.transport else { panic!("no segment") };
         self.sends[side].push((self.now, segment.flags));
-        for _ in 0..1 + u32::from(self.chance.chance(self.duplicate)) {
-            let late = u64::from(self.chance.chance(self.reorder)) * 3;
-            if self.cut || self.chance.chance(self.loss) {
+        for _ in 0..1 + u32::from(self.rng.bernoulli(self.duplicate)) {
+            let late = u64::from(self.rng.bernoulli(self.reorder)) * 3;
+            if self.cut || self.rng.bernoulli(self.loss) {
                 continue;
             }
             self.sent += 1;
@@ -167,14 +167,14 @@ fn bytes_go_both_ways_and_both_sides_close() {
     assert!(pair.events[0].is_empty(), "who closes is told nothing more");
     assert_eq!(pair.send(0, ours, b"x"), Err(StreamError::NotOpen(ours.0)));
     assert_eq!(pair.send(1, theirs, b"x"), Err(StreamError::NotOpen(theirs.0)));
-    let held = |pair: &Pair| pair.stacks.each_ref().map(|s| s.as_ref().unwrap().streams());
+    let held = |pair: &Pair| pair.stacks.each_ref().map(|s| s.as_ref().unwrap().stream_count());
     assert_eq!(held(&pair), [1, 0], "who closed first waits");
     pair.run(TcpConfig::NT40.time_wait);
     assert_eq!(held(&pair), [0, 0]);
 }
 
 #[test]
-fn nothing_is_told_after_a_close() {
+fn no_events_follow_a_close() {
     let mut pair = Pair::new(1);
     let (ours, theirs) = pair.open();
     pair.close(0, ours);
@@ -185,11 +185,11 @@ fn nothing_is_told_after_a_close() {
     pair.run(SimDuration::from_secs(600));
     let told: Vec<_> = pair.events[1].iter().map(|e| e.1.clone()).collect();
     assert_eq!(told, [(theirs, StreamEvent::Closed)]);
-    assert_eq!(pair.stacks[1].as_ref().unwrap().streams(), 0);
+    assert_eq!(pair.stacks[1].as_ref().unwrap().stream_count(), 0);
 }
 
 #[test]
-fn what_is_buffered_goes_out_before_a_close() {
+fn buffered_data_is_sent_before_a_close() {
     let mut pair = Pair::new(1);
     let (ours, _) = pair.open();
     pair.send(0, ours, &text(50_000)).unwrap();
@@ -233,7 +233,7 @@ fn an_acknowledgement_waits_for_data_to_ride_on() {
 }
 
 #[test]
-fn a_connect_to_nobody_gives_up_as_nt_did() {
+fn an_unanswered_connect_times_out_as_in_nt() {
     for (config, repeats, gives_up) in
         [(TcpConfig::NT40, vec![0, 3, 9, 21], 45), (TcpConfig::W2K, vec![0, 3, 9], 21)]
     {
@@ -245,7 +245,7 @@ fn a_connect_to_nobody_gives_up_as_nt_did() {
         assert_eq!(pair.seconds(0, TcpSegment::SYN, begin), repeats);
         let at = begin + SimDuration::from_secs(gives_up);
         assert_eq!(pair.events[0], [(at, (stream, StreamEvent::TimedOut))]);
-        assert_eq!(pair.stacks[0].as_ref().unwrap().streams(), 0);
+        assert_eq!(pair.stacks[0].as_ref().unwrap().stream_count(), 0);
     }
 }
 
@@ -321,7 +321,7 @@ fn an_abort_resets_the_peer() {
     pair.act(0, |s, _, out| s.abort(ours, out));
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.events[1][0].1, (theirs, StreamEvent::Reset));
-    assert_eq!(pair.stacks[0].as_ref().unwrap().streams(), 0);
+    assert_eq!(pair.stacks[0].as_ref().unwrap().stream_count(), 0);
 }
 
 #[test]
@@ -348,7 +348,7 @@ fn resets_are_not_answered_and_strangers_are_refused() {
     let Transport::Tcp(reset) = answer.transport else { panic!("no segment") };
     assert_eq!((reset.flags, reset.sequence), (TcpSegment::RST, 9));
     segment.flags = TcpSegment::RST;
-    assert_eq!(refuse(&PacketHeader::tcp(client, SERVER, segment), 0), None);
+    assert_eq!(reset_for_unknown_stream(&PacketHeader::tcp(client, SERVER, segment), 0), None);
 }
 
 proptest! {
@@ -389,7 +389,7 @@ proptest! {
         prop_assert_eq!(pair.events[1].len(), 1);
         prop_assert_eq!(&pair.events[1][0].1, &(theirs, StreamEvent::Closed));
         for stack in &pair.stacks {
-            prop_assert_eq!(stack.as_ref().unwrap().streams(), 0);
+            prop_assert_eq!(stack.as_ref().unwrap().stream_count(), 0);
         }
     }
 }

@@ -59,8 +59,8 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
         let _ = bus.replace(A, Q, "r", &new, now);
         let _ = bus.overwrite(A, Q, "o", &new, now);
         let last = bus.append(A, Q, "a", &new, Flush::Through, now);
-        let when = Streams::new(seed).stream("when").between(now.nanos(), last.at.nanos());
-        bus.stop(A, Death::PowerCut, SimTime(when), &mut chance(seed));
+        let when = RngFactory::new(seed).stream("when").between(now.nanos(), last.at.nanos());
+        bus.stop(A, StopKind::PowerCut, SimTime(when), &mut rng(seed));
         let now = taken_by_b(&mut bus, t(10_000));
         replaced.insert(content(&mut bus, B, "r", now));
         overwritten.insert(content(&mut bus, B, "o", now).expect("it was there"));
@@ -83,7 +83,7 @@ fn what_was_answered_before_a_power_cut_is_there() {
         let now = online(&mut bus, A, Q, t(0));
         let first = bus.append(A, Q, "log", b"first", Flush::Through, now);
         let _ = bus.append(A, Q, "log", &[9; 900], Flush::Through, first.at);
-        bus.stop(A, Death::PowerCut, first.at, &mut chance(seed));
+        bus.stop(A, StopKind::PowerCut, first.at, &mut rng(seed));
         let now = taken_by_b(&mut bus, t(10_000));
         let bytes = content(&mut bus, B, "log", now).expect("it was answered");
         assert_eq!(&bytes[..5], b"first");
@@ -102,18 +102,18 @@ fn the_cache_writes_by_itself_in_order_and_dies_with_its_node() {
     assert_eq!(bus.list(A, Q, "", now).result, Ok(vec!["log".to_owned()]));
     let due = now + bus.params.lazy_write;
     assert_eq!(bus.next_deadline(), Some(due));
-    let mut early = bus.look(due);
+    let mut early = bus.snapshot(due);
     bus.on_deadline(due);
     assert_eq!(bus.next_deadline(), None);
     early.disks[0].unwritten.clear();
-    early.disks[0].files = bus.look(due).disks[0].files.clone();
-    assert_eq!(early, bus.look(due), "nothing else changed");
+    early.disks[0].files = bus.snapshot(due).disks[0].files.clone();
+    assert_eq!(early, bus.snapshot(due), "nothing else changed");
     let later = due + SimDuration::from_secs(1);
     let _ = bus.append(A, Q, "log", b"ef", Flush::Behind, later);
-    bus.stop(A, Death::Crash, later, &mut chance(1));
+    bus.stop(A, StopKind::Crash, later, &mut rng(1));
     let now = taken_by_b(&mut bus, t(10_000));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"aBCd".to_vec()), "the rest was in memory");
-    assert_eq!(happened(&mut bus).len(), 2, "a reset and a check");
+    assert_eq!(take_event_kinds(&mut bus).len(), 2, "a reset and a check");
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
     bus.resume(A, now);
     assert_eq!(bus.next_deadline(), Some(now), "its cache is overdue");
     bus.on_deadline(now);
-    assert!(happened(&mut bus).contains(&lost(A, "log", 5)), "event 26");
+    assert!(take_event_kinds(&mut bus).contains(&lost(A, "log", 5)), "event 26");
     assert_eq!(bus.phase(A, Q, now), MountPhase::Offline);
     assert_eq!(bus.read(A, Q, "log", now).result, Err(FileError::NotMounted));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"kept".to_vec()));
@@ -182,7 +182,7 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         assert!(file.write(0, b"y").is_err(), "{fault:?}");
         assert!(lease.is_valid(), "nobody has noticed");
         bus.on_deadline(now + bus.params.lazy_write);
-        let events = happened(&mut bus);
+        let events = take_event_kinds(&mut bus);
         assert_eq!(events[0], lost(A, "log", 4), "{fault:?}");
         assert!(!lease.is_valid());
         let written = bus.replace(A, Q, "f", b"1", t(9000)).result;
@@ -207,7 +207,7 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
         assert_eq!(answer.result, Err(FileError::Full));
     }
     assert_eq!(FileError::Full.code(), 112);
-    assert!(happened(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
+    assert!(take_event_kinds(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
     assert_eq!(bus.phase(A, Q, now), MountPhase::Online);
     bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("it is there");
@@ -217,7 +217,7 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
 }
 
 #[test]
-fn a_changed_sector_is_read_without_a_word() {
+fn a_corrupted_sector_is_read_without_error() {
     let mut bus = bus();
     let now = online(&mut bus, A, Q, t(0));
     let _ = bus.replace(A, Q, "MSCS\\chk1.tmp", &[0; 2000], now);
@@ -261,7 +261,7 @@ fn a_database_on_a_shared_disk_moves_with_it() {
     put(&moved, 3).expect("it commits");
     drop(database);
     assert_eq!(get(&moved, 3), Some(6), "the old node's closing touches nothing");
-    lease.give_up();
+    lease.release();
     assert!(put(&moved, 4).is_err());
     assert!(bus.lease(A, Q, now).is_err());
 }
@@ -278,7 +278,7 @@ fn a_database_that_was_not_written_yet_is_lost_with_the_disk() {
     file.write(0, b"new").expect("it works");
     bus.pause(A, now);
     let now = taken_by_b(&mut bus, now);
-    assert!(happened(&mut bus).contains(&lost(A, "", 3)));
+    assert!(take_event_kinds(&mut bus).contains(&lost(A, "", 3)));
     assert_eq!(content(&mut bus, B, "wins.mdb", now), Some(b"old".to_vec()));
 }
 
@@ -289,7 +289,7 @@ fn a_dismount_writes_what_a_database_had_not() {
     let lease = bus.lease(A, Q, now).expect("it is online");
     lease.open("wins.mdb").write(0, b"new").expect("it works");
     let dismount = bus.dismount(A, Q, now);
-    assert!(!lease.is_valid() && happened(&mut bus).is_empty());
+    assert!(!lease.is_valid() && take_event_kinds(&mut bus).is_empty());
     let _ = bus.release(A, Q, dismount.at);
     let now = online(&mut bus, B, Q, dismount.at);
     assert_eq!(content(&mut bus, B, "wins.mdb", now), Some(b"new".to_vec()));
@@ -318,7 +318,7 @@ fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let _ = bus.write_at(A, Q, "data", (100, b"stale"), Flush::Behind, now);
     bus.pause(A, now);
     let now = taken_by_b(&mut bus, now);
-    bus.keep(B, Q, now).expect("it holds it");
+    bus.start_renewing(B, Q, now).expect("it holds it");
     let written = bus.replace(B, Q, "data", &[b'b'; 2000], now);
     if third_reset {
         let _ = bus.reset(B, ResetScope::Bus, written.at);
@@ -344,9 +344,9 @@ fn two_writers_are_found_at_the_write_and_only_under_the_quirks() {
     for (quirks, third_reset, violated) in table {
         let case = format!("{quirks:?} {third_reset}");
         let (mut bus, now) = stale_writer(quirks, third_reset);
-        let events = happened(&mut bus);
-        let violation = Violation::TwoWriters { disk: Q, nodes: [B, A] };
-        assert_eq!(events.contains(&BusHappening::Violated(violation)), violated, "{case}");
+        let events = take_event_kinds(&mut bus);
+        let violation = BusViolation::TwoWriters { disk: Q, nodes: [B, A] };
+        assert_eq!(events.contains(&BusEventKind::Violated(violation)), violated, "{case}");
         assert_eq!(events.contains(&lost(A, "data", 5)), !violated, "{case}: or event 26");
         assert!(bus.needs_check(Q, now), "{case}: it is mounted");
         // B continues, because its renewal finds the disk free or still its own.
@@ -370,11 +370,11 @@ fn a_node_that_dies_takes_only_its_own_writes_along() {
         let now = taken_by_b(&mut bus, now);
         let lease = bus.lease(B, Q, now).expect("it is online");
         let written = bus.overwrite(B, Q, "f", &[5; 4000], now);
-        assert_eq!(bus.stop(A, Death::PowerCut, now, &mut chance(seed)), []);
+        assert_eq!(bus.stop(A, StopKind::PowerCut, now, &mut rng(seed)), []);
         assert!(lease.is_valid() && lease.open("f").len().is_ok());
         assert_eq!(content(&mut bus, B, "f", now), Some(vec![5; 4000]));
         assert!(written.at > now);
-        let reports = bus.stop(B, Death::PowerCut, now, &mut chance(seed));
+        let reports = bus.stop(B, StopKind::PowerCut, now, &mut rng(seed));
         assert_eq!((reports.len(), reports[0].0), (1, Q), "B's were in flight");
         assert!(lease.open("f").len().is_err());
     }
@@ -386,7 +386,7 @@ fn an_enclosure_that_loses_power_forgets_its_reservations() {
     let now = online(&mut bus, A, Q, t(0));
     let written = bus.replace(A, Q, "f", b"1", now);
     let lease = bus.lease(A, Q, now).expect("it is online");
-    bus.enclosure_power_cut(written.at, &mut chance(1));
+    bus.enclosure_power_cut(written.at, &mut rng(1));
     assert_eq!((bus.holder(Q), lease.is_valid()), (None, false));
     assert_eq!(bus.phase(A, Q, written.at), MountPhase::Offline);
     assert!(bus.needs_check(Q, written.at));
@@ -395,7 +395,7 @@ fn an_enclosure_that_loses_power_forgets_its_reservations() {
 }
 
 #[test]
-fn events_that_nobody_takes_are_counted_not_kept() {
+fn overflowing_events_are_counted_not_kept() {
     let mut bus = bus();
     for reset in 0..EVENTS_MAX as u64 + 10 {
         let _ = bus.reset(A, ResetScope::Target(Q), t(reset));

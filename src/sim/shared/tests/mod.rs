@@ -7,9 +7,9 @@ mod reservations;
 mod volumes;
 
 use super::*;
-use crate::Death;
+use crate::StopKind;
 use crate::disk::DiskLease;
-use winstorm_base::{SimDuration, Stream, Streams};
+use winstorm_base::{RngFactory, RngStream, SimDuration};
 
 pub(super) const A: Initiator = Initiator(0);
 pub(super) const B: Initiator = Initiator(1);
@@ -20,8 +20,8 @@ pub(super) fn t(millis: u64) -> SimTime {
     SimTime::ZERO + SimDuration::from_millis(millis)
 }
 
-pub(super) fn chance(seed: u64) -> Stream {
-    Streams::new(seed).stream("disk")
+pub(super) fn rng(seed: u64) -> RngStream {
+    RngFactory::new(seed).stream("disk")
 }
 
 /// Creates a bus with two nodes and two disks, using the default parameters as modified by
@@ -51,15 +51,15 @@ pub(super) fn online(
     bus.reserve(node, disk, now).result.expect("nobody holds it");
     let mount = bus.mount(node, disk, MountRule::default(), now);
     mount.result.expect("it can be mounted");
-    bus.mounted(node, disk, mount.at).expect("it comes online");
+    bus.finish_mount(node, disk, mount.at).expect("it comes online");
     mount.at
 }
 
 /// Drains the bus's events and returns their kinds.
-pub(super) fn happened(bus: &mut SharedBus) -> Vec<BusHappening> {
-    bus.take_events().into_iter().map(|event| event.what).collect()
+pub(super) fn take_event_kinds(bus: &mut SharedBus) -> Vec<BusEventKind> {
+    bus.take_events().into_iter().map(|event| event.kind).collect()
 }
 
-pub(super) fn lost(node: Initiator, file: &str, bytes: u32) -> BusHappening {
-    BusHappening::LostDelayedWrite { node, file: file.to_owned(), bytes }
+pub(super) fn lost(node: Initiator, file: &str, bytes: u32) -> BusEventKind {
+    BusEventKind::LostDelayedWrite { node, file: file.to_owned(), bytes }
 }

@@ -189,7 +189,7 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
                 MountError::Already => Already,
                 other => panic!("{other}"),
             })?;
-            let mounted = bus.mounted(node, Q, begun.at).expect("nobody came between");
+            let mounted = bus.finish_mount(node, Q, begun.at).expect("nobody came between");
             assert_eq!(mounted.check, None);
             Ok(Done)
         }
@@ -218,11 +218,11 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
         },
         Step::Dismount => bus.dismount(node, Q, now).result.map(done).map_err(file),
         Step::GiveUp => {
-            bus.give_up(node, Q, now);
+            bus.abandon_mount(node, Q, now);
             Ok(Done)
         }
         Step::Crash => {
-            bus.stop(node, Death::PowerCut, now, &mut chance(1));
+            bus.stop(node, StopKind::PowerCut, now, &mut rng(1));
             Ok(Done)
         }
         Step::Boot => {
@@ -269,14 +269,14 @@ proptest! {
             let now = t(10_000 * (count as u64 + 1));
             let expected = model.step(n, what);
             prop_assert_eq!(step(&mut bus, n, what, now), expected, "{} {:?}", n, what);
-            let look = bus.look(now + SimDuration::from_secs(5));
+            let look = bus.snapshot(now + SimDuration::from_secs(5));
             prop_assert_eq!(bus.holder(Q), model.holder.map(|n| Initiator(n as u8)));
             let mounted = look.disks[0].phases.iter().map(|&(node, _)| usize::from(node.0));
             let expected = (0..NODES).filter(|&n| model.mounted[n]);
             prop_assert_eq!(mounted.collect::<Vec<_>>(), expected.collect::<Vec<_>>());
-            for event in happened(&mut bus) {
-                violations += usize::from(matches!(event, BusHappening::Violated(_)));
-                lost += usize::from(matches!(event, BusHappening::LostDelayedWrite { .. }));
+            for event in take_event_kinds(&mut bus) {
+                violations += usize::from(matches!(event, BusEventKind::Violated(_)));
+                lost += usize::from(matches!(event, BusEventKind::LostDelayedWrite { .. }));
             }
             prop_assert_eq!((violations, lost), (model.violations, model.lost), "{:?}", what);
         }
@@ -287,7 +287,7 @@ proptest! {
     /// third node may reset in between. The times end in different digits, so no two events
     /// coincide.
     #[test]
-    fn a_challenge_ends_as_the_renewals_say(
+    fn the_renewals_determine_the_outcome_of_a_challenge(
         phase in 0u64..300,
         (pause, stands) in (1000u64..3500, 0u64..1500),
         challenge in 2000u64..3000,
@@ -320,7 +320,7 @@ proptest! {
 
         let mut bus = bus();
         let _ = bus.reserve(A, Q, t(0));
-        bus.keep(A, Q, t(phase)).expect("it holds it");
+        bus.start_renewing(A, Q, t(phase)).expect("it holds it");
         let mut story = vec![(pause, 0), (resume, 1), (reset, 2), (reserve, 3)];
         story.extend(third.map(|at| (at, 2)));
         story.sort_unstable();
@@ -336,8 +336,8 @@ proptest! {
         prop_assert_eq!(took, Some(won));
         bus.on_deadline(t(60_000));
         prop_assert_eq!(bus.holder(Q), Some(if won { B } else { A }));
-        let lost = happened(&mut bus).into_iter()
-            .any(|what| matches!(what, BusHappening::ReservationLost { node: A, .. }));
+        let lost = take_event_kinds(&mut bus).into_iter()
+            .any(|what| matches!(what, BusEventKind::ReservationLost { node: A, .. }));
         prop_assert_eq!(lost, won, "the loser learns it");
         // Check the protocol's guarantee directly.
         let awake = resume < reset || reserve < pause;

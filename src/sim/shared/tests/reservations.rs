@@ -30,8 +30,8 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     // Q234544: two seconds, plus five for each disk.
     assert_eq!(bus.reset(B, ResetScope::Bus, t(100)).at, t(12_100));
     assert_eq!(bus.holder(Q), None);
-    let event = BusHappening::Reset { by: B, dropped: 2 };
-    assert_eq!(happened(&mut bus), [event]);
+    let event = BusEventKind::Reset { by: B, dropped: 2 };
+    assert_eq!(take_event_kinds(&mut bus), [event]);
     assert_eq!(bus.reserve(A, Q, t(3000)), BusAnswer { at: t(12_101), result: Ok(()) });
     assert_eq!(bus.reset(B, ResetScope::Target(Q), t(20_000)).at, t(27_000));
     assert_eq!((bus.holder(Q), bus.holder(D)), (None, None));
@@ -45,7 +45,7 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
 fn challenge(pause: Option<(u64, u64)>, wait: u64) -> (SharedBus, Result<(), ScsiError>) {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    bus.keep(A, Q, t(500)).expect("it holds it");
+    bus.start_renewing(A, Q, t(500)).expect("it holds it");
     if let Some((from, to)) = pause
         && from < 10_000
     {
@@ -70,7 +70,7 @@ fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
     assert_eq!(won, Err(ScsiError::Conflict));
     assert_eq!(bus.counters(A).reserves, 2, "renewals that change nothing cost nothing");
     assert_eq!(bus.next_deadline(), None);
-    assert_eq!(happened(&mut bus).len(), 1, "the reset");
+    assert_eq!(take_event_kinds(&mut bus).len(), 1, "the reset");
     let (bus, won) = challenge(Some((9000, 16_999)), 7000);
     assert_eq!((won, bus.holder(Q)), (Err(ScsiError::Conflict), Some(A)), "it woke in time");
     let (mut bus, won) = challenge(Some((9000, 60_000)), 7000);
@@ -79,7 +79,7 @@ fn a_live_owner_wins_against_seven_seconds_and_a_paused_one_loses() {
     assert_eq!(bus.next_deadline(), Some(t(60_000)), "overdue timers fire at once");
     bus.on_deadline(t(60_000));
     let why = ScsiError::Conflict;
-    assert_eq!(happened(&mut bus)[1..], [BusHappening::ReservationLost { node: A, why }]);
+    assert_eq!(take_event_kinds(&mut bus)[1..], [BusEventKind::ReservationLost { node: A, why }]);
     assert_eq!(bus.holder(Q), Some(B));
     // A challenger that waits less than one renewal interval takes the disk although the owner is
     // alive.
@@ -96,7 +96,7 @@ fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
         for bus in [&mut kept, &mut by_hand] {
             let _ = bus.reserve(A, Q, t(0));
         }
-        kept.keep(A, Q, t(0)).expect("it holds it");
+        kept.start_renewing(A, Q, t(0)).expect("it holds it");
         let mut reset = false;
         for now in (0..30_000).step_by(50) {
             if now >= reset_at && !reset {
@@ -109,7 +109,7 @@ fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
                 let _ = by_hand.reserve(A, Q, t(now));
             }
             kept.on_deadline(t(now));
-            assert_eq!(kept.look(t(now)), by_hand.look(t(now)), "{reset_at} {now}");
+            assert_eq!(kept.snapshot(t(now)), by_hand.snapshot(t(now)), "{reset_at} {now}");
         }
         assert!(kept.counters(A).reserves < 4 && by_hand.counters(A).reserves > 8);
     }
@@ -119,8 +119,8 @@ fn kept_reservations_answer_as_if_they_were_renewed_every_three_seconds() {
 fn a_crash_leaves_the_reservation_and_the_nodes_driver_renews_no_more() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
-    bus.keep(A, Q, t(0)).expect("it holds it");
-    bus.stop(A, Death::PowerCut, t(1000), &mut chance(1));
+    bus.start_renewing(A, Q, t(0)).expect("it holds it");
+    bus.stop(A, StopKind::PowerCut, t(1000), &mut rng(1));
     assert_eq!(bus.reserve(B, Q, t(20_000)).result, Err(ScsiError::Conflict));
     assert_eq!(bus.reserve(A, Q, t(20_000)).result, Err(ScsiError::NodeDown));
     let _ = bus.reset(B, ResetScope::Bus, t(20_001));
@@ -136,20 +136,20 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
         bus.add_node(terminates);
         bus.add_disk(SharedDiskSpec::new(Q)).expect("a new signature");
         let _ = bus.reserve(B, Q, t(0));
-        bus.keep(B, Q, t(0)).expect("it holds it");
-        let mut chance = chance(1);
-        bus.stop(A, Death::Crash, t(1000), &mut chance);
+        bus.start_renewing(B, Q, t(0)).expect("it holds it");
+        let mut chance = rng(1);
+        bus.stop(A, StopKind::Crash, t(1000), &mut chance);
         assert_eq!(bus.test(B, Q, t(1000)).result, Ok(()), "a crashed node has power");
         bus.boot(A, t(1500));
-        bus.stop(A, Death::ShutDown, t(2000), &mut chance);
+        bus.stop(A, StopKind::ShutDown, t(2000), &mut chance);
         let alone = if terminates { Err(ScsiError::BusDown) } else { Ok(()) };
         assert_eq!(bus.test(B, Q, t(2000)).result, alone, "Q169414");
         // The surviving node also stops (event 1006), because its renewal fails.
         assert_eq!(bus.next_deadline(), terminates.then_some(t(3000)));
         bus.on_deadline(t(3000));
         let why = ScsiError::BusDown;
-        let events = happened(&mut bus);
-        assert_eq!(events.contains(&BusHappening::ReservationLost { node: B, why }), terminates);
+        let events = take_event_kinds(&mut bus);
+        assert_eq!(events.contains(&BusEventKind::ReservationLost { node: B, why }), terminates);
         bus.boot(A, t(4000));
         assert_eq!(bus.test(B, Q, t(4000)).result, Ok(()));
         // An unplugged cable has the same effect (Q197047).
@@ -160,7 +160,7 @@ fn an_adapter_terminates_the_bus_only_while_it_has_power() {
 }
 
 #[test]
-fn cables_terminators_and_failures_are_told_apart() {
+fn cable_terminator_and_disk_faults_are_distinguished() {
     let mut bus = bus();
     let _ = bus.reserve(A, Q, t(0));
     let faults = [
@@ -197,7 +197,7 @@ fn cables_terminators_and_failures_are_told_apart() {
 }
 
 #[test]
-fn a_disk_is_known_by_its_signature_wherever_it_stands() {
+fn a_disk_is_identified_by_its_signature_at_any_position() {
     let mut bus = bus();
     assert_eq!(bus.add_disk(SharedDiskSpec::new(Q)), Err(SignatureTaken(Q)));
     let new = Signature(0xFEED_F00D);
@@ -206,8 +206,8 @@ fn a_disk_is_known_by_its_signature_wherever_it_stands() {
     bus.replace_disk(Q, SharedDiskSpec::new(new), t(0)).expect("a new signature");
     assert_eq!(bus.reserve(A, Q, t(1)).result, Err(ScsiError::NoSuchDisk), "event 1034");
     assert_eq!(bus.visible(A), [new, D]);
-    assert_eq!(bus.sign(new, D, t(2)), Err(SignatureTaken(D)));
-    bus.sign(new, Q, t(2)).expect("a new signature");
+    assert_eq!(bus.set_signature(new, D, t(2)), Err(SignatureTaken(D)));
+    bus.set_signature(new, Q, t(2)).expect("a new signature");
     assert_eq!((bus.holder(Q), bus.reserve(B, Q, t(3)).result), (None, Ok(())));
     assert_eq!(Q.to_string(), "12345678");
 }
@@ -220,7 +220,7 @@ fn quirks_of_boots_and_bounds() {
     });
     assert_eq!(bus.reserve(A, D, t(0)).result, Err(ScsiError::NoSuchDisk), "Q256326");
     let _ = bus.reserve(A, Q, t(0));
-    bus.stop(B, Death::Crash, t(10), &mut chance(1));
+    bus.stop(B, StopKind::Crash, t(10), &mut rng(1));
     assert!(bus.boot(B, t(20)).reset, "Q174795");
     assert_eq!(bus.holder(Q), None);
     assert_eq!(bus.boot(B, t(30)), BootReport::default(), "it runs already");
@@ -228,7 +228,7 @@ fn quirks_of_boots_and_bounds() {
     let mut bus = bus_with(|params| params.quirks.array_lost_after_boots = Some(3));
     let _ = bus.reserve(A, Q, t(0));
     for boot in 1..=3 {
-        bus.stop(B, Death::Crash, t(boot), &mut chance(1));
+        bus.stop(B, StopKind::Crash, t(boot), &mut rng(1));
         let lost = bus.boot(B, t(boot)).arrays_lost;
         assert_eq!(lost, if boot == 3 { vec![Q] } else { vec![] }, "Q195636, boot {boot}");
     }

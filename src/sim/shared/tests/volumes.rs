@@ -46,7 +46,7 @@ fn the_matrix_of_skip_chkdsk_and_conditional_mount() {
         let _ = bus.reserve(A, Q, t(0));
         let mount = bus.mount(A, Q, rule, t(0));
         assert_eq!((mount.result, Some(mount.at)), (Ok(()), at.map(t)), "{case}");
-        let mounted = bus.mounted(A, Q, mount.at);
+        let mounted = bus.finish_mount(A, Q, mount.at);
         match ends {
             Ok(check) => {
                 assert_eq!(mounted.map(|mounted| mounted.check), Ok(check), "{case}");
@@ -81,7 +81,7 @@ fn a_volume_is_mounted_by_the_holder_of_the_disk_only() {
     assert_eq!(bus.mount(A, Signature(5), rule, t(0)).result, Err(MountError::NotFormatted));
     bus.format(Signature(5));
     online(&mut bus, A, Signature(5), t(10));
-    assert_eq!(bus.mounted(A, Q, t(10)), Err(MountError::GivenUp));
+    assert_eq!(bus.finish_mount(A, Q, t(10)), Err(MountError::GivenUp));
     assert_eq!(bus.mount(A, Signature(5), rule, t(9000)).result, Err(MountError::Already));
     assert_eq!(bus.read(A, Q, "x", t(9000)).result, Err(FileError::NotMounted));
 }
@@ -98,10 +98,10 @@ fn phases_follow_each_other_in_time() {
         [MountPhase::Mounting, MountPhase::Mounting, MountPhase::Checking, MountPhase::Checking]
     );
     assert_eq!(bus.phase(A, Q, mount.at), MountPhase::Mounted);
-    assert_eq!(bus.mounted(A, Q, t(45_500)), Err(MountError::NotYet));
+    assert_eq!(bus.finish_mount(A, Q, t(45_500)), Err(MountError::NotYet));
     assert_eq!(bus.read(A, Q, "x", mount.at).result, Err(FileError::NotMounted), "not online");
     let mounted = Mounted { check: Some(Chkdsk::Clean), dirty: false };
-    assert_eq!(bus.mounted(A, Q, mount.at), Ok(mounted));
+    assert_eq!(bus.finish_mount(A, Q, mount.at), Ok(mounted));
     assert_eq!(bus.phase(B, Q, mount.at), MountPhase::Offline);
 }
 
@@ -113,18 +113,18 @@ fn a_check_that_is_stopped_leaves_the_volume_as_it_was() {
         let _ = bus.reserve(A, Q, t(0));
         let mount = bus.mount(A, Q, MountRule::default(), t(0));
         if crash {
-            bus.stop(A, Death::Crash, t(20_000), &mut chance(1));
+            bus.stop(A, StopKind::Crash, t(20_000), &mut rng(1));
         } else {
-            bus.give_up(A, Q, t(20_000));
+            bus.abandon_mount(A, Q, t(20_000));
             let status = Chkdsk::Aborted;
-            assert_eq!(happened(&mut bus), [BusHappening::Checked { node: A, status }]);
+            assert_eq!(take_event_kinds(&mut bus), [BusEventKind::Checked { node: A, status }]);
         }
-        assert_eq!(bus.mounted(A, Q, mount.at), Err(MountError::GivenUp));
+        assert_eq!(bus.finish_mount(A, Q, mount.at), Err(MountError::GivenUp));
         let _ = bus.reset(B, ResetScope::Bus, t(50_000));
         let _ = bus.reserve(B, Q, t(50_300));
         let again = bus.mount(B, Q, MountRule::default(), t(50_300));
         let mounted = Mounted { check: Some(Chkdsk::MajorFixed), dirty: false };
-        assert_eq!(bus.mounted(B, Q, again.at), Ok(mounted));
+        assert_eq!(bus.finish_mount(B, Q, again.at), Ok(mounted));
     }
 }
 
@@ -133,10 +133,10 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
     // Each way of leaving the volume, and whether the next mount runs a check.
     let leave: [(Leave, bool); 5] = [
         (|bus, now| drop(bus.dismount(A, Q, now)), false),
-        (|bus, now| drop(bus.stop(A, Death::ShutDown, now, &mut chance(1))), false),
-        (|bus, now| drop(bus.stop(A, Death::Crash, now, &mut chance(1))), true),
-        (|bus, now| drop(bus.stop(A, Death::PowerCut, now, &mut chance(1))), true),
-        (|bus, now| bus.give_up(A, Q, now), true),
+        (|bus, now| drop(bus.stop(A, StopKind::ShutDown, now, &mut rng(1))), false),
+        (|bus, now| drop(bus.stop(A, StopKind::Crash, now, &mut rng(1))), true),
+        (|bus, now| drop(bus.stop(A, StopKind::PowerCut, now, &mut rng(1))), true),
+        (|bus, now| bus.abandon_mount(A, Q, now), true),
     ];
     for by_log in [false, true] {
         for (leave, dirty) in leave {
@@ -151,13 +151,13 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
     let now = online(&mut bus, A, Q, t(0));
     let dismount = bus.dismount(A, Q, now);
     assert!(dismount.at > now);
-    bus.stop(A, Death::PowerCut, now, &mut chance(1));
+    bus.stop(A, StopKind::PowerCut, now, &mut rng(1));
     assert!(bus.needs_check(Q, dismount.at));
     // A mount that skips the check does not make the volume clean, even after a graceful dismount.
     let _ = bus.reset(B, ResetScope::Bus, t(3000));
     let _ = bus.reserve(B, Q, t(4000));
     let mount = bus.mount(B, Q, SKIP, t(4000));
-    assert_eq!(bus.mounted(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
+    assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
     let dismount = bus.dismount(B, Q, t(5000));
     assert!(bus.needs_check(Q, dismount.at), "nobody has checked it");
     // The dirty flag survives an unchecked mount and dismount, and a check clears it.
@@ -165,7 +165,7 @@ fn a_volume_left_open_is_dirty_and_a_dismounted_one_is_clean() {
     let _ = bus.reset(B, ResetScope::Bus, t(9000));
     let _ = bus.reserve(B, Q, t(10_000));
     let mount = bus.mount(B, Q, SKIP, t(10_000));
-    assert_eq!(bus.mounted(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
+    assert_eq!(bus.finish_mount(B, Q, mount.at), Ok(Mounted { check: None, dirty: true }));
     let dismount = bus.dismount(B, Q, t(20_000));
     assert!(bus.needs_check(Q, dismount.at));
 }
@@ -181,7 +181,11 @@ fn a_damaged_file_of_the_root_or_the_quorum_folder_makes_a_check() {
         media(&mut bus, MediaError::Unreadable { file: file.to_owned(), offset: 600 });
         let mount = bus.mount(A, Q, MountRule::default(), t(9000));
         let check = checked.then_some(Chkdsk::MinorFixed);
-        assert_eq!(bus.mounted(A, Q, mount.at).map(|mounted| mounted.check), Ok(check), "{file}");
+        assert_eq!(
+            bus.finish_mount(A, Q, mount.at).map(|mounted| mounted.check),
+            Ok(check),
+            "{file}"
+        );
         let read = bus.read(A, Q, file, mount.at).result;
         if checked {
             let mut repaired = content;
@@ -210,6 +214,6 @@ fn a_raw_volume_is_not_dismounted_under_its_quirk() {
         let _ = bus.append(A, disk, "data", b"12345", Flush::Behind, now);
         assert_eq!(bus.dismount(A, disk, now).result, Ok(()));
         let expected = if quirk { vec![lost(A, "data", 5)] } else { vec![] };
-        assert_eq!(happened(&mut bus), expected, "Q247065");
+        assert_eq!(take_event_kinds(&mut bus), expected, "Q247065");
     }
 }
